@@ -8,8 +8,15 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** The released version: later ones open its data, and run beside it in one cluster. */
-export const releasedCommit = 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28';
+/** The released versions: later ones open their data, and run beside them in one cluster. */
+const releasedCommits = {
+  '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
+  '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',
+} as const;
+
+export type ReleasedVersion = keyof typeof releasedCommits;
+
+export const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
 
 /** Removes tap's settings, which are only for test processes. */
 async function runIn(directory: string, command: string, ...args: readonly string[]): Promise<void> {
@@ -18,10 +25,11 @@ async function runIn(directory: string, command: string, ...args: readonly strin
 }
 
 /**
- * Builds the released version from the repository's history, unless an earlier run has built it, and returns the path of
+ * Builds a released version from the repository's history, unless an earlier run has built it, and returns the path of
  * its `lockstep.js`.
  */
-export async function buildReleased(): Promise<string> {
+export async function buildReleased(version: ReleasedVersion = '0.2.0'): Promise<string> {
+  const releasedCommit = releasedCommits[version];
   const directory = join(root, 'node_modules/.cache/lockstep-released', releasedCommit);
   const built = join(directory, 'packages/broker/bin/lockstep.js');
   if (existsSync(built)) return built;

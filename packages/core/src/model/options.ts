@@ -18,6 +18,11 @@ export interface BrokerOptions {
   readonly wallMs: () => number;
   /** Milliseconds since an arbitrary start; never decreases. */
   readonly monotonicMs: () => number;
+  /**
+   * The feature level in use (ADR 0011). Below level 3, a member may run version 0.2.0 or older, and must understand
+   * every command, snapshot and message. The level can rise at any time, and nodes learn of it one after the other.
+   */
+  readonly featureLevel: () => number;
   /** Tests replace a rule with a broken one and check that the error is detected. */
   readonly rules?: StreamRules;
   /** Returns the current policy of a destination. It is called for each decision. */
@@ -89,6 +94,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   run: '',
   wallMs: () => 0,
   monotonicMs: () => 0,
+  featureLevel: () => Infinity,
   policyOf: () => defaultPolicy,
   mayRead: () => true,
   hasQueueLimits: () => false,

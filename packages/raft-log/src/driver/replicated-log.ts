@@ -155,6 +155,11 @@ export class ReplicatedLog {
     return this.#cluster.address;
   }
 
+  /** The feature level in use. */
+  get level(): number {
+    return this.#cluster.members.membership.level;
+  }
+
   get status(): ReplicatedLogStatus {
     const raft = this.#loop?.status ?? null;
     return {
@@ -165,7 +170,7 @@ export class ReplicatedLog {
       raft,
       leading: this.leading,
       appliedIndex: this.#loop?.appliedIndex ?? this.#storage.recovered.snapshotIndex,
-      level: this.#cluster.members.membership.level,
+      level: this.level,
       removed: this.#cluster.members.removed,
       members: this.#cluster.members.statuses,
     };

@@ -1,6 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
+import { supportedLevels } from '../../src/driver/levels.ts';
 import type { MemberChangeResult } from '../../src/driver/membership/member-changes.ts';
 import type { MemberQuestions } from '../../src/driver/membership/application-questions.ts';
 import type { ReplicatedLogOptions } from '../../src/driver/replicated-log-options.ts';
@@ -71,7 +72,7 @@ t.test('an added node catches up and votes, whichever member processes the comma
   const cluster = foundedByThree('add', ['d', 'e']);
   await cluster.untilLed();
   for (let i = 0; i < 20; i += 1) await cluster.commit(`before ${i}`);
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
   const follower = ['a', 'b', 'c'].find((name) => name !== cluster.leader)!;
   cluster.start('d', { members: membersAt('d', follower) });
   await cluster.pass(3000);
@@ -101,7 +102,7 @@ t.test('a removed leader transfers leadership to another member and reports its 
   const cluster = foundedByThree('remove', []);
   const master = await cluster.untilLed();
   await cluster.commit('before');
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const removals: boolean[] = [];
   cluster.member(master).log?.onRemoved((removed) => removals.push(removed));
   t.same(await change(cluster, master, { remove: [nodeId(master)] }), { done: true });
@@ -137,7 +138,7 @@ t.test('a removed leader transfers leadership to another member and reports its 
 t.test('a member that was removed while it was down learns of its removal from the others', async (t) => {
   const cluster = foundedByThree('removed while down', []);
   const master = await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const removedMember = cluster.names.find((name) => name !== master)!;
   cluster.kill(removedMember);
   t.same(await change(cluster, master, { remove: [nodeId(removedMember)] }), { done: true });
@@ -158,7 +159,7 @@ t.test('a member that was removed while it was down learns of its removal from t
 t.test('a membership change replaces a dead node', async (t) => {
   const cluster = foundedByThree('replace', ['d']);
   await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
   const dead = ['a', 'b', 'c'].find((name) => name !== cluster.leader)!;
   cluster.world.host(dead).crash();
   await cluster.commit('one is dead');
@@ -177,7 +178,7 @@ t.test('a membership change replaces a dead node', async (t) => {
 t.test('the leader reaches a member at its changed address', async (t) => {
   const cluster = foundedByThree('move', ['elsewhere']);
   const master = await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
   const mover = ['a', 'b', 'c'].find((name) => name !== master)!;
   cluster.world.host(mover).crash();
   t.same(await change(cluster, master, { addresses: { [mover]: `elsewhere:${port}` } }), { done: true });
@@ -213,7 +214,7 @@ t.test('in a rolling upgrade, the new feature level is used only when all member
     t.equal(cluster.leader, name);
     await cluster.pass(3000);
   }
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']), cluster.logText());
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']), cluster.logText());
   t.same(await change(cluster, cluster.leader!, add('d')), { done: true });
   cluster.start('d', { members: membersAt('d', 'a'), levelMax: null });
   t.ok(await cluster.until(() => votersSeenBy(cluster, 'd').length === 4, 30_000), cluster.logText());
@@ -230,14 +231,14 @@ t.test('in a rolling upgrade, the new feature level is used only when all member
   cluster.start(name, { levelMax: 1 });
   await cluster.pass(5000);
   t.equal(cluster.member(name).log?.status.state, 'blank');
-  t.match(cluster.member(name).lines.join('\n'), /level 2 is in use: it needs a newer program|version 2 of the peer/);
+  t.match(cluster.member(name).lines.join('\n'), /level \d+ is in use: it needs a newer program|version 2 of the peer/);
 });
 
 t.test('the membership survives snapshots and a restart of all members', async (t) => {
   const settings = { snapshotBytes: 20_000, segmentBytes: 64 * 1024 };
   const cluster = foundedByThree('restarts', ['d'], { settings });
   await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
   t.same(await change(cluster, cluster.leader!, add('d')), { done: true });
   cluster.start('d', { members: membersAt('d', 'b'), settings });
   t.ok(await cluster.until(() => votersSeenBy(cluster, 'd').length === 4, 30_000));
@@ -266,7 +267,7 @@ t.test('a cluster of leader, follower and witness tolerates the loss of any one 
     const cluster = new Cluster(`witness, without the ${victim}`, { changes: (name) => ({ witness: name === 'c' }) });
     cluster.startAll();
     await cluster.untilLed();
-    t.ok(await untilLevel(cluster, 2, cluster.names), cluster.logText());
+    t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names), cluster.logText());
     for (let i = 0; i < 10; i += 1) await cluster.commit(`${i}`);
     const master = cluster.leader!;
     t.not(master, 'c');
@@ -288,7 +289,7 @@ t.test('a cluster of leader, follower and witness tolerates the loss of any one 
 t.test('a witness sends a follower the entries that only the witness and the dead leader had', async (t) => {
   const cluster = new Cluster('witness hands on', { changes: (name) => ({ witness: name === 'c' }) }).startAll();
   const master = await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const slave = master === 'a' ? 'b' : 'a';
   cluster.kill(slave);
   const position = await cluster.commit('on the master and the witness');
@@ -304,7 +305,7 @@ t.test('a witness keeps only the log entries that another member lacks', { timeo
   const cluster = new Cluster('witness lets go', { settings, changes: (name) => ({ witness: name === 'c' }) });
   cluster.startAll();
   await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const body = 'x'.repeat(25_000);
   for (let i = 0; i < 90; i += 1) await cluster.commit(`${i} ${body}`);
   const shape = (): number => cluster.member('c').log?.raft?.snapshotIndex ?? 0;
@@ -352,7 +353,7 @@ t.test('an added witness votes, and has no state', async (t) => {
   cluster.start('a');
   cluster.start('b');
   await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, ['a', 'b']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b']));
   await cluster.commit('before');
   t.same(await change(cluster, cluster.leader!, add('w', { witness: true })), { done: true });
   cluster.start('w', { members: membersAt('w', 'a'), witness: true });
@@ -376,7 +377,7 @@ t.test(
     const cluster = new Cluster('witness leaves', { settings, changes: (name) => ({ witness: name === 'c' }) });
     cluster.startAll();
     await cluster.untilLed();
-    t.ok(await untilLevel(cluster, 2, cluster.names));
+    t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
     const body = 'x'.repeat(25_000);
     for (let i = 0; i < 90; i += 1) await cluster.commit(`${i} ${body}`);
     t.ok(
@@ -402,7 +403,7 @@ t.test('a single member can be extended to a cluster of three', async (t) => {
   cluster.start('a');
   await cluster.untilLed();
   await cluster.commit('alone');
-  t.ok(await untilLevel(cluster, 2, ['a']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a']));
   for (const name of ['b', 'c']) {
     cluster.start(name, { members: membersAt('a', name) });
     t.same(await change(cluster, 'a', add(name)), { done: true });
@@ -417,7 +418,7 @@ t.test('a single member can be extended to a cluster of three', async (t) => {
 t.test('an invalid membership change is refused with a reason', async (t) => {
   const cluster = foundedByThree('refusals', []);
   await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const cases: [MembershipChange, string][] = [
     [add('a'), 'a is already a member'],
     [{ remove: [nodeId('x')] }, 'x is not a member'],
@@ -433,7 +434,7 @@ t.test('every member returns the same list of members, confirmed by the leader',
   const cluster = foundedByThree('views', []);
   const master = await cluster.untilLed();
   const dead = cluster.names.find((name) => name !== master)!;
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   cluster.kill(dead);
   await cluster.pass(3000);
   const other = cluster.names.find((name) => name !== master && name !== dead)!;
@@ -475,7 +476,7 @@ t.test('application questions reach the leader, or a given member, from any memb
 t.test('any member accepts a request to transfer leadership', async (t) => {
   const cluster = foundedByThree('transfers', []);
   const master = await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, cluster.names));
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
   const [to, by] = cluster.names.filter((name) => name !== master) as [string, string];
   const asked = await cluster.world.simulation.run(() => cluster.member(by).log!.members.transfer(nodeId(to)));
   t.same(asked, { done: true });
@@ -487,7 +488,7 @@ t.test('any member accepts a request to transfer leadership', async (t) => {
 t.test('the identity on the disk lists the current members after removals and additions', async (t) => {
   const cluster = foundedByThree('identity', ['d']);
   const master = await cluster.untilLed();
-  t.ok(await untilLevel(cluster, 2, ['a', 'b', 'c']));
+  t.ok(await untilLevel(cluster, supportedLevels.max, ['a', 'b', 'c']));
   const onDisk = (name: string): readonly string[] => {
     const text = Buffer.from(cluster.world.host(name).device.contentOf('identity.json')).toString();
     return (JSON.parse(text) as { identity: { members: string[] } }).identity.members;

@@ -32,7 +32,7 @@ export interface MembershipDriverPorts {
   readonly committed: (configuration: ConfigurationAt) => void;
 }
 
-/** Interval of the checks whether all members support a higher feature level. */
+/** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
 const upgradeEveryMs = 500;
 
 /**
@@ -161,7 +161,8 @@ export class MembershipDriver {
     const now = clock.monotonicMs();
     const status = raft();
     if (now < this.#upgradeAtMs || status === null || !leading()) return;
-    this.#upgradeAtMs = now + upgradeEveryMs;
+    // A new cluster begins at level 1, and its first clients should find all features.
+    if (this.membership.level >= this.#levels.max) this.#upgradeAtMs = now + upgradeEveryMs;
     const levelsOf = (id: NodeId): FeatureLevelRange | null =>
       isUp(id) ? (this.#announcedLevels.get(id) ?? null) : null;
     const change = this.membership.upgrade(status, this.#levels, levelsOf);

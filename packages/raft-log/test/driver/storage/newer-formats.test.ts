@@ -174,8 +174,8 @@ const cases: readonly Case[] = [
   {
     what: 'level',
     file: 'journal',
-    write: appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 3 })),
-    found: /entries of level 3, and this program supports no level above 2/,
+    write: appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 99 })),
+    found: /entries of level 99, and this program supports no level above 3/,
   },
   { what: 'command', file: 'journal', write: appendEntry(() => entry(61, 2, 'newer')), found: /command version 2/ },
   {
@@ -352,8 +352,8 @@ t.test('a start replaces a damaged list of formats', async (t) => {
 
 t.test('a newer feature level in a replaced entry does not prevent a start', async (t) => {
   const disk = await usedDisk();
-  await appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 3 }))(disk);
-  const newer = await open(disk, { ...options, levelMax: 3 });
+  await appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 99 }))(disk);
+  const newer = await open(disk, { ...options, levelMax: 99 });
   await written(newer, { entries: [entry(61, 3)] });
   await newer.close();
   t.equal((await open(disk, options)).recovered.lastIndex, 61);
