@@ -3,7 +3,7 @@ name: lockstep
 
 x-node: &node
   image: lockstep
-  build: { context: ../.., dockerfile: deploy/container/Dockerfile }
+  pull_policy: never
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]
@@ -28,6 +28,8 @@ x-environment: &environment
 services:
   a:
     <<: *node
+    # The others use this image. Several builds with one tag would collide.
+    build: { context: ../.., dockerfile: deploy/container/Dockerfile }
     environment: { <<: *environment, LOCKSTEP_NODE: a }
     ports: ['127.0.0.1:61613:61613', '127.0.0.1:61614:61614', '127.0.0.1:8161:8161']
     volumes: ['a:/var/lib/lockstep']

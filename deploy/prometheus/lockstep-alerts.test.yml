@@ -47,6 +47,30 @@ tests:
               summary: 'broker lockstep-nodes has no master'
               description: 'No message is acknowledged or delivered, or Prometheus can reach no node. `lockstep status` shows which members are missing.'
 
+  - name: the pods of two brokers are gone, one broker after the other
+    interval: 15s
+    input_series:
+      - { series: 'up{namespace="north",job="lockstep-nodes",instance="a"}', values: '1x8 stale' }
+      - { series: 'up{namespace="south",job="lockstep-nodes",instance="b"}', values: '1x20 stale' }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: LockstepBrokerMissing }
+      - { eval_time: 4m, alertname: LockstepNodesMissing }
+      - eval_time: 4m
+        alertname: LockstepBrokerMissing
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: north, job: lockstep-nodes }
+            exp_annotations:
+              summary: 'Prometheus knows no node of broker lockstep-nodes'
+              description: 'All pods of the broker are gone. If you have removed the broker, silence this alert for a day.'
+      - { eval_time: 8m, alertname: LockstepBrokerMissing }
+      - eval_time: 8m
+        alertname: LockstepNodesMissing
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: 'Prometheus knows no node of Lockstep'
+              description: 'All pods are gone, or no job has a name that begins with `lockstep`.'
+
   - name: alarms of a node, and refused messages
     interval: 15s
     input_series:

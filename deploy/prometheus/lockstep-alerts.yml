@@ -9,6 +9,22 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} does not answer'
           description: 'Start the node, or find out why its admin port cannot be reached. The broker works as long as a majority of its members runs.'
+      - alert: LockstepNodesMissing
+        # Service discovery removes the targets of pods that are gone, and the other alerts end with their series.
+        expr: absent(up{job=~"lockstep.*"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus knows no node of Lockstep'
+          description: 'All pods are gone, or no job has a name that begins with `lockstep`.'
+      - alert: LockstepBrokerMissing
+        # The same for one of several brokers, which Prometheus remembers for a day.
+        expr: group by (namespace, job) (last_over_time(up{job=~"lockstep.*"}[1d])) unless group by (namespace, job) (up{job=~"lockstep.*"}) and on () up{job=~"lockstep.*"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus knows no node of broker {{ $labels.job }}'
+          description: 'All pods of the broker are gone. If you have removed the broker, silence this alert for a day.'
       - alert: LockstepNoMaster
         # `up` counts as no master if all nodes are down. The namespace separates brokers on Kubernetes.
         expr: sum by (namespace, job) (lockstep_role{role="master"} or 0 * up{job=~"lockstep.*"}) == 0

@@ -45,7 +45,9 @@ t.test('Prometheus accepts every query of the dashboard', async (t) => {
   const { panels } = JSON.parse(readFileSync(join(deploy, 'grafana/lockstep.json'), 'utf8')) as {
     readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
   };
-  const rules = panels.flatMap(({ targets }) => targets).map(({ expr }, i) => ({ record: `asked:${i}`, expr }));
+  const queries = panels.flatMap(({ targets }) => targets).map(({ expr }) => expr);
+  t.notMatch(queries.join('\n'), /\[\d/, 'a fixed window may hold fewer than two samples');
+  const rules = queries.map((expr, i) => ({ record: `asked:${i}`, expr: expr.replaceAll('$__rate_interval', '4m') }));
   const file = join(t.testdir(), 'asked.yml');
   await writeFile(file, JSON.stringify({ groups: [{ name: 'asked', rules }] }));
   t.match(promtool(['check', 'rules', file]), `SUCCESS: ${rules.length} rules found`);

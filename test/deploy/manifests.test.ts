@@ -88,5 +88,10 @@ t.test('compose.yaml matches the schema of Compose', async (t) => {
   const file = parse(text, { merge: true }) as { readonly services: Readonly<Record<string, object>> };
   t.ok(validate(file), JSON.stringify(validate.errors));
   t.same(Object.keys(file.services), ['a', 'b', 'c']);
+  t.equal(
+    Object.values(file.services).filter((service) => 'build' in service).length,
+    1,
+    'one service builds the image',
+  );
   t.notOk(validate({ services: { a: { imaje: 'lockstep' } } }), 'the schema refuses a misspelt field');
 });
