@@ -66,6 +66,8 @@ export function addEventRoutes(server: TypedServer): void {
         'content-type': 'text/event-stream',
         'cache-control': 'no-store',
         'x-content-type-options': 'nosniff',
+        // Otherwise nginx holds the events back until its buffer is full.
+        'x-accel-buffering': 'no',
       });
       raw.write(`retry: ${retryMs}\n\n`);
       const unsubscribe = node.events.subscribe((event, text) => {

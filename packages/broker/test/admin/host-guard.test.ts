@@ -65,3 +65,20 @@ t.test('beyond loopback, every host name is accepted unless the configuration li
   t.notOk(await isRefused('172.17.0.2', 'lockstep:8161', named));
   t.ok(await isRefused('172.17.0.2', 'evil.example:8161', named));
 });
+
+t.test('behind a proxy that replaces Host, the refusal says what the proxy must pass on', async (t) => {
+  const admin = server({ hosts: { names: ['console.example'], isComplete: false } });
+  const purge = async (host: string): Promise<{ statusCode: number; body: string }> =>
+    admin.inject({
+      method: 'DELETE',
+      url: '/api/v1/queues/a/messages',
+      headers: { host, origin: 'https://console.example' },
+    });
+  t.match(await purge('127.0.0.1:8161'), {
+    statusCode: 403,
+    body: /from https:\/\/console\.example, but .* host 127\.0\.0\.1:8161\. A proxy must pass on the header Host/,
+  });
+  t.match(await purge('console.example'), { statusCode: 200 });
+  t.match(await purge('console.example:443'), { statusCode: 200 });
+  t.match(await purge('console.example:80'), { statusCode: 403 });
+});
