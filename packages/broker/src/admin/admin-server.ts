@@ -135,7 +135,6 @@ function createServer({ serverFactory, trustedProxies = [] }: AdminOptions): Typ
   const server = fastify({
     logger: false,
     bodyLimit: 64 * 1024,
-    requestTimeout: httpTimeouts.requestTimeout,
     keepAliveTimeout: httpTimeouts.keepAliveTimeout,
     forceCloseConnections: true,
     trustProxy: trustedProxies.length > 0 && [...trustedProxies],

@@ -17,6 +17,8 @@ export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
 const blockCharacters = 1024 * 1024;
 /** Timeout of a request. The master waits for a majority's disks, and other nodes may first have to find it. */
 const answerMs = 120_000;
+/** A block with a large message gets time for a line this slow. */
+const slowLineCharactersPerMs = 10;
 
 /**
  * Imports all messages of an export into a running broker, in one transaction. `--partial` omits those that are damaged
@@ -63,7 +65,8 @@ class BlockSender {
   /** Returns the number of messages received so far. */
   async send(text: string, last: boolean): Promise<number> {
     const block = { id: this.#id, number: this.#number++, text, last };
-    const answer = (await askAdmin(this.#url, 'POST', '/api/v1/import', block, answerMs)) as { messages: number };
+    const limitMs = answerMs + 1000 * Math.floor(text.length / slowLineCharactersPerMs / 1000);
+    const answer = (await askAdmin(this.#url, 'POST', '/api/v1/import', block, limitMs)) as { messages: number };
     return answer.messages;
   }
 }

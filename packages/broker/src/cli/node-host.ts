@@ -137,7 +137,7 @@ export class NodeHost {
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
     await this.#openAdmin(
-      { keepAlive, slots: slots.admin },
+      { clock, keepAlive, slots: slots.admin },
       {
         gate: new AdminAuthenticator({ ...gateOptions(settings), security: clientTransports.security, clock, random }),
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },

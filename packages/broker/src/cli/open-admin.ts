@@ -31,7 +31,7 @@ export interface OpenAdmin {
  */
 export async function openAdmin(
   settings: NodeSettings & { readonly admin: Address },
-  sockets: Pick<HttpPortOptions, 'keepAlive' | 'slots'>,
+  sockets: Pick<HttpPortOptions, 'clock' | 'keepAlive' | 'slots'>,
   options: AdminPortOptions,
 ): Promise<OpenAdmin> {
   const { admin: address } = settings;

@@ -4,7 +4,7 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'n
 import { createServer } from 'node:net';
 import type { AddressInfo, Server as SocketServer } from 'node:net';
 
-import type { Address } from '@lockstep/kernel';
+import type { Address, Clock } from '@lockstep/kernel';
 
 import type { KeepAlive } from './keep-alive.ts';
 import type { SocketSlots } from './socket-slots.ts';
@@ -17,6 +17,7 @@ export interface HttpApplication {
 
 export interface HttpPortOptions {
   readonly createServer: (answer: RequestListener) => Server;
+  readonly clock: Pick<Clock, 'setTimer'>;
   readonly keepAlive: KeepAlive;
   readonly slots: SocketSlots;
   /** If it rejects, the next request calls it again. */
@@ -67,6 +68,7 @@ export class HttpPort {
   }
 
   #answer(request: IncomingMessage, response: ServerResponse): void {
+    limitBodyTime(request, response, this.#options.clock);
     if (this.#application !== null) {
       this.#application.answer(request, response);
       return;
@@ -114,4 +116,36 @@ export class HttpPort {
       }
     }
   }
+}
+
+const bodyCheckMs = 2000;
+const bodyChecksMax = 5;
+const smallBodyBytes = 64 * 1024;
+
+/**
+ * Closes the connection of a request whose body has not arrived after ten seconds. For a large body that the
+ * application still waits for, only silence counts. Clients without a login are refused at once, and so cannot hold a
+ * connection by sending slowly.
+ */
+function limitBodyTime(request: IncomingMessage, response: ServerResponse, clock: HttpPortOptions['clock']): void {
+  const { socket, headers } = request;
+  const declaredBytes = Number(headers['content-length'] ?? 0);
+  if (declaredBytes === 0 && headers['transfer-encoding'] === undefined) return;
+  const startBytes = socket.bytesRead;
+  let checkedBytes = startBytes;
+  let checks = 0;
+  const check = (): void => {
+    if (request.complete || socket.destroyed) return;
+    const isLarge = Math.max(declaredBytes, socket.bytesRead - startBytes) > smallBodyBytes;
+    checks = isLarge && !response.writableEnded && socket.bytesRead > checkedBytes ? 0 : checks + 1;
+    checkedBytes = socket.bytesRead;
+    if (checks < bodyChecksMax) {
+      timer = clock.setTimer(bodyCheckMs, check);
+      return;
+    }
+    if (!response.headersSent) socket.write('HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n');
+    socket.destroy();
+  };
+  let timer = clock.setTimer(bodyCheckMs, check);
+  request.once('close', () => timer.cancel());
 }

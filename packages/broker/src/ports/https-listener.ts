@@ -10,11 +10,11 @@ export interface HttpsCertificate {
 }
 
 /**
- * Timeouts of the admin port in milliseconds: to receive a complete request, to receive its headers, and between
- * requests; and the interval at which they are checked.
+ * Timeouts of the admin port in milliseconds: to receive the headers of a request, and between requests; and the
+ * interval at which they are checked. `HttpPort` limits the time for bodies.
  */
 export const httpTimeouts = {
-  requestTimeout: 10_000,
+  requestTimeout: 0,
   headersTimeout: 10_000,
   keepAliveTimeout: 30_000,
   connectionsCheckingInterval: 2_000,

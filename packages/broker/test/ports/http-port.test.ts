@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { RequestListener } from 'node:http';
+import type { IncomingMessage, RequestListener } from 'node:http';
 import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 
 import t from 'tap';
 
@@ -15,6 +16,7 @@ const answer: RequestListener = (request, response) => void response.end(`answer
 function open(more: Partial<HttpPortOptions>, host = '127.0.0.1'): Promise<HttpPort> {
   const options: HttpPortOptions = {
     createServer: (listener) => createServer(listener),
+    clock: { setTimer: () => ({ cancel: () => {} }) },
     keepAlive: new KeepAlive(),
     slots: new SocketSlots(10),
     load: async () => ({ answer, close: async () => {} }),
@@ -93,4 +95,45 @@ t.test('a port of `localhost` is open at all its addresses', async (t) => {
   t.teardown(() => port.close());
   t.same(await ask(port, '/a', 'localhost'), [200, 'answer to /a']);
   t.same(await ask(port, '/a', '127.0.0.1'), [200, 'answer to /a']);
+});
+
+/** Sends a byte of a body every two seconds of a fake clock, or nothing. Returns when the port gives up, and its answer. */
+async function upload(bytes: number, isSilent: boolean, isRefused: boolean): Promise<[number, string] | null> {
+  let timers: (() => void)[] = [];
+  let received!: (request: IncomingMessage) => void;
+  const arrived = new Promise<IncomingMessage>((resolve) => (received = resolve));
+  const wait: RequestListener = (request, response) => {
+    if (isRefused) response.writeHead(401).end();
+    received(request);
+  };
+  const port = await open({
+    clock: { setTimer: (_ms, callback) => (timers.push(callback), { cancel: () => {} }) },
+    load: async () => ({ answer: wait, close: async () => {} }),
+  });
+  const client = connect(port.port, '127.0.0.1');
+  const answered = text(client).catch(() => '');
+  client.write(`POST / HTTP/1.1\r\nhost: x\r\ncontent-length: ${bytes}\r\n\r\n`);
+  const { socket } = await arrived;
+  try {
+    for (let seconds = 2; seconds <= 60; seconds += 2) {
+      const { bytesRead } = socket;
+      if (!isSilent) client.write('x');
+      while (socket.bytesRead < bytesRead + (isSilent ? 0 : 1))
+        await new Promise((resolve) => void setImmediate(resolve));
+      const due = timers;
+      timers = [];
+      for (const callback of due) callback();
+      if (socket.destroyed) return [seconds, await answered];
+    }
+    return null;
+  } finally {
+    await port.close();
+  }
+}
+
+t.test('a large body may arrive slowly, but must not pause for ten seconds', async (t) => {
+  t.equal(await upload(20_000_000, false, false), null);
+  t.match(await upload(20_000_000, true, false), [10, /^HTTP\/1\.1 408/]);
+  t.match(await upload(1000, false, false), [10, /^HTTP\/1\.1 408/], 'a small body gets ten seconds in all');
+  t.match(await upload(20_000_000, false, true), [10, /^HTTP\/1\.1 401/], 'and so does that of a refused request');
 });
