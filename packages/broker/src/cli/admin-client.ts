@@ -1,3 +1,6 @@
+import type { Socket } from 'node:net';
+
+import { nameCertificateDates } from '@lockstep/client/connection';
 import { withoutCredentials } from '@lockstep/kernel';
 
 import { credentials } from './credentials.ts';
@@ -140,7 +143,7 @@ async function sendRequest(
   answerMs: number | null,
   answered: AbortSignal,
 ): Promise<Response> {
-  const request = url.ca === null ? fetch : await fetchTrusting(url.ca);
+  const request = url.protocol === 'https:' ? await fetchTrusting(url.ca) : fetch;
   const silence = new AbortController();
   const unknown = method === 'GET' ? '' : '; it may still perform the request';
   void waitForSilence(url, url.ca, method === 'GET' ? READ_LIMITS : CHANGE_LIMITS, answered).then((isSilent) => {
@@ -170,9 +173,11 @@ async function sendRequest(
 }
 
 /** The built-in `fetch` only trusts the authorities that are known when the process starts. */
-async function fetchTrusting(ca: Buffer): Promise<typeof fetch> {
-  const { Agent, fetch: request } = await import('undici');
-  const dispatcher = new Agent({ connect: { ca } });
+async function fetchTrusting(ca: Buffer | null): Promise<typeof fetch> {
+  const { Agent, buildConnector, fetch: request } = await import('undici');
+  // Contrary to its type, a connector returns its socket.
+  const connect = buildConnector(ca === null ? {} : { ca }) as (...args: unknown[]) => Socket;
+  const dispatcher = new Agent({ connect: (...args) => nameCertificateDates(connect(...args)) });
   return ((url: URL, init: Parameters<typeof request>[1]) =>
     request(url, { ...init, dispatcher })) as unknown as typeof fetch;
 }

@@ -27,6 +27,14 @@ export function findDamage({ pem }: CertificateFile): string | null {
   return damaged === -1 ? null : `is damaged: certificate ${damaged + 1} of ${blocks.length} cannot be read`;
 }
 
+/** Returns the problem of an intact file whose certificate is not valid at this time; otherwise null. */
+export function findWrongDate(file: CertificateFile, nowMs: number): string | null {
+  const [startMs, endMs] = [startOf(file), endOf(file)];
+  const what = describeFile(file);
+  if (endMs < nowMs) return `${what} expired on ${new Date(endMs).toISOString().slice(0, 10)}`;
+  return startMs > nowMs ? `${what} is not valid before ${new Date(startMs).toISOString()}` : null;
+}
+
 /** Returns alarms for certificates that expire soon, have expired or are damaged. */
 export function certificateAlarms(files: readonly CertificateFile[], clock: Clock): readonly AlarmCondition[] {
   return files.flatMap((file): readonly AlarmCondition[] => {
@@ -44,23 +52,32 @@ export function certificateAlarms(files: readonly CertificateFile[], clock: Cloc
     }
     const endMs = endOf(file);
     const days = Math.floor((endMs - clock.wallMs()) / dayMs);
-    if (days >= soonDays) return [];
+    const wrongDate = findWrongDate(file, clock.wallMs());
+    if (days >= soonDays && wrongDate === null) return [];
     const date = new Date(endMs).toISOString().slice(0, 10);
-    const when =
-      days < 0
-        ? `expired on ${date}: clients and nodes that verify it can't connect`
-        : `expires on ${date}, in ${days === 1 ? '1 day' : `${days} days`}`;
-    const what = file.areAuthorities ? 'the last authority in' : 'the certificate of';
+    const reason =
+      wrongDate === null
+        ? `${describeFile(file)} expires on ${date}, in ${days === 1 ? '1 day' : `${days} days`}`
+        : `${wrongDate}: clients and nodes that verify it can't connect`;
     return [
       {
         code: 'certificate-ends',
-        severity: days < criticalDays ? 'critical' : 'warning',
+        severity: wrongDate !== null || days < criticalDays ? 'critical' : 'warning',
         about: file.about,
-        reason: `${what} \`${file.about}\` (${file.path}) ${when}`,
+        reason,
         remedy: 'replace the file with a renewed certificate, then send SIGHUP to the process',
       },
     ];
   });
+}
+
+function describeFile({ areAuthorities, about, path }: CertificateFile): string {
+  return `${areAuthorities ? 'the last authority in' : 'the certificate of'} \`${about}\` (${path})`;
+}
+
+function startOf({ pem, areAuthorities }: CertificateFile): number {
+  const starts = readCertificateBlocks(pem).map((block) => Date.parse(new X509Certificate(block).validFrom));
+  return areAuthorities ? Math.min(...starts) : Math.max(...starts);
 }
 
 function endOf({ pem, areAuthorities }: CertificateFile): number {

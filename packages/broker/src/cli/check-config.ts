@@ -1,10 +1,13 @@
+import { findWrongDate } from './certificate-alarms.ts';
 import { readCertificates, requireIntact } from './certificates.ts';
+import { CommandError, exitCodes } from './exit-codes.ts';
 import { peerCertificateAlarms } from './peer-certificate-alarms.ts';
 import { readConfig, readSecret } from './read-config.ts';
 import { printText } from './standard-output.ts';
 
 /**
- * Validates the file as `start` does with these flags, but without the environment.
+ * Validates the file as `start` does with these flags, but without the environment. Unlike `start`, it refuses an
+ * expired certificate.
  * @throws ConfigError, CommandError
  */
 export async function checkConfig(file: string, { node }: { readonly node?: string }): Promise<void> {
@@ -12,6 +15,10 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
   readSecret(settings);
   const certificates = readCertificates(settings);
   requireIntact(certificates);
+  for (const one of certificates.files) {
+    const wrongDate = findWrongDate(one, Date.now());
+    if (wrongDate !== null) throw new CommandError(exitCodes.usage, `${wrongDate}: replace it with a valid one`);
+  }
   const untrusted = peerCertificateAlarms(certificates.files).map(({ reason }) => reason);
   for (const warning of [...settings.warnings, ...untrusted]) console.error(`warning: ${warning}`);
   const members = settings.cluster.members.length;

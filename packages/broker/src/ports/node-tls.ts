@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate, SecureContextOptions, TLSSocket } from 'node:tls';
 
+import { describeWrongDate, hasWrongDate } from '@lockstep/client/connection';
 import { NetworkError } from '@lockstep/kernel';
 import type { MutualTls } from '@lockstep/kernel';
 
@@ -33,7 +34,8 @@ export function explainDistrust(socket: TLSSocket, required: boolean = true): Ne
   if (authorized && hasCertificate) return null;
   // Contrary to its type, this is only the error code.
   const code = hasCertificate ? String(authorizationError) : 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
-  return new NetworkError('untrusted', `accept: ${REASONS.get(code) ?? code}`);
+  const date = hasWrongDate({ code }) ? describeWrongDate(socket) : null;
+  return new NetworkError('untrusted', `accept: ${date ?? REASONS.get(code) ?? code}`);
 }
 
 const REASONS: ReadonlyMap<string, string> = new Map([
@@ -56,6 +58,7 @@ const REASONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 function describeError(error: Error): string {
+  if (hasWrongDate(error)) return error.message;
   const code = (error as NodeJS.ErrnoException).code ?? '';
   return REASONS.get(code) ?? (error.message === '' ? code : error.message);
 }

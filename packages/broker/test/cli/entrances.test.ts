@@ -1,4 +1,5 @@
 /** A real node with every kind of listener, users and permissions, as its clients see it, and its reload by SIGHUP. */
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
@@ -64,10 +65,10 @@ class Bench {
     this.#ready = ready;
   }
 
-  static async start(t: Test): Promise<Bench> {
+  static async start(t: Test, { cert, key } = host): Promise<Bench> {
     const directory = t.testdir({
-      'host.crt': Buffer.from(host.cert).toString(),
-      'host.key': Buffer.from(host.key).toString(),
+      'host.crt': Buffer.from(cert).toString(),
+      'host.key': Buffer.from(key).toString(),
       'ca.crt': authority.cert,
       'other.crt': other.cert,
       passcode: 'secret\n',
@@ -179,6 +180,24 @@ t.test('refused logins, permissions and certificates are explained', async (t) =
     t.match(stderr, expected);
   }
   t.equal((await lockstep(['send', uri, 'public.x', 'x', ...bench.login('bob')])).code, 0);
+});
+
+t.test('check-config and clients name the day on which a certificate expired', async (t) => {
+  const expired = await makeCertificate(authority, { name: 'broker', dns: ['localhost'], expired: true });
+  const day = new Date(new X509Certificate(expired.cert).validTo).toISOString().slice(0, 10);
+  const bench = await Bench.start(t, expired);
+  t.match(await lockstep(['check-config', bench.file('lockstep.yaml')]), {
+    code: 2,
+    stderr: new RegExp(`the certificate of .tls. .* expired on ${day}: replace it`),
+  });
+  for (const args of [
+    ['send', bench.uri('stomps'), 'a', 'x'],
+    ['send', bench.uri('wss'), 'a', 'x'],
+    ['status', '--admin', `https://localhost:${bench.port('admin')}`],
+  ]) {
+    const stderr = new RegExp(`is not trusted: its certificate expired on ${day}; renew the certificate`);
+    t.match(await lockstep([...args, ...bench.login('ann')]), { code: 1, stderr }, args.join(' '));
+  }
 });
 
 t.test('a client certificate replaces the login', async (t) => {

@@ -94,7 +94,7 @@ t.test('a server with an untrusted or expired certificate is refused', async (t)
       await makeCertificate(theirs, { name: 'a', trusts: ours }),
       /authority that this node does not trust/,
     ],
-    ['expired', await makeCertificate(ours, { name: 'a', expired: true }), /has expired/],
+    ['expired', await makeCertificate(ours, { name: 'a', expired: true }), /expired/],
   ];
   for (const [name, tls, message] of cases) {
     const { address } = await listening(t, tls);
@@ -109,7 +109,7 @@ t.test('a client with an untrusted or expired certificate is refused', async (t)
       await makeCertificate(theirs, { name: 'b', trusts: ours }),
       /authority that this node does not trust/,
     ],
-    ['expired', await makeCertificate(ours, { name: 'b', expired: true }), /has expired/],
+    ['expired', await makeCertificate(ours, { name: 'b', expired: true }), /expired/],
   ];
   for (const [name, tls, message] of cases) {
     const { address, untrusted } = await listening(t, a);

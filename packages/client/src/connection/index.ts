@@ -4,6 +4,7 @@
  */
 export { parseBrokerUri } from './broker-uri.ts';
 export type { BrokerAddress } from './broker-uri.ts';
+export { describeWrongDate, hasWrongDate, nameCertificateDates } from '../runtime/certificate-dates.ts';
 export { ClientConnection, toClientError } from './client-connection.ts';
 export type { Dial, HeaderList } from './client-connection.ts';
 export { StompClientError, WrongPortError } from './client-error.ts';

@@ -4,6 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
 
 import type { ClientTlsOptions } from '../api.ts';
+import { hasWrongDate, nameCertificateDates } from './certificate-dates.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { describeEndpoint } from '../connection/streams.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
@@ -51,6 +52,7 @@ async function openTls(broker: BrokerAddress, timeoutMs: number, tls: ClientTlsO
   try {
     const socket = connectTls({ ...address, ...serverName, ...trustOf(tls) });
     socket.setNoDelay(true);
+    nameCertificateDates(socket);
     return await untilOpen(socket, 'secureConnect', timeoutMs);
   } catch (error) {
     throw explainHandshakeError(error as Error, broker);
@@ -84,6 +86,7 @@ function openWebSocket(broker: BrokerAddress, timeoutMs: number, tls: ClientTlsO
       handshakeTimeout: timeoutMs,
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
+      finishRequest: (request) => request.once('socket', nameCertificateDates).end(),
     });
     const onError = (error: Error): void => reject(explainHandshakeError(error, broker));
     webSocket.once('error', onError);
@@ -122,5 +125,6 @@ function explainHandshakeError(error: Error, { address, transport, path }: Broke
   }
   if (message.includes(NO_TLS)) return new WrongPortError('untrusted', `${where} does not use TLS`, error);
   if (transport === 'ws' || code === '' || NETWORK_ERROR.test(code)) return error;
-  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error);
+  const advice = hasWrongDate(error) ? 'Renew the certificate, or correct the clock of this machine.' : undefined;
+  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error, advice);
 }
