@@ -15,6 +15,14 @@ import type { StreamListener } from './stream/stream-listener.ts';
 import { StreamRules } from './stream/stream-rules.ts';
 import { BrokerTime } from './time/broker-time.ts';
 
+/** Commands whose topic messages each node delivers to its own subscribers. */
+const typesForSubscribers: ReadonlySet<number> = new Set([
+  commandType.fire,
+  commandType.takeOver,
+  commandType.publishedToAll,
+  commandType.relayed,
+]);
+
 export interface BrokerRestore {
   write(chunk: Uint8Array): void;
   /** Appends effects for this node's sessions whose requests the snapshot covers. */
@@ -70,8 +78,7 @@ export class Broker {
   apply(position: LogPosition, command: Uint8Array, records: LiveRecords, effects: BrokerEffect[]): void {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
-    const isForSubscribers = command[1] === commandType.fire || command[1] === commandType.takeOver;
-    if (isDone && isForSubscribers) this.edge.publishLogged(position, command);
+    if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
     this.master.handleApplied(command);
   }
 
@@ -90,9 +97,9 @@ export class Broker {
     return {
       write: (chunk) => restore.write(chunk),
       finish: (effects) => {
-        const hasMissed = restore.finish();
+        restore.finish();
         this.master.resign();
-        this.edge.handleRestored(this.#replica.state, hasMissed, effects);
+        this.edge.handleRestored(this.#replica.state, effects);
       },
     };
   }

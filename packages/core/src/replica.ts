@@ -29,11 +29,8 @@ export interface ScheduledJob {
 
 export interface ReplicaRestore {
   write(chunk: Uint8Array): void;
-  /**
-   * Replaces the state. True: the new state also covers topic messages from other brokers that this replica has not
-   * applied.
-   */
-  finish(): boolean;
+  /** Replaces the state. */
+  finish(): void;
 }
 
 /**
@@ -141,11 +138,9 @@ export class Replica {
       write: (chunk) => reader.write(chunk),
       finish: () => {
         const state = reader.finish();
-        const hasMissed = state.links.hasSeenSince(this.#state.links);
         state.links.continueHistory(this.#state.links, state.applied);
         this.#state = state;
         this.#commands = new StateCommands(state, this.#names, this.#rules);
-        return hasMissed;
       },
     };
   }
@@ -216,7 +211,7 @@ export class Replica {
 
   /** True if the broker has ever had links to other logical brokers. */
   get hasLinked(): boolean {
-    return this.#state.links.self.broker !== '';
+    return this.#state.links.hasLinked;
   }
 
   /**

@@ -1,6 +1,5 @@
 import { Broker, defaultBrokerOptions, defaultPolicy } from '@lockstep/core';
 import type { StreamRules } from '@lockstep/core';
-import type { NodeId } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
@@ -51,7 +50,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
       const state = openedLog()?.disk.state;
       return state?.pressure === 'hard' ? state.reason : null;
     },
-    isGone: (node) => log().dead.has(node as NodeId),
+    servingNodes: () => [options.node, ...(openedLog()?.otherStateHolders ?? [])],
     topicBacklogBytesMax: options.limits.topicBacklogBytes,
   });
 }

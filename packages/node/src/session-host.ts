@@ -325,6 +325,8 @@ export class SessionHost implements BrokerPort {
     const clients = this.sessions.outboxes.size;
     if (clients === 0) return;
     logger.warn(`${reason} for ${masterWaitMs} ms: closed the client connections`, { clients });
+    this.#broker.edge.closeTopicSubscribers(reason, this.#effects);
+    this.#runTurn();
     this.sessions.closeAll();
   }
 

@@ -1,11 +1,9 @@
 import type { SessionId } from '@lockstep/kernel';
-import { advisoryPrefix } from '../model/advisories/fact.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
-import { isComposite, splitComposite } from '../model/destinations/composite.ts';
-import type { SubscriptionDetails } from '../model/status.ts';
+import { isComposite } from '../model/destinations/composite.ts';
 import { InFlightTransaction, InFlightSettlements } from './in-flight-commands.ts';
 import type { InFlightCommand } from './in-flight-commands.ts';
 import type { ProposalStream } from './proposal-stream.ts';
@@ -25,7 +23,9 @@ type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
 type OwnRequest = Extract<Request, { type: 'own' }>;
 type CommitRequest = Extract<Request, { type: 'commit' }>;
+type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 
+const noSends: readonly PendingTopicSend[] = [];
 const noSettlements: SettledMessages = { groups: [], inMemory: [] };
 
 /** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
@@ -109,11 +109,13 @@ export class EdgeSessions {
     while (outstanding.number <= through) {
       const { number, unit, session, token } = outstanding;
       outstanding.shift();
-      if (unit !== null) this.#completeUnit(number, unit, refusal === null, parts);
+      const sends = unit === null ? noSends : this.#completeUnit(number, unit, refusal === null, parts);
       if (session === null) continue;
       session.applied++;
       if (refusal !== null) session.isRefused = true;
-      if (!session.hasEnded) effects.push(reply(session, token, refusal));
+      // The RECEIPT of a transaction also covers its topic messages.
+      if (sends.length > 0) this.#publish(sends, session, token, true);
+      else this.#reply(session, token, refusal, effects);
       for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
         this.#runStep(session, step, effects);
     }
@@ -137,15 +139,11 @@ export class EdgeSessions {
     }
   }
 
-  /**
-   * Topic messages may be missing, and none can be identified. Abandons all sessions with subscriptions other than to
-   * advisories.
-   */
-  abandonSubscribers(topics: readonly SubscriptionDetails[], effects: BrokerEffect[]): void {
-    for (const { session: id, destination } of topics) {
-      const session = this.#sessions.get(id);
-      const isConcerned = splitComposite(destination).some((part) => !part.startsWith(advisoryPrefix));
-      if (session !== undefined && isConcerned) this.#abandon(session, effects);
+  /** Closes the sessions of topic subscriptions that may have missed messages. */
+  closeSubscribers(consumers: readonly TopicSubscription[], reason: string, effects: BrokerEffect[]): void {
+    for (const { session, destination } of consumers) {
+      const message = `the subscription to ${destination} may have missed messages: ${reason}`;
+      this.#close(session, 'missed-messages', message, effects);
     }
   }
 
@@ -162,12 +160,8 @@ export class EdgeSessions {
 
   /** Closes the session of a topic subscription that is too slow. */
   closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
-    const session = this.#sessions.get(consumer.session);
-    if (session === undefined) return;
     const message = `${consumer.backlogBytes} bytes wait for subscription ${consumer.subscription} to a topic: it does not keep up`;
-    effects.push({ type: 'closeSession', session: session.id, code: 'slow-consumer', message });
-    this.#endSession(session, 'clean');
-    this.#closed.add(session.id);
+    this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
   /** Another session was granted the client-id while this node was detached. */
@@ -188,11 +182,13 @@ export class EdgeSessions {
   completePublications(number: number, refusal: Refusal | null, effects: BrokerEffect[]): void {
     const { publications } = this.#stream;
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
-      const { session, token } = next;
-      if (session === null) continue;
+      const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
+      // The rest of its transaction has taken effect, so neither a RECEIPT nor a refusal would be true.
+      if (isRefused && isCommitted && !session.hasEnded) this.#abandon(session, effects);
+      if (token === null) continue;
       if (isRefused) session.isRefused = true;
-      if (!session.hasEnded) effects.push(reply(session, token, isRefused ? refusal : null));
+      this.#reply(session, token, isRefused ? refusal : null, effects);
     }
   }
 
@@ -326,7 +322,7 @@ export class EdgeSessions {
       case 'publish':
         if (session.isRefused) this.#reply(session, token, predecessorRefused(), effects);
         else if (step.sends.length === 0) this.#reply(session, token, null, effects);
-        else this.#publish(step.sends, session, token);
+        else this.#publish(step.sends, session, token, false);
         return;
       case 'subscribe':
         if (!session.hasEnded) {
@@ -343,11 +339,10 @@ export class EdgeSessions {
     }
   }
 
-  /** Publishes the messages; the last one answers the request. `session` null: no client waits. */
-  #publish(sends: readonly PendingTopicSend[], session: EdgeSession | null, token: number): void {
-    for (const [index, send] of sends.entries()) {
-      this.#stream.publish(send, index === sends.length - 1 ? session : null, token);
-    }
+  /** Publishes the messages; the last one answers the request. */
+  #publish(sends: readonly PendingTopicSend[], session: EdgeSession, token: number, isCommitted: boolean): void {
+    for (const [index, send] of sends.entries())
+      this.#stream.publish(send, { session, token: index === sends.length - 1 ? token : null, isCommitted });
   }
 
   /** Returns the session's unacknowledged messages. Messages that it sent still take effect in their turn. */
@@ -365,18 +360,34 @@ export class EdgeSessions {
     this.#closed.add(session.id);
   }
 
-  #completeUnit(number: number, unit: InFlightCommand, accepted: boolean, parts: readonly TransactionPart[]): void {
+  #close(id: SessionId, code: CloseSession['code'], message: string, effects: BrokerEffect[]): void {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return;
+    effects.push({ type: 'closeSession', session: id, code, message });
+    this.#endSession(session, 'clean');
+    this.#closed.add(id);
+  }
+
+  /** Returns the topic messages of a transaction that has taken effect. */
+  #completeUnit(
+    number: number,
+    unit: InFlightCommand,
+    accepted: boolean,
+    parts: readonly TransactionPart[],
+  ): readonly PendingTopicSend[] {
     this.#stream.release(unit);
     if (unit instanceof InFlightSettlements || unit instanceof InFlightTransaction) {
       this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state());
     }
-    if (!(unit instanceof InFlightTransaction)) return;
-    if (!accepted) return returnToConsumers(unit.inMemory, this.#consumers);
-    const sends = unit.topicSends.map(({ send, part }) => {
+    if (!(unit instanceof InFlightTransaction)) return noSends;
+    if (!accepted) {
+      returnToConsumers(unit.inMemory, this.#consumers);
+      return noSends;
+    }
+    this.#consumers.settleInMemory(unit.inMemory);
+    return unit.topicSends.map(({ send, part }) => {
       return part === null ? send : { ...send, stored: parts[part]?.position ?? 0 };
     });
-    this.#publish(sends, null, 0);
-    this.#consumers.settleInMemory(unit.inMemory);
   }
 
   #reply(session: EdgeSession, token: number, refusal: Refusal | null, effects: BrokerEffect[]): void {

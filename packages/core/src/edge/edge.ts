@@ -227,17 +227,21 @@ export class Edge {
 
   /**
    * A snapshot has replaced the state. Sessions with requests that it covers are abandoned, because their outcome is
-   * unknown; if the epoch is not open in it, all sessions are. `hasMissed`: it also covers topic messages from other
-   * brokers, which are not sent again.
+   * unknown; if the epoch is not open in it, all sessions are. It does not show which topic messages it skips.
    */
-  handleRestored(state: EdgeState, hasMissed: boolean, effects: BrokerEffect[]): void {
+  handleRestored(state: EdgeState, effects: BrokerEffect[]): void {
     this.#parts.state = state;
-    const { multiQueue, stream: own, sessions, topics } = this.#parts;
+    const { multiQueue, stream: own, sessions } = this.#parts;
+    this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
     const stream = state.streams.get(this.#options.node);
     this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
     if (stream !== undefined && stream.epoch === own.epoch) sessions.abandonSkipped(stream.number, effects);
-    if (hasMissed) sessions.abandonSubscribers(topics.describe(null), effects);
+  }
+
+  /** Ends the sessions that subscribe to topics, with an ERROR that says why they may miss messages. */
+  closeTopicSubscribers(reason: string, effects: BrokerEffect[]): void {
+    this.#parts.sessions.closeSubscribers(this.#parts.topics.subscribers(), reason, effects);
   }
 
   /**

@@ -103,7 +103,9 @@ export class MasterAttachment {
     const waiting = this.#inbox;
     this.#inbox = new Fifo();
     for (let message = waiting.shift(); message !== undefined; message = waiting.shift()) {
-      // No master repeats these messages.
+      // The messages behind it would overtake those in the log. They are unconfirmed, so they come again.
+      if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
+      // Below feature level 3, no master repeats these messages.
       if (message.type === 'publish') topicMessages.publish(message, true);
       else if (message.type === 'published') sessions.completePublications(message.number, message.refusal, effects);
     }
@@ -194,6 +196,8 @@ export class MasterAttachment {
         return;
       case 'publish':
         return this.#parts.topicMessages.publish(message, owned);
+      case 'confirm':
+        return this.#parts.outbox.send({ type: 'confirmed', number: message.number });
       case 'published':
         return sessions.completePublications(message.number, message.refusal, effects);
       case 'interested':
@@ -214,7 +218,7 @@ export class MasterAttachment {
   }
 
   #handleAttached({ applied, number, windowBytes, leaseExpired }: Attached, effects: BrokerEffect[]): void {
-    const { consumers, sessions, localCopies } = this.#parts;
+    const { state, consumers, sessions, topics, localCopies } = this.#parts;
     this.#phase = 'attached';
     sessions.setMemoryFull(false);
     this.#attachedAt = applied;
@@ -223,6 +227,8 @@ export class MasterAttachment {
     if (leaseExpired) {
       consumers.expireLease();
       sessions.registerOwnersAgain();
+      const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
+      if (state.links.hasLinked) sessions.closeSubscribers(topics.subscribers(), reason, effects);
     }
     consumers.handleAttached(number);
     for (const request of this.#answeredByAttachment.splice(0)) answer(request, null, effects);
@@ -263,6 +269,7 @@ export class MasterAttachment {
   /** The stream is void, and so are its requests in flight. All sessions are abandoned. */
   #reset(effects: BrokerEffect[]): void {
     const { stream, consumers, sessions, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
+    sessions.closeSubscribers(topics.subscribers(), 'the master has ended the sessions of this node', effects);
     sessions.abandonAll(effects);
     consumers.clear();
     topics.clear();

@@ -4,19 +4,26 @@ import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
 
+/** The request from which a topic message comes. */
+export interface PublishRequest {
+  readonly session: EdgeSession;
+  /** Answered when the message is complete; null: a later message answers the request. */
+  readonly token: number | null;
+  /** The request is a transaction that has taken effect in the log. */
+  readonly isCommitted: boolean;
+}
+
 /** A topic message in flight to the master. */
 export interface PendingPublication extends PublishedMessage {
   readonly message: Message;
   readonly from: SessionKey;
   readonly sender: string;
-  /** Session whose request is answered when the master has published the message; null: no client waits. */
-  readonly session: EdgeSession | null;
-  readonly token: number;
+  readonly request: PublishRequest;
   /** Last number of the node's proposal stream when the message was published. */
   readonly after: number;
 }
 
-/** This node's topic messages that the master has not published yet, ordered by number. */
+/** This node's topic messages that are not complete yet, ordered by number. */
 export class PendingPublications {
   #waiting = new Fifo<PendingPublication>();
   #lastNumber = 0;
@@ -36,17 +43,11 @@ export class PendingPublications {
   }
 
   /** `epoch`: epoch of the node's stream; `after`: its last number. */
-  add(
-    epoch: number,
-    after: number,
-    send: PendingTopicSend,
-    session: EdgeSession | null,
-    token: number,
-  ): PendingPublication {
+  add(epoch: number, after: number, send: PendingTopicSend, request: PublishRequest): PendingPublication {
     const number = ++this.#lastNumber;
     const { destination, timestampMs, from, sender, stored } = send;
     const message = toTopicDelivery(epoch, number, send);
-    const publication = { number, stored, destination, timestampMs, message, from, sender, session, token, after };
+    const publication = { number, stored, destination, timestampMs, message, from, sender, request, after };
     this.#waiting.push(publication);
     this.#bytes += messageBytes(message);
     return publication;

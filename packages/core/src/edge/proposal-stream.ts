@@ -16,7 +16,7 @@ import { InFlightTransaction, InFlightCommands, InFlightSettlements } from './in
 import type { CommittedTopicSend, InFlightCommand } from './in-flight-commands.ts';
 import type { QueueCapacity } from './queue-capacity.ts';
 import { PendingPublications } from './pending-publications.ts';
-import type { PendingPublication } from './pending-publications.ts';
+import type { PendingPublication, PublishRequest } from './pending-publications.ts';
 import type { MemoryGroup } from '../stream/messages.ts';
 import type { InFlightSettlementGroup } from './queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
@@ -168,9 +168,9 @@ export class ProposalStream {
     });
   }
 
-  /** Publishes a topic message, whose bytes must not change. `session` null: no client waits for an answer. */
-  publish(send: PendingTopicSend, session: EdgeSession | null, token: number): void {
-    this.#sendPublication(this.publications.add(this.#epoch, this.#lastNumber, send, session, token));
+  /** Publishes a topic message, whose bytes must not change. */
+  publish(send: PendingTopicSend, request: PublishRequest): void {
+    this.#sendPublication(this.publications.add(this.#epoch, this.#lastNumber, send, request));
   }
 
   /** Copies the messages for topics. Topics that receive the same message share one copy. */
@@ -254,7 +254,7 @@ export class ProposalStream {
     this.#arena.release();
   }
 
-  #sendPublication({ session: _, token: __, after: ___, ...publication }: PendingPublication): void {
+  #sendPublication({ request: _, after: __, ...publication }: PendingPublication): void {
     this.#outbox.send({ type: 'publish', ...publication });
   }
 

@@ -33,7 +33,7 @@ const outcomes = (['ack', 'requeue', 'dead-letter', 'discard', 'return'] as cons
 export interface QueueLookup {
   readonly applied: number;
   readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'ownersOf'>;
-  readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand'>;
+  readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
   readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
   /** `filledQueues`: null if no subscription needs them. */
   readonly messages: Pick<MessageStore, 'filledQueues'>;

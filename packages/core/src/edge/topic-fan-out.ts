@@ -12,7 +12,7 @@ import { TopicSubscription } from './topic-subscription.ts';
 import type { TopicConsumerOptions } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
 
-/** Once this many streams are remembered, closed ones are forgotten. */
+/** Once this many streams are remembered, the oldest closed ones are forgotten. */
 const epochsKept = 64;
 
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
@@ -71,16 +71,21 @@ export class TopicFanOut {
   }
 
   /**
-   * True if the message arrives for the first time. A new master may repeat messages that the last one has published.
+   * True if the message arrives for the first time. The log and a new master may repeat forwarded messages.
    */
   isNew(epoch: number, number: number, isOpen: (epoch: number) => boolean): boolean {
     const had = this.#lastNumbers.get(epoch);
     if (had !== undefined && number <= had) return false;
     if (had === undefined && this.#lastNumbers.size >= epochsKept) {
-      for (const old of this.#lastNumbers.keys()) if (!isOpen(old)) this.#lastNumbers.delete(old);
+      for (const old of this.#lastNumbers.keys())
+        if (this.#lastNumbers.size >= epochsKept && !isOpen(old)) this.#lastNumbers.delete(old);
     }
     this.#lastNumbers.set(epoch, number);
     return true;
+  }
+
+  get isEmpty(): boolean {
+    return this.#topics.size === 0;
   }
 
   /** True if the topic has a subscriber on this node. */
@@ -135,6 +140,12 @@ export class TopicFanOut {
   /** Removes and returns the consumers that had a backlog when they were last served. */
   takeBehind(): readonly TopicSubscription[] {
     return this.#behind.length === 0 ? this.#behind : this.#behind.splice(0);
+  }
+
+  /** Returns the subscriptions to other topics than advisories. */
+  subscribers(): readonly TopicSubscription[] {
+    const isAdvisory = (topic: string): boolean => topic.startsWith(advisoryPrefix);
+    return [...this.#topics].flatMap(([topic, consumers]) => (isAdvisory(topic) ? [] : [...consumers]));
   }
 
   /** Ends all subscriptions. */

@@ -5,7 +5,7 @@ import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
 import type { BrokerOptions } from '../model/options.ts';
-import type { PublishedMessage, TopicInterest } from '../stream/messages.ts';
+import type { TopicInterest } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 
@@ -53,16 +53,6 @@ export class Advisories {
     const message = advisoryOf({ ...fact, timestampMs, master: node });
     const published = { epoch: epoch(), number: ++this.#number, stored: 0, destination, timestampMs, message };
     for (const connection of receivers) connection.send({ type: 'publish', ...published });
-  }
-
-  /**
-   * Publishes a message that no client of this broker sent, in the same series, to local subscribers of its topic. Its
-   * bytes must not change afterwards.
-   */
-  publishMessage({ destination, timestampMs, message }: Omit<PublishedMessage, 'number' | 'stored'>): void {
-    const published = { ...this.nextId(), stored: 0, destination, timestampMs, message };
-    for (const connection of this.#ports.topics.findConnections(destination))
-      connection.send({ type: 'publish', ...published });
   }
 
   /** Returns the id of a message that only this master has. */

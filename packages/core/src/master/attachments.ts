@@ -35,8 +35,8 @@ export class Attachments {
   readonly #memory: MemoryMessages;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
-   * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, or have
-   * clients with temporary queues. Taken from the state when the mastership began.
+   * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
+   * clients with temporary queues, or subscribers whose topics other brokers must keep sending. Taken from the state when the mastership began.
    */
   readonly #awaited = new Map<number, Awaited>();
 
@@ -46,13 +46,15 @@ export class Attachments {
     dispatcher: Dispatcher,
     marks: ConsumerMarks,
     memory: MemoryMessages,
+    servingNodes: readonly string[],
   ) {
     this.#memory = memory;
     this.#rules = rules;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
-      if (queues.size + owners.size > 0) this.#awaited.set(epoch, { node, marks: queues });
+      const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
+      if (queues.size + owners.size > 0 || mayHaveDemand) this.#awaited.set(epoch, { node, marks: queues });
     }
   }
 

@@ -1,7 +1,5 @@
-import type { MasterMessage } from '../stream/messages.ts';
+import type { Publication } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
-
-type Publication = Extract<MasterMessage, { type: 'publish' }>;
 
 /**
  * How long messages are kept for a node, milliseconds. A node that attaches later has usually closed its client
@@ -17,7 +15,8 @@ export interface EarlyPublicationsOptions {
 /**
  * Keeps topic messages that a master forwards while nodes are not attached: after its start, and when the connection
  * to a node is lost. These nodes have subscribers that were connected all the time; they receive these messages in
- * order when they attach. A node ignores messages that it has received before.
+ * order when they attach. A node ignores messages that it has received before. Only used below feature level 3, where
+ * the log can't supply them.
  */
 export class EarlyPublications {
   readonly #options: EarlyPublicationsOptions;

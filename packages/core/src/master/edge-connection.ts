@@ -10,10 +10,14 @@ export class EdgeConnection {
   lastAttachedNode: AttachedNode | null = null;
   /** The node sent an invalid message: nothing is accepted from it before it attaches again. */
   isBroken = false;
+  /** The last topic message that the node has confirmed or gets from the log: see `TopicDistribution`. */
+  confirmed = 0;
   readonly #waiting = new Fifo<NodeMessage>();
   #messages: MasterMessage[] = [];
   /** Number of its clients' subscriptions by topic or queue pattern. */
   readonly topics: Map<string, number> = new Map();
+  /** Its topics when it was last attached. Other brokers keep sending their messages until its lease expires. */
+  readonly formerTopics: Set<string> = new Set();
 
   constructor(node: string) {
     this.node = node;

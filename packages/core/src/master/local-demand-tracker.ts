@@ -28,7 +28,8 @@ export class LocalDemandTracker {
     this.#dispatcher = dispatcher;
     this.#topicDispatcher = topicDispatcher;
     this.#connections = connections;
-    for (const connection of connections()) for (const topic of connection.topics.keys()) this.#changed.add(topic);
+    for (const { topics, formerTopics } of connections())
+      for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const { topic } of state.bindings.all()) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
     this.#recordChanges();
@@ -54,7 +55,8 @@ export class LocalDemandTracker {
   demandFor(destination: string): LocalDemand | null {
     if (destination.startsWith('/topic/')) {
       const bound = [...this.#state.bindings.of(destination)].some(({ topic }) => topic === destination);
-      if (!bound && this.#countSubscribers(destination) === 0) return null;
+      const isAwaited = [...this.#connections()].some(({ formerTopics }) => formerTopics.has(destination));
+      if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) return null;
       return { credit: null, durable: bound, selectors: null };
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where

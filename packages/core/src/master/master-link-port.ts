@@ -37,6 +37,7 @@ import { ReceivedDeliveryCounts } from './received-delivery-counts.ts';
 import { RemoteBacklogs } from './remote-backlogs.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { TopicDistribution } from './topic-distribution.ts';
 import type { TopicRouter } from './topic-router.ts';
 
 export interface MasterLinkPortParts {
@@ -49,6 +50,7 @@ export interface MasterLinkPortParts {
   readonly limits: StoreLimits;
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
+  readonly distribution: TopicDistribution;
   readonly connections: () => Iterable<EdgeConnection>;
   /** Nodes that may have consumers and have yet to attach. */
   readonly awaited: () => readonly string[];
@@ -64,8 +66,6 @@ export interface MasterLinkPortParts {
 
 /** Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
-/** After this time, nodes that have not attached are no longer awaited, milliseconds. */
-const awaitNodesMs = 10_000;
 
 /**
  * The master's port for links to other brokers. It is created when the first link asks for it, so that a broker without
@@ -82,7 +82,6 @@ export class MasterLinkPort implements LinkPort {
   readonly #records: MasterRecordReader;
   readonly #deliveryCounts: ReceivedDeliveryCounts;
   readonly #changes: LinkChanges;
-  readonly #startedMs: number;
   #remoteDemand: RemoteDemandSource | null = null;
   #unstored: ForwardedMessage[] = [];
   #linkConsumers: LinkConsumers | null = null;
@@ -96,7 +95,6 @@ export class MasterLinkPort implements LinkPort {
     this.#state = state;
     this.startPosition = startPosition;
     this.now = parts.now;
-    this.#startedMs = this.now();
     this.#changes = { forwards: new Set(state.links.forwards.keys()), missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
@@ -127,13 +125,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   get isComplete(): boolean {
-    if (this.now() - this.#startedMs >= awaitNodesMs) return true;
-    if (this.#parts.awaited().length > 0) return false;
-    const attached = new Set<string>();
-    for (const connection of this.#parts.connections())
-      if (connection.attachedNode !== null) attached.add(connection.node);
-    const { isGone } = this.#parts.options;
-    return [...this.#state.streams.keys()].every((node) => attached.has(node) || isGone(node));
+    return this.#parts.awaited().length === 0;
   }
 
   bound(link: string): BoundSeries<BoundCopy> | null {
@@ -287,12 +279,15 @@ export class MasterLinkPort implements LinkPort {
   }
 
   deliverUnstored({ destination, timestampMs, path, deliveries = 0, ...message }: ForwardedMessage): void {
-    const { advisories, memory, topicDispatcher } = this.#parts;
-    if (isTopic(destination))
-      return advisories.publishMessage({ destination, timestampMs, message: copyMessage(message) });
+    const { advisories, memory, topicDispatcher, distribution } = this.#parts;
+    const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
+    if (isTopic(destination)) {
+      const publication = { type: 'publish', ...received } as const;
+      // A node of an earlier version drops a message that an advisory has overtaken.
+      return distribution.isConfirmed ? distribution.add(publication) : topicDispatcher.publish(publication, false);
+    }
     if (this.#isAbandoned(destination)) return undefined;
-    const way = { path, arrivedMs: this.now() };
-    const added = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message), way };
+    const added = { ...received, way: { path, arrivedMs: this.now() } };
     memory.add(added, deliveries);
     topicDispatcher.announceMemoryMessage(destination);
     return undefined;

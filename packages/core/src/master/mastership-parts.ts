@@ -32,6 +32,7 @@ import { StoreLimits } from './store-limits.ts';
 import { StreamProposals } from './stream-proposals.ts';
 import { TopicBacklogs } from './topic-backlogs.ts';
 import { TopicDispatcher } from './topic-dispatcher.ts';
+import { TopicDistribution } from './topic-distribution.ts';
 
 /** `timers` are cancelled when the mastership ends; due ones run before `flush`. */
 export interface MastershipPorts {
@@ -76,6 +77,14 @@ export function createMastershipParts(
   };
   const canDispatch = (queue: string): boolean => attachments.canDispatch(queue);
   const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
+  const distribution = new TopicDistribution({
+    state,
+    options,
+    proposer,
+    timers,
+    topicDispatcher,
+    connections: byNode,
+  });
   const epoch = (): number => starts.startPosition ?? 0;
   const advisories = new Advisories({ node, advisoryOf, topics: topicDispatcher, now, connections, epoch });
   const dispatchLimits = {
@@ -88,11 +97,11 @@ export function createMastershipParts(
   const settlements = new MasterSettlements(proposer, dispatcher, names);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer);
-  const attachments = new Attachments(state, rules, dispatcher, marks, memory);
+  const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes());
   const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const shared = {
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
-    ...{ topicDispatcher, connections, advisories },
+    ...{ topicDispatcher, distribution, connections, advisories },
   };
   const topicBacklogs = new TopicBacklogs({
     ...shared,
@@ -107,7 +116,7 @@ export function createMastershipParts(
   const timekeeping = new Timekeeping({ ...shared, ...timed });
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
-    ...{ limits, topicDispatcher, topicBacklogs, advisories, timekeeping },
+    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping },
     proposals: new StreamProposals(rules, proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
       send: (name, message) => connectionOf(name).send(message),

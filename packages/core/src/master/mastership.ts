@@ -75,7 +75,7 @@ export class Mastership {
     return this.#parts.timekeeping;
   }
 
-  /** Nodes that may hold messages from an earlier master and have not attached to this one. */
+  /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
   get awaited(): readonly string[] {
     return this.#parts.attachments.awaited;
   }
@@ -140,6 +140,7 @@ export class Mastership {
     const connection = attachedNode === undefined ? undefined : this.#parts.connections.get(attachedNode.node);
     if (attachedNode === undefined || connection?.lastAttachedNode !== attachedNode) return;
     this.#parts.advisories.handleDetached(connection);
+    this.#parts.topicDispatcher.forgetFormerTopics(connection);
     connection.lastAttachedNode = null;
   }
 
@@ -160,7 +161,7 @@ export class Mastership {
     if (this.#parts.starts.startPosition === null && !this.#proposeStart()) return;
     this.#parts.leaseExpiry.propose();
     for (const connection of [...this.#waiting]) this.#processWaiting(connection);
-    this.#parts.topicBacklogs.flush();
+    this.#parts.topicBacklogs.flush(dispatch);
     this.#parts.clientIds.grantFree();
     this.#parts.marks.flush();
     this.#parts.timekeeping.runPeriodic();

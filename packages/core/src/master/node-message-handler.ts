@@ -18,6 +18,7 @@ import type { SendLimits } from './send-limits.ts';
 import type { ProposalAcceptance, StreamProposals } from './stream-proposals.ts';
 import type { TopicBacklogs } from './topic-backlogs.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { TopicDistribution } from './topic-distribution.ts';
 
 /** The parts of the mastership to which messages go. */
 export interface NodeMessageHandlerParts {
@@ -29,6 +30,7 @@ export interface NodeMessageHandlerParts {
   readonly proposals: StreamProposals;
   readonly topicBacklogs: TopicBacklogs;
   readonly topicDispatcher: TopicDispatcher;
+  readonly distribution: TopicDistribution;
   readonly advisories: Advisories;
   readonly clientIds: ClientIds;
   readonly memory: MemoryMessages;
@@ -90,6 +92,9 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'publish':
         return this.#parts.topicBacklogs.receiver.receive(attachedNode, message);
+      case 'confirmed':
+        connection.confirmed = Math.max(connection.confirmed, message.number);
+        return 'accepted';
       case 'sync':
         connection.send({ type: 'synced', number: message.number, applied: this.#parts.state.applied });
         return 'accepted';
@@ -161,6 +166,7 @@ export class NodeMessageHandler {
       else this.#parts.topicDispatcher.updatePatternInterest(connection, interest, this.#parts.state.queues.values());
     }
     this.#parts.topicDispatcher.handleAttached(connection);
+    this.#parts.distribution.handleAttached(connection);
     this.#parts.advisories.handleAttached(connection);
     this.#parts.topicBacklogs.consumers.resume(connection, attachedNode, message.consumers);
     this.#parts.clientIds.resume(attachedNode, message.consumers);

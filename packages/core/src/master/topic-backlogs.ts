@@ -16,6 +16,7 @@ import type { MemoryMessages } from './memory-messages.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { TopicDistribution } from './topic-distribution.ts';
 import { TopicReceiver } from './topic-receiver.ts';
 import { TopicRetention } from './topic-retention.ts';
 import { TopicRouter } from './topic-router.ts';
@@ -34,6 +35,7 @@ export interface TopicBacklogsParts {
   readonly settlements: MasterSettlements;
   readonly limits: StoreLimits;
   readonly topicDispatcher: TopicDispatcher;
+  readonly distribution: TopicDistribution;
   readonly memory: MemoryMessages;
   /** Nodes that may have consumers of the queue and have yet to attach. */
   readonly awaitedFor: (queue: string) => readonly string[];
@@ -53,8 +55,7 @@ export class TopicBacklogs {
   readonly #declared: DeclaredQueues;
 
   constructor(parts: TopicBacklogsParts) {
-    const { state, names, options, proposer, timers, now, dispatcher, settlements, limits, topicDispatcher, memory } =
-      parts;
+    const { state, names, options, proposer, timers, now, dispatcher, settlements, limits } = parts;
     const { policyOf, filterOf } = options;
     const changes = new BindingChanges(state, proposer, settlements, now);
     this.changes = changes;
@@ -64,16 +65,7 @@ export class TopicBacklogs {
       const jobs = options.jobsEndedBy(message);
       return jobs === null ? null : new JobRemoval(jobs, { state, dispatcher, names, proposer });
     };
-    this.receiver = new TopicReceiver(
-      state,
-      proposer,
-      limits,
-      this.router,
-      topicDispatcher,
-      memory,
-      this.#retention,
-      removeJobs,
-    );
+    this.receiver = new TopicReceiver({ ...parts, router: this.router, retention: this.#retention, removeJobs });
     const isUsed = (queue: string): boolean =>
       dispatcher.countConsumers(queue).consumers > 0 || parts.awaitedFor(queue).length > 0;
     this.#declared = new DeclaredQueues({ state, changes, isUsed, isAttached: parts.isAttached });
@@ -90,9 +82,9 @@ export class TopicBacklogs {
     this.#idle = new IdleBindingExpiry({ state, changes, policyOf, now, timers, isUsed, idleFromMs: parts.idleFromMs });
   }
 
-  /** Ends a turn. */
-  flush(): void {
-    this.receiver.flush();
+  /** Ends a turn. `mayForward`: a majority has answered recently. */
+  flush(mayForward: boolean): void {
+    this.receiver.flush(mayForward);
     this.#retention.flush();
     this.changes.flush();
     this.#declared.flush();

@@ -2,12 +2,9 @@ import { matchesAdvisories } from '../model/advisories/fact.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
 import type { Queue } from '../state/queue.ts';
-import type { NodeMessage, TopicInterest } from '../stream/messages.ts';
+import type { Publication, TopicInterest } from '../stream/messages.ts';
 import type { EarlyPublications } from './early-publications.ts';
-import { copyMessage } from '../model/copy-bytes.ts';
 import type { EdgeConnection } from './edge-connection.ts';
-
-type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 /**
  * Tracks the nodes' subscriptions. Each topic message is sent once to every attached node with matching subscribers,
@@ -19,7 +16,7 @@ export class TopicDispatcher {
    * Receives every message that is not stored, for other brokers; it must copy the bytes to keep them. Null: there are
    * no links.
    */
-  onUnstored: ((message: Pick<Publish, 'destination' | 'timestampMs' | 'message'>) => void) | null = null;
+  onUnstored: ((message: Pick<Publication, 'destination' | 'timestampMs' | 'message'>) => void) | null = null;
   /** Destinations whose subscriptions have changed; the reader clears the set. Null: not recorded. */
   changedDestinations: Set<string> | null = null;
   /** The number of subscriptions to advisories. */
@@ -60,13 +57,23 @@ export class TopicDispatcher {
 
   /** Handles a node that has attached with all its subscriptions. */
   handleAttached(connection: EdgeConnection): void {
+    this.forgetFormerTopics(connection);
     this.#early.sendKept(connection, (destination) => this.findConnections(destination).has(connection));
   }
 
   /** Handles a node that is gone or attaches again. */
   removeNode(connection: EdgeConnection): void {
     if (connection.topics.size > 0) this.#early.expect(connection.node);
-    for (const topic of [...connection.topics.keys()]) this.updateInterest(connection, { topic, consumers: 0 });
+    for (const topic of [...connection.topics.keys()]) {
+      connection.formerTopics.add(topic);
+      this.updateInterest(connection, { topic, consumers: 0 });
+    }
+  }
+
+  /** Handles a node that has reported its subscriptions, or whose lease has expired. */
+  forgetFormerTopics({ formerTopics }: EdgeConnection): void {
+    for (const topic of formerTopics) this.changedDestinations?.add(topic);
+    formerTopics.clear();
   }
 
   /** Advisories have a subscriber. */
@@ -79,16 +86,10 @@ export class TopicDispatcher {
     return this.#connections.find(destination);
   }
 
-  /** `epoch`: identifies the stream of the message's node. `owned`: the message's bytes do not change afterwards. */
-  publish(epoch: number, { number, stored, destination, timestampMs, message }: Publish, owned: boolean): void {
-    if (stored === 0) this.onUnstored?.({ destination, timestampMs, message });
-    const connections = this.#connections.find(destination);
-    const { isKeeping } = this.#early;
-    if (connections.size === 0 && !isKeeping) return;
-    const copy = owned ? message : copyMessage(message);
-    const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message: copy } as const;
-    for (const connection of connections) connection.send(publication);
-    if (isKeeping) this.#early.keep(publication);
+  /** Sends a message whose bytes do not change. `keep`: absent nodes get it later (`EarlyPublications`). */
+  publish(publication: Publication, keep: boolean): void {
+    for (const connection of this.#connections.find(publication.destination)) connection.send(publication);
+    if (keep && this.#early.isKeeping) this.#early.keep(publication);
   }
 }
 

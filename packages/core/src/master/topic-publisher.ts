@@ -1,15 +1,18 @@
+import { Fifo } from '../model/fifo.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { MasterMessage, NodeMessage, SessionKey } from '../stream/messages.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
-/** A topic message that waits for the log, or behind another that does. Its bytes belong to the mastership. */
+/** A message that is not complete, or waits behind another. Its bytes belong to the mastership. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: it is complete, and waits only for earlier ones. */
+  /** Null: no subscriber gets it. */
   message: Publish | null;
-  /** Log position of its record; 0: no queue receives it. Null: not decided yet. */
-  position: number | null;
+  /** Log position of its record; 0: no queue receives it. */
+  position: number;
+  /** It is complete when this message of the `TopicDistribution` is. Infinity: not decided yet. */
+  completeWith: number;
   refusal: Refusal | null;
 }
 
@@ -24,8 +27,8 @@ export class TopicPublisher {
   /** The node has yet to be told the latter number. */
   #hasNews = false;
   /** In order. */
-  readonly waiting: WaitingPublication[] = [];
-  /** The number of leading messages whose position is decided. */
+  readonly waiting: Fifo<WaitingPublication> = new Fifo();
+  /** The number of leading messages that are decided. */
   decidedCount = 0;
   readonly #refusedSessions = new Set<SessionKey>();
   /** Refusals by number. The node must learn of them before it learns of later results. */

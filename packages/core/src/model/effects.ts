@@ -79,7 +79,7 @@ export type Effect =
   | {
       readonly type: 'closeSession';
       readonly session: SessionId;
-      readonly code: 'slow-consumer';
+      readonly code: 'slow-consumer' | 'missed-messages';
       readonly message: string;
     };
 

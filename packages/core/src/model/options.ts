@@ -71,8 +71,8 @@ export interface BrokerOptions {
    * master for each message.
    */
   readonly sendsRefused: () => string | null;
-  /** True if the node's process has ended, and its clients' connections with it. */
-  readonly isGone: (node: string) => boolean;
+  /** The members that may serve clients: all except witnesses. */
+  readonly servingNodes: () => readonly string[];
   /** Maximum backlog of a topic subscription beyond its window, before its session is closed as a slow consumer. */
   readonly topicBacklogBytesMax: number;
   /** Maximum size of a message's header block and body. */
@@ -113,7 +113,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   indexBytesMax: 1024 * 1024 * 1024,
   memoryBytesMax: 64 * 1024 * 1024,
   sendsRefused: () => null,
-  isGone: () => false,
+  servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,
   messageBytesMax: 16 * 1024 * 1024,
   commandBytesMax: 32 * 1024 * 1024,

@@ -8,6 +8,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
+import { duplicateKey } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
@@ -17,6 +18,9 @@ import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { MissingCounter, Settler } from './settler.ts';
 import type { TransactionPart } from './transaction-parts.ts';
+
+/** More than clients have without a RECEIPT when their node fails. */
+const committedTopicIdsMax = 20_000;
 
 /**
  * Applies the commands that add and settle messages, one by one, in transactions or as an import. `stream` is that of a
@@ -91,11 +95,20 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#settler);
     for (const part of parts) {
       const { destination, timestampMs, attributes } = part;
-      if (attributes === null || this.#isFirst(destination, timestampMs, attributes))
+      if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
-      else this.#state.messages.release(part.position);
+        if (stream !== null) this.#recordTopicId(stream.epoch, part);
+      } else this.#state.messages.release(part.position);
     }
     return true;
+  }
+
+  #recordTopicId(epoch: number, { destination, position, attributes }: TransactionPart): void {
+    const id = attributes?.duplicateId ?? '';
+    if (id === '' || !isTopic(destination) || isJob(destination, attributes)) return;
+    const ids = this.#state.committedTopicIds;
+    ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), { epoch, position });
+    if (ids.size > committedTopicIdsMax) ids.delete(ids.keys().next().value!);
   }
 
   /**

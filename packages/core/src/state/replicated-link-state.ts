@@ -175,11 +175,9 @@ export class ReplicatedLinkState {
     return seen.add(number);
   }
 
-  /** True if topic messages have arrived by links since the state `earlier`. */
-  hasSeenSince(earlier: ReplicatedLinkState): boolean {
-    const rangesAt = (links: ReplicatedLinkState, origin: string): string =>
-      `${links.seen.get(origin)?.ranges.join(' ')}`;
-    return [...this.seen.keys()].some((origin) => rangesAt(this, origin) !== rangesAt(earlier, origin));
+  /** True if the broker has ever had links to other logical brokers. */
+  get hasLinked(): boolean {
+    return this.self.broker !== '';
   }
 
   /** The last durable subscription to the topic was deleted. */

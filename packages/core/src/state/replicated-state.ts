@@ -29,6 +29,11 @@ export class ReplicatedState {
    * state.
    */
   loggedMs = 0;
+  /**
+   * The latest topic messages with a duplicate id that transactions have stored, by `duplicateKey`. The node of that
+   * epoch publishes them afterwards, unless it fails first. Not part of the replicated state.
+   */
+  readonly committedTopicIds: Map<string, { readonly epoch: number; readonly position: number }> = new Map();
 
   /** All queue objects, including empty ones. */
   get queues(): ReadonlyMap<string, Queue> {

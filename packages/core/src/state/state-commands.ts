@@ -68,7 +68,10 @@ export class StateCommands {
       case commandType.enqueue:
         this.#messages.enqueue(position, input);
         return true;
+      case commandType.relayed:
+        return true;
       case commandType.published:
+      case commandType.publishedToAll:
         if (!this.#streams.publish(input.number(), input.number())) return true;
         input.skip(1);
         this.#messages.enqueue(position, input);

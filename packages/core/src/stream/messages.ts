@@ -73,6 +73,13 @@ export interface PublishedMessage {
   readonly message: NewMessage;
 }
 
+/** A message for all subscribers of the receiving node. */
+export interface Publication extends PublishedMessage {
+  readonly type: 'publish';
+  /** Identifies the stream of the node that received the message. */
+  readonly epoch: number;
+}
+
 /**
  * Messages from a node to the master. Numbers are those of the node's proposal stream: one for each command, without
  * gaps. `lastCompleted`: the node knows the outcome of every command up to this number. From here on it sends nothing of
@@ -142,6 +149,8 @@ export type NodeMessage =
    * of this request increase.
    */
   | { readonly type: 'sync'; readonly number: number }
+  /** Answers `confirm`. */
+  | { readonly type: 'confirmed'; readonly number: number }
   /** Replaces a `publish` to a queue that an earlier master may have received: the message is not sent twice. */
   | { readonly type: 'skip'; readonly number: number }
   /** Settles messages in the master's memory. It takes effect at once and has no reply. */
@@ -226,13 +235,14 @@ export type MasterMessage =
       readonly counts: number;
       readonly epoch: number;
     } & PublishedMessage)
+  | Publication
   /**
-   * A message for all subscribers of the receiving node. `epoch`: identifies the stream of the node that received the
-   * message.
+   * Asks whether the node has the master's topic messages up to `number` (`TopicDistribution`). The node handles it, and
+   * the messages that follow, once it has applied the log up to `applied`. Needs feature level 3.
    */
-  | ({ readonly type: 'publish'; readonly epoch: number } & PublishedMessage)
+  | { readonly type: 'confirm'; readonly number: number; readonly applied: number }
   /**
-   * The node's topic messages up to that number are complete: forwarded, and in the log if a queue receives them.
+   * The node's topic messages up to that number are complete: every node has them, or gets them from the log.
    * `refusal`: of the last one.
    */
   | { readonly type: 'published'; readonly number: number; readonly refusal: Refusal | null }

@@ -600,8 +600,8 @@ t.test('released messages are ready again, and not marked as redelivered', async
   t.same(deliveriesTo(bench.turn(), 'a'), [`1:${one}`]);
 });
 
-t.test('a topic message goes once to each node with subscribers', async (t) => {
-  const bench = new MasterBench();
+t.test('below feature level 3, a topic message goes once to each node with subscribers', async (t) => {
+  const bench = new MasterBench({ featureLevel: () => 2 });
   const a = bench.node('a');
   const b = bench.node('b');
   const c = bench.node('c');

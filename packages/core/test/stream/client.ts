@@ -192,7 +192,8 @@ export class Client {
       case 'slowSubscriber':
         return;
       case 'closeSession':
-        require(false, `${this.id} was closed: ${effect.message}`);
+        require(effect.code === 'missed-messages', `${this.id} was closed: ${effect.message}`);
+        return this.disconnected(true);
     }
   }
 

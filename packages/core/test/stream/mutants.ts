@@ -51,7 +51,7 @@ export const mutants: readonly { readonly name: string; readonly rules: StreamRu
   },
   {
     name: 'a late ACK settles a message that another consumer has',
-    from: 40,
+    from: 210,
     rules: broken({ acceptsLateSettlement: () => true }),
   },
   {

@@ -297,7 +297,8 @@ export class StreamCluster {
       const client = node.clients.find(({ id }) => id === session);
       if (client === undefined || client.over) continue;
       const isRead = effect.type === 'deliverStored' && this.faults && this.random.chance(0.1);
-      if (effect.type !== 'abandonSession' && (client.waiting.length > 0 || isRead)) client.waiting.push(effect);
+      const isEnd = effect.type === 'abandonSession' || effect.type === 'closeSession';
+      if (!isEnd && (client.waiting.length > 0 || isRead)) client.waiting.push(effect);
       else if (effect.type === 'deliverStored' && this.faults && this.random.chance(0.01))
         node.broker.edge.handleUndeliverable(effect);
       else client.effect(effect);
@@ -308,6 +309,7 @@ export class StreamCluster {
     return newNode(name, run, {
       rules: this.#rules,
       wallMs: () => 1_000 + this.nowMs,
+      servingNodes: () => this.nodes.map((node) => node.name),
       sendsRefused: () => (this.full ? 'the store is full' : null),
     });
   }

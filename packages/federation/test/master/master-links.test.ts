@@ -265,12 +265,11 @@ t.test('a slave that skips topic messages by a snapshot ends the sessions of the
     const request = { session: session as SessionId, token: 1, subscription: 1, destination, ...window };
     slave.edge.handle({ type: 'subscribe', ...request }, []);
   }
-  b.publish('/topic/t', 'from here: the master passes it on to the slave');
-  net.run();
-  t.same(catchUp(), []);
   net.at('a').publish('/topic/t', 'from there');
   net.run();
-  t.same(catchUp(), [{ type: 'abandonSession', session: 'subscriber' }]);
+  const closed = catchUp();
+  t.match(closed, [{ type: 'closeSession', session: 'subscriber', code: 'missed-messages' }]);
+  t.equal(closed.length, 1);
 });
 
 t.test('lostDemand lists the remote consumers of a queue while a link on their route is broken', async (t) => {

@@ -48,6 +48,8 @@ const frame = {
   unbound: 50,
   contested: 45,
   time: 51,
+  confirm: 60,
+  confirmed: 61,
 } as const;
 
 const outcomes: readonly SettlementGroup['outcome'][] = ['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay'];
@@ -129,7 +131,7 @@ function writeNodeFields(out: ChannelFrameWriter, message: Exclude<NodeMessage, 
       out.text(message.sender);
       return writePublished(out, message);
     case 'sync':
-      return out.number(message.number);
+    case 'confirmed':
     case 'skip':
       return out.number(message.number);
     case 'settleInMemory':
@@ -180,6 +182,7 @@ function writeMasterFields(out: ChannelFrameWriter, message: MasterMessage): voi
     case 'filled':
       return out.text(message.queue);
     case 'synced':
+    case 'confirm':
       out.number(message.number);
       return out.number(message.applied);
     case 'deliver':
@@ -279,6 +282,8 @@ function readNodeFields(fields: ChannelFrameReader, type: number): ReadNodeMessa
       return { type: 'publish', from: fields.number(), sender: fields.text(), ...readPublished(fields) };
     case frame.sync:
       return { type: 'sync', number: fields.number() };
+    case frame.confirmed:
+      return { type: 'confirmed', number: fields.number() };
     case frame.skip:
       return { type: 'skip', number: fields.number() };
     case frame.settleInMemory: {
@@ -328,6 +333,8 @@ function readMasterFields(fields: ChannelFrameReader): MasterMessage | null {
       return { type: 'filled', queue: fields.text() };
     case frame.synced:
       return { type: 'synced', number: fields.number(), applied: fields.number() };
+    case frame.confirm:
+      return { type: 'confirm', number: fields.number(), applied: fields.number() };
     case frame.deliver:
       return readDeliver(fields);
     case frame.masterPublish:

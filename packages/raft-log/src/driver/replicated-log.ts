@@ -244,6 +244,11 @@ export class ReplicatedLog {
     return this.#cluster.members.membership.members.some(({ id }) => id === node);
   }
 
+  /** The other members, except witnesses. */
+  get otherStateHolders(): readonly NodeId[] {
+    return this.#cluster.members.membership.holders;
+  }
+
   /** True: this member leads, and has not heard from that one for an election timeout. */
   isSilent(member: NodeId): boolean {
     return this.#loop?.status.peers.some(({ id, alive }) => id === member && !alive) === true;

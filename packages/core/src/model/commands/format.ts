@@ -30,6 +30,10 @@ export const commandType = {
   link: 30,
   /** A message received from another broker. */
   takeOver: 31,
+  /** Like `published`, and each node delivers the message to its subscribers. Needs feature level 3. */
+  publishedToAll: 40,
+  /** A topic message that each node delivers to its subscribers. It changes no state. Needs feature level 3. */
+  relayed: 41,
 } as const;
 
 /** Types that a `streamed` command may contain. */

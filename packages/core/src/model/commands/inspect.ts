@@ -10,7 +10,7 @@ import { innerType } from './streamed.ts';
 export interface CommandSummary {
   /**
    * `part`: a message of a transaction or an import. `end`: the end of either. `stream`: a change of a node's proposal
-   * stream without a message. `care`: an operator's command for a queue. `link`: an entry about links to other brokers.
+   * stream without a stored message. `care`: an operator's command for a queue. `link`: an entry about links to other brokers.
    */
   readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'stream' | 'care' | 'link';
   /** Destination of a message or part. */
@@ -31,6 +31,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.mark]: 'stream',
   [commandType.expireLease]: 'stream',
   [commandType.lost]: 'stream',
+  [commandType.relayed]: 'stream',
   [commandType.move]: 'care',
   [commandType.pause]: 'care',
   [commandType.forget]: 'care',

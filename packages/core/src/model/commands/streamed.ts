@@ -4,7 +4,8 @@ import { commandType, commandVersion } from './format.ts';
 
 /** True for types that are followed by two numbers and the type of an inner command. */
 function hasInner(type: number): boolean {
-  return type === commandType.streamed || type === commandType.published || type === commandType.fire;
+  const { streamed, published, publishedToAll, fire } = commandType;
+  return type === streamed || type === published || type === publishedToAll || type === fire;
 }
 
 /** Returns the type of the inner command, or `type` if there is none. `type` has just been read. */

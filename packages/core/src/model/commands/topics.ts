@@ -1,33 +1,49 @@
 import { encodeText } from '@lockstep/kernel';
-import type { NewMessage } from '../requests.ts';
 import type { Binding, BindingOptions } from '../../state/bindings.ts';
+import type { Publication } from '../../stream/messages.ts';
+import { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 
-/** Identifies the published message from which a stored one was made, by its node's stream. */
-export interface PublicationKey {
-  readonly epoch: number;
-  readonly number: number;
-}
-
 /**
- * Stores a topic message for the queues bound to the topic. `route`: see `encodeTopicRoute`. Repeated commands have no
- * effect.
+ * Stores a topic message for the queues bound to the topic. `route`: see `encodeTopicRoute`. `toAll`: each node also
+ * delivers it to its subscribers. Repeated commands have no effect.
  */
-export function writePublished(
-  out: ByteWriter,
-  { epoch, number }: PublicationKey,
-  route: string,
-  timestampMs: number,
-  message: NewMessage,
-): void {
+export function writePublished(out: ByteWriter, publication: Publication, route: string, toAll: boolean): void {
+  const { epoch, number, timestampMs, message } = publication;
   out.byte(commandVersion);
-  out.byte(commandType.published);
+  out.byte(toAll ? commandType.publishedToAll : commandType.published);
   out.number(epoch);
   out.number(number);
   out.byte(commandType.enqueue);
   writeStoredMessage(out, encodeText(route), timestampMs, message, message.attributes);
+}
+
+/** Carries a topic message to the nodes' subscribers: the parts of its id, and then a whole `enqueue` command. */
+export function writeRelayed(out: ByteWriter, publication: Publication): void {
+  const { epoch, number, stored, destination, timestampMs, message } = publication;
+  out.byte(commandVersion);
+  out.byte(commandType.relayed);
+  for (const part of [epoch, number, stored]) out.number(part);
+  out.byte(commandVersion);
+  out.byte(commandType.enqueue);
+  writeStoredMessage(out, encodeText(destination), timestampMs, message, message.attributes);
+}
+
+const input = new ByteReader();
+
+/** Reads the id of a `publishedToAll` or `relayed` command. `record`: the command that holds the message. */
+export function readPublicationHead(
+  position: number,
+  command: Uint8Array,
+): Pick<Publication, 'epoch' | 'number' | 'stored'> & { readonly record: Uint8Array } {
+  input.start(command);
+  input.skip(2);
+  const [epoch, number] = [input.number(), input.number()];
+  if (command[1] !== commandType.relayed) return { epoch, number, stored: position, record: command };
+  const stored = input.number();
+  return { epoch, number, stored, record: command.subarray(input.at) };
 }
 
 /**

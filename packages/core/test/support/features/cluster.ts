@@ -32,7 +32,7 @@ export class Cluster {
     this.#log = new TestLog(firstPosition);
     const clock = (): number => this.now;
     const records = { payload: (position: number) => this.#log.record(position) ?? null, read: () => {} };
-    this.#options = { ...options, wallMs: clock, monotonicMs: clock, records };
+    this.#options = { ...options, wallMs: clock, monotonicMs: clock, records, servingNodes: () => nodes };
     this.#take = take;
     this.#brokers = nodes.map((node) => this.#newBroker(node));
     this.#watcher = this.#newBroker('watcher');
@@ -139,7 +139,9 @@ export class Cluster {
     const chunks = [...this.master.replica.snapshot()];
     this.#watcher = this.#newBroker('watcher');
     const replicas = [{ broker: this.#watcher, at: nodes.length }];
-    if (index !== this.#master) replicas.push({ broker: this.#brokers[index]!, at: index });
+    // A snapshot ends the subscriptions to topics.
+    if (index !== this.#master && this.#brokers[index]!.edge.topics().length === 0)
+      replicas.push({ broker: this.#brokers[index]!, at: index });
     for (const { broker, at } of replicas) {
       const records = new RecordSet();
       const restore = broker.restore((position) => records.retain(position));

@@ -1,0 +1,204 @@
+import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { writeRelayed } from '../model/commands/topics.ts';
+import { Fifo } from '../model/fifo.ts';
+import type { BrokerOptions } from '../model/options.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { Publication } from '../stream/messages.ts';
+import type { Timers } from '../time/timers.ts';
+import type { EdgeConnection } from './edge-connection.ts';
+import type { Proposer } from './proposer.ts';
+import type { TopicDispatcher } from './topic-dispatcher.ts';
+
+/** A node that takes longer to confirm messages gets them through the log, and producers do not wait for it. */
+export const confirmWaitMs = 200;
+
+export interface TopicDistributionParts {
+  readonly state: Pick<ReplicatedState, 'applied'>;
+  readonly options: Pick<BrokerOptions, 'featureLevel' | 'servingNodes' | 'monotonicMs'>;
+  readonly proposer: Proposer;
+  readonly timers: Timers;
+  readonly topicDispatcher: TopicDispatcher;
+  readonly connections: ReadonlyMap<string, EdgeConnection>;
+}
+
+interface Entry {
+  /** Null: the nodes read the message from the log. */
+  publication: Publication | null;
+  /** The log entry that must be applied first; 0: none. */
+  position: number;
+}
+
+/**
+ * Brings topic messages to all nodes, in one order (ADR 0023). A message is complete when every node has confirmed it
+ * over its channel, or when it is committed in the log, from which every node delivers it. Neither way overtakes the
+ * other: a message enters the log only behind all incomplete ones, and a node handles a forwarded message only when it
+ * has applied the earlier ones. The messages are numbered from 1.
+ */
+export class TopicDistribution {
+  readonly #parts: TopicDistributionParts;
+  /** The messages after `#completed`. */
+  readonly #entries = new Fifo<Entry>();
+  #completed = 0;
+  /** The messages up to this number are forwarded or applied. */
+  #released = 0;
+  /** The messages up to this number are complete or proposed to the log. */
+  #logged = 0;
+  /** The messages up to this number can only be completed through the log. */
+  #mustLog = 0;
+  /** Position up to which a node must have applied the log before it handles the next forwarded message. */
+  #barrier: number;
+  /** Every attached node has been sent that position. */
+  #isBarrierSent = false;
+  /** Requests for confirmation that are younger than `confirmWaitMs`. */
+  readonly #requests = new Fifo<{ readonly number: number; readonly sentMs: number }>();
+  /** The highest number of the older requests. */
+  #overdue = 0;
+  #hasTimer = false;
+
+  constructor(parts: TopicDistributionParts) {
+    this.#parts = parts;
+    this.#barrier = parts.state.applied;
+  }
+
+  /**
+   * False: a member may run a version that neither confirms topic messages nor delivers them from the log. A message is
+   * then complete when it is forwarded.
+   */
+  get isConfirmed(): boolean {
+    return this.#parts.options.featureLevel() >= 3;
+  }
+
+  /** The number of the last message. */
+  get last(): number {
+    return this.#completed + this.#entries.size;
+  }
+
+  /** The number of the last complete message. */
+  get completed(): number {
+    return this.#completed;
+  }
+
+  /** Adds a message whose bytes do not change. */
+  add(publication: Publication): void {
+    this.#entries.push({ publication, position: publication.stored });
+  }
+
+  /**
+   * Adds a message with the command that stores it (`writePublished`). Returns its position; null: the log accepts
+   * nothing at present.
+   */
+  store(publication: Publication, command: Uint8Array): number | null {
+    const { isConfirmed } = this;
+    this.#requireLog();
+    const position = this.#writeLog() ? this.#parts.proposer.propose([command]) : null;
+    if (position === null) return null;
+    this.#entries.push({ publication: isConfirmed ? null : { ...publication, stored: position }, position });
+    if (isConfirmed) this.#logged = this.last;
+    return position;
+  }
+
+  /** Handles a node that has attached. It has not been sent the incomplete messages. */
+  handleAttached(connection: EdgeConnection): void {
+    this.#requireLog();
+    connection.confirmed = Math.max(this.#released, this.#overdue);
+    this.#isBarrierSent = false;
+  }
+
+  /** Ends a turn. `mayForward`: a majority has answered recently. */
+  flush(mayForward: boolean): void {
+    if (this.#entries.size === 0) return;
+    const { options, timers } = this.#parts;
+    const lateBeforeMs = options.monotonicMs() - confirmWaitMs;
+    while ((this.#requests.peek()?.sentMs ?? Infinity) <= lateBeforeMs)
+      this.#overdue = Math.max(this.#overdue, this.#requests.shift()!.number);
+    if (this.#isNodeAbsentOrLate()) this.#requireLog();
+    this.#writeLog();
+    this.#release(mayForward);
+    for (const confirmed = this.#confirmed(); this.#completed < confirmed; this.#completed++) this.#entries.shift();
+    this.#logged = Math.max(this.#logged, this.#completed);
+    if (this.#entries.size === 0 || this.#hasTimer) return;
+    this.#hasTimer = true;
+    timers.after(confirmWaitMs / 4, () => (this.#hasTimer = false));
+  }
+
+  #isNodeAbsentOrLate(): boolean {
+    const { connections, options } = this.#parts;
+    if (options.servingNodes().some((node) => (connections.get(node)?.attachedNode ?? null) === null)) return true;
+    for (const connection of connections.values()) if (this.#isLate(connection)) return true;
+    return false;
+  }
+
+  #isLate({ attachedNode, confirmed }: EdgeConnection): boolean {
+    return attachedNode !== null && confirmed < this.#overdue;
+  }
+
+  #entry(number: number): Entry {
+    return this.#entries.at(number - this.#completed - 1)!;
+  }
+
+  /** Sends all incomplete messages through the log, including those that were forwarded. */
+  #requireLog(): void {
+    if (!this.isConfirmed) return;
+    this.#mustLog = this.last;
+    this.#released = Math.min(this.#released, this.#logged);
+  }
+
+  /** False: the log has not accepted all messages that need it. */
+  #writeLog(): boolean {
+    for (; this.#logged < this.#mustLog; this.#logged++) {
+      const entry = this.#entry(this.#logged + 1);
+      const out = new ByteWriter(0);
+      writeRelayed(out, entry.publication!);
+      const position = this.#parts.proposer.propose([out.view(0, out.length)]);
+      if (position === null) return false;
+      entry.publication = null;
+      entry.position = position;
+    }
+    return true;
+  }
+
+  /** Passes the messages that are applied, and forwards those that follow. */
+  #release(mayForward: boolean): void {
+    const { state, topicDispatcher } = this.#parts;
+    const { isConfirmed, last } = this;
+    const before = this.#released;
+    for (; this.#released < last; this.#released++) {
+      const { publication, position } = this.#entry(this.#released + 1);
+      if (position > state.applied) break;
+      if (publication === null) {
+        this.#barrier = position;
+        this.#isBarrierSent = false;
+        continue;
+      }
+      if (!mayForward || this.#released < this.#mustLog) break;
+      if (isConfirmed && !this.#isBarrierSent) this.#requestConfirmation();
+      topicDispatcher.publish(publication, !isConfirmed);
+    }
+    if (isConfirmed && this.#released > before) this.#requestConfirmation();
+  }
+
+  /**
+   * Asks all nodes, also those without subscribers: a node that has left for another master may have subscribers that
+   * this one does not know.
+   */
+  #requestConfirmation(): void {
+    const number = this.#released;
+    for (const connection of this.#parts.connections.values())
+      if (connection.attachedNode !== null) connection.send({ type: 'confirm', number, applied: this.#barrier });
+    this.#requests.push({ number, sentMs: this.#parts.options.monotonicMs() });
+    this.#isBarrierSent = true;
+  }
+
+  /**
+   * Returns the last number that all nodes have confirmed, apart from absent and late ones. Messages in the log wait
+   * too, so that a subscription that begins after their RECEIPT does not get them.
+   */
+  #confirmed(): number {
+    let number = this.#released;
+    if (!this.isConfirmed) return number;
+    for (const connection of this.#parts.connections.values())
+      if (connection.attachedNode !== null && !this.#isLate(connection))
+        number = Math.min(number, connection.confirmed);
+    return number;
+  }
+}

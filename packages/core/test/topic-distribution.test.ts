@@ -1,0 +1,353 @@
+import type { LogPosition } from '@lockstep/kernel';
+import t from 'tap';
+
+import { Broker, defaultBrokerOptions } from '../src/index.ts';
+import type { BrokerEffect, BrokerOptions, MessageAttributes, Request, SubscriptionOptions } from '../src/index.ts';
+import { confirmWaitMs } from '../src/master/topic-distribution.ts';
+import { bodyOf, newMessage, noRecords, TestLog } from './support/test-bench.ts';
+
+const names = ['a', 'b', 'c'] as const;
+type Name = (typeof names)[number];
+const topic = '/topic/t';
+const plain: SubscriptionOptions = { browser: false, noLocal: false, retroactive: false, durableName: null };
+
+interface Node {
+  readonly broker: Broker;
+  readonly effects: BrokerEffect[];
+  /** The master to which it is attached. */
+  master: Name | null;
+  /** False: messages to and from the node are lost. */
+  isReachable: boolean;
+  appliesLog: boolean;
+  applied: number;
+}
+
+/** Three nodes over one log. Each has a subscriber of the topic, whose session has the node's name. */
+class Cluster {
+  readonly log = new TestLog();
+  readonly nodes: Record<Name, Node>;
+  nowMs = 1000;
+  hasMajority = true;
+  readonly #answers = new Map<number, string>();
+  readonly #received = new Map<string, string[]>();
+  readonly #ids = new Map<string, Set<string | number>>();
+  #token = 0;
+
+  constructor(options: Partial<BrokerOptions> = {}) {
+    const now = (): number => this.nowMs;
+    const shared = { ...defaultBrokerOptions, wallMs: now, monotonicMs: now, servingNodes: () => names, ...options };
+    const create = (node: Name): Node => {
+      const broker = new Broker({ ...shared, node, run: 'r' });
+      return { broker, effects: [], master: null, isReachable: true, appliesLog: true, applied: 0 };
+    };
+    this.nodes = { a: create('a'), b: create('b'), c: create('c') };
+    this.lead('a', names);
+    for (const name of names) this.subscribe(name, name);
+  }
+
+  lead(master: Name, followers: readonly Name[]): void {
+    this.nodes[master].broker.master.startMastership(this.log);
+    this.nodes[master].broker.master.setWindow(1 << 26, '');
+    for (const name of followers) this.attach(name, master);
+  }
+
+  attach(name: Name, master: Name): void {
+    const node = Object.assign(this.nodes[name], { master, isReachable: true, appliesLog: true });
+    node.broker.edge.attach(node.effects);
+    this.run();
+  }
+
+  /** The node hears nothing and applies nothing. The master does not know it. */
+  silence(name: Name): void {
+    Object.assign(this.nodes[name], { isReachable: false, appliesLog: false });
+  }
+
+  /** Returns the request's token. */
+  ask(name: Name, session: string, request: Record<string, unknown>): number {
+    const token = ++this.#token;
+    this.nodes[name].broker.edge.handle({ ...request, session, token } as Request, this.nodes[name].effects);
+    return token;
+  }
+
+  subscribe(name: Name, session: string, options: Partial<SubscriptionOptions> = {}): void {
+    const window = { prefetchMessages: 1000, prefetchBytes: 1e9, attributes: null, options: { ...plain, ...options } };
+    this.ask(name, session, { type: 'subscribe', subscription: 1, destination: topic, ...window });
+    this.run();
+  }
+
+  send(name: Name, body: string, attributes: Partial<MessageAttributes> | null = null, session = 'producer'): number {
+    const token = this.ask(name, session, { type: 'send', destination: topic, message: newMessage(body, attributes) });
+    this.run();
+    return token;
+  }
+
+  /** A transaction that goes through the log, because it also sends to a queue. */
+  commit(name: Name, body: string, attributes: Partial<MessageAttributes> | null = null): number {
+    const sends = ['/queue/q', topic].map((destination) => ({ destination, message: newMessage(body, attributes) }));
+    return this.ask(name, 'producer', { type: 'commit', sends, settlements: [] });
+  }
+
+  pass(ms: number): void {
+    this.nowMs += ms;
+    this.run();
+  }
+
+  /** `RECEIPT`, the code of a refusal, or undefined. */
+  answerTo(token: number): string | undefined {
+    return this.#answers.get(token);
+  }
+
+  /** The bodies that the session has received, and the text of its ERROR. */
+  received(session: string): string {
+    return this.#received.get(session)?.join(' ') ?? '';
+  }
+
+  idsOf(body: string): number {
+    return this.#ids.get(body)?.size ?? 0;
+  }
+
+  run(): void {
+    do while (this.exchange());
+    while (this.apply());
+  }
+
+  /** True: a message was passed. */
+  exchange(): boolean {
+    let hasMoved = false;
+    for (const name of names) {
+      const { broker, effects, master, isReachable } = this.nodes[name];
+      broker.beginTurn();
+      broker.flush(effects, this.hasMajority);
+      for (const effect of effects.splice(0)) this.#record(effect);
+      for (const message of broker.edge.takeMessages()) {
+        hasMoved = true;
+        if (isReachable) this.nodes[master!].broker.master.handleNodeMessage(name, message);
+      }
+      for (const [to, messages] of broker.master.takeMessages()) {
+        const node = this.nodes[to as Name];
+        hasMoved = true;
+        if (node.master !== name || !node.isReachable) continue;
+        for (const message of messages) node.broker.edge.handleMasterMessage(message, node.effects);
+      }
+    }
+    return hasMoved;
+  }
+
+  /** True: a command was applied. */
+  apply(): boolean {
+    let hasApplied = false;
+    for (const node of Object.values(this.nodes)) {
+      for (const { position, bytes } of node.appliesLog ? this.log.commands.slice(node.applied) : []) {
+        node.broker.apply(position as LogPosition, bytes, noRecords, node.effects);
+        node.applied++;
+        hasApplied = true;
+      }
+    }
+    return hasApplied;
+  }
+
+  #record(effect: BrokerEffect): void {
+    const add = (text: string): void => {
+      this.#received.set(effect.session, [...(this.#received.get(effect.session) ?? []), text]);
+    };
+    if (effect.type === 'reply') this.#answers.set(effect.token, effect.refusal?.code ?? 'RECEIPT');
+    if (effect.type === 'closeSession') add(`ERROR: ${effect.message}`);
+    if (effect.type === 'abandonSession') add('closed');
+    if (effect.type !== 'deliver') return;
+    const body = bodyOf(effect.message);
+    add(body);
+    this.#ids.set(body, (this.#ids.get(body) ?? new Set()).add(effect.message.volatileId ?? effect.message.position));
+  }
+}
+
+t.test('a message that all nodes confirm does not use the log', async (t) => {
+  const cluster = new Cluster();
+  const entries = cluster.log.commands.length;
+  t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
+  for (const name of names) t.equal(cluster.received(name), '1');
+  t.equal(cluster.log.commands.length, entries);
+});
+
+t.test('a silent node gets its messages from the log, and delays producers only once', async (t) => {
+  const cluster = new Cluster({ topicBacklogBytesMax: 1 });
+  cluster.silence('c');
+  const first = cluster.send('b', '1');
+  t.equal(cluster.answerTo(first), undefined);
+  t.ok(cluster.nodes.a.broker.master.nextTimerMs <= confirmWaitMs);
+  cluster.pass(confirmWaitMs);
+  t.equal(cluster.answerTo(first), 'RECEIPT');
+  t.equal(cluster.answerTo(cluster.send('b', '2')), 'RECEIPT');
+  cluster.nodes.a.broker.master.handleNodeDetached('c');
+  cluster.nodes.a.broker.master.expireLease('c', true);
+  cluster.pass(60_000);
+  t.equal(cluster.answerTo(cluster.send('a', '3')), 'RECEIPT');
+  cluster.attach('c', 'a');
+  const entries = cluster.log.commands.length;
+  cluster.send('b', '4');
+  for (const name of names) t.equal(cluster.received(name), '1 2 3 4');
+  t.equal(cluster.idsOf('1'), 1, 'both ways give a message the same id');
+  t.equal(cluster.log.commands.length, entries, 'the log is no longer needed');
+});
+
+t.test('a node that attaches again gets the messages that its old channel has lost', async (t) => {
+  const cluster = new Cluster();
+  cluster.silence('c');
+  cluster.send('b', '1');
+  cluster.attach('c', 'a');
+  cluster.send('b', '2');
+  t.equal(cluster.received('c'), '1 2');
+});
+
+t.test('a stored message does not overtake a forwarded one', async (t) => {
+  const cluster = new Cluster();
+  cluster.nodes.c.isReachable = false;
+  cluster.send('b', '1');
+  cluster.send('b', '2', { duplicateId: 'x' });
+  t.equal(cluster.received('c'), '1 2');
+});
+
+t.test('a forwarded message does not overtake a stored one, even if the channel closes', async (t) => {
+  const cluster = new Cluster();
+  cluster.nodes.c.appliesLog = false;
+  cluster.send('b', '1', { duplicateId: 'x' });
+  cluster.send('b', '2');
+  t.equal(cluster.received('a'), '1 2');
+  cluster.attach('c', 'a');
+  t.equal(cluster.received('c'), '1 2');
+});
+
+t.test('a master that was replaced confirms nothing, even if it knows no subscriber elsewhere', async (t) => {
+  const cluster = new Cluster();
+  for (const session of ['b', 'c'] as const) cluster.ask(session, session, { type: 'unsubscribe', subscription: 1 });
+  cluster.run();
+  cluster.nodes.a.appliesLog = false;
+  cluster.lead('b', ['b', 'c']);
+  cluster.subscribe('c', 'late');
+  cluster.log.refusing = true;
+  const token = cluster.send('a', '1');
+  cluster.pass(10 * confirmWaitMs);
+  t.equal(cluster.answerTo(token), undefined);
+  cluster.log.refusing = false;
+  cluster.nodes.a.broker.master.resign();
+  cluster.attach('a', 'b');
+  t.equal(cluster.answerTo(token), 'RECEIPT');
+  for (const session of ['a', 'late']) t.equal(cluster.received(session), '1');
+});
+
+t.test('a master without a majority forwards nothing', async (t) => {
+  const cluster = new Cluster();
+  cluster.hasMajority = false;
+  t.equal(cluster.answerTo(cluster.send('a', '1')), undefined);
+  t.equal(cluster.received('a'), '');
+});
+
+t.test('a duplicate gets its RECEIPT only after its original', async (t) => {
+  const cluster = new Cluster();
+  for (const name of names) cluster.nodes[name].appliesLog = false;
+  cluster.send('b', '1', { duplicateId: 'x' });
+  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), undefined);
+});
+
+t.test('the RECEIPT of a transaction waits for its topic messages', async (t) => {
+  const cluster = new Cluster();
+  cluster.silence('c');
+  const token = cluster.commit('b', '1');
+  cluster.run();
+  t.equal(cluster.answerTo(token), undefined);
+  cluster.pass(confirmWaitMs);
+  t.equal(cluster.answerTo(token), 'RECEIPT');
+  cluster.silence('b');
+  cluster.attach('c', 'a');
+  t.equal(cluster.received('c'), '1');
+});
+
+t.test('a duplicate replaces a committed message whose node has failed before it published it', async (t) => {
+  const cluster = new Cluster();
+  cluster.subscribe('a', 'durable', { durableName: 'd' });
+  cluster.commit('b', '1', { duplicateId: 'x' });
+  while (cluster.exchange());
+  cluster.silence('b');
+  cluster.nodes.a.broker.master.handleNodeDetached('b');
+  cluster.run();
+  for (const _ of [1, 2]) t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), 'RECEIPT');
+  t.equal(cluster.received('a'), '1');
+});
+
+t.test('a full store does not refuse messages that only pass through the log', async (t) => {
+  const cluster = new Cluster({ storeBytesMax: 0 });
+  cluster.nodes.a.broker.master.handleNodeDetached('c');
+  t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
+});
+
+t.test('a transaction whose topic message is refused after the commit has no answer', async (t) => {
+  let reason: string | null = null;
+  const cluster = new Cluster({ sendsRefused: () => reason });
+  const token = cluster.commit('b', '1', { duplicateId: 'x' });
+  while (cluster.exchange());
+  reason = 'the disk is full';
+  cluster.run();
+  t.equal(cluster.answerTo(token), undefined);
+  t.equal(cluster.received('producer'), 'closed');
+});
+
+t.test('no-local excludes own messages that come from the log', async (t) => {
+  const cluster = new Cluster();
+  cluster.subscribe('b', 'producer', { noLocal: true });
+  cluster.nodes.b.appliesLog = false;
+  cluster.send('b', '1', { duplicateId: 'x' });
+  cluster.pass(confirmWaitMs);
+  cluster.nodes.b.appliesLog = true;
+  cluster.run();
+  t.equal(cluster.received('b'), '1');
+  t.equal(cluster.received('producer'), '');
+});
+
+t.test('a snapshot ends the subscriptions with an ERROR', async (t) => {
+  const cluster = new Cluster();
+  const { broker, effects } = cluster.nodes.c;
+  const restore = broker.restore(() => {});
+  for (const chunk of cluster.nodes.a.broker.replica.snapshot()) restore.write(chunk);
+  restore.finish(effects);
+  cluster.run();
+  t.match(cluster.received('c'), /^ERROR: the subscription to \/topic\/t may have missed messages: .* snapshot$/);
+});
+
+t.test('other brokers send for an absent node until its lease expires, which ends its subscriptions', async (t) => {
+  const cluster = new Cluster();
+  const { a, b } = cluster.nodes;
+  a.broker.master.links!.identify('here');
+  for (const session of ['a', 'b'] as const) cluster.ask(session, session, { type: 'unsubscribe', subscription: 1 });
+  cluster.run();
+  cluster.silence('c');
+  a.broker.master.handleNodeDetached('c');
+  t.not(a.broker.master.links!.demandFor(topic), null);
+  a.broker.master.resign();
+  cluster.lead('b', ['b', 'a']);
+  t.equal(b.broker.master.links!.isComplete, false, 'a new master does not know the topics of the node');
+  b.broker.master.expireLease('c', false);
+  cluster.run();
+  t.equal(b.broker.master.links!.isComplete, true);
+  cluster.attach('c', 'b');
+  t.match(cluster.received('c'), /^ERROR: .* may have missed messages: the lease of this node has expired/);
+  cluster.subscribe('c', 'second');
+  b.broker.master.handleNodeDetached('c');
+  b.broker.master.expireLease('c', false);
+  cluster.run();
+  t.equal(b.broker.master.links!.demandFor(topic), null);
+});
+
+t.test('below feature level 3, messages are neither confirmed nor relayed through the log', async (t) => {
+  let level = 2;
+  const cluster = new Cluster({ featureLevel: () => level });
+  cluster.silence('c');
+  cluster.nodes.a.broker.master.handleNodeDetached('c');
+  const entries = cluster.log.commands.length;
+  t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
+  cluster.send('b', '2', { duplicateId: 'x' });
+  const types = cluster.log.commands.slice(entries).map(({ bytes }) => bytes[1]);
+  t.same(types, [22]);
+  cluster.attach('c', 'a');
+  level = 3;
+  cluster.send('b', '3');
+  for (const name of names) t.equal(cluster.received(name), '1 2 3');
+});
