@@ -14,6 +14,7 @@ export const brokenBuildNames = [
   'acknowledges-before-sync',
   'forgets-duplicates',
   'dispatches-as-stale-master',
+  'forwards-and-forgets',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
 
@@ -56,5 +57,12 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     ],
     nemeses: ['isolate'],
     breaks: 'unmarkedRepeats',
+  },
+  'forwards-and-forgets': {
+    edits: [
+      { file: 'core/build/src/master/topic-distribution.js', from: 'featureLevel() >= 3', to: 'featureLevel() < 0' },
+    ],
+    nemeses: ['partition', 'isolate', 'transfer'],
+    breaks: 'lost',
   },
 };

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { patience, until, WaitTimeoutError } from '@lockstep/test/harness';
 import type { SimRandom } from '@lockstep/test/harness';
 
+import { findMissed } from './check/delivery-rules.ts';
 import { findPending, recordsOf } from './check/messages.ts';
 import { judge, omitRules } from './check/verdict.ts';
 import type { Verdict } from './check/verdict.ts';
@@ -17,6 +18,7 @@ const watchEveryMs = 500;
 const drainMs = 120_000;
 /** From a broker that does not tell whether it is empty, nothing more comes after so long a silence. */
 const silenceMs = 60_000;
+const catchUpMs = 5000;
 
 export interface RunPlan<S extends System> {
   readonly seconds: number;
@@ -68,8 +70,11 @@ async function drained(system: System, clients: FeatureClients, history: History
     const isEmpty = system.isEmpty === null ? isSilent(history) : await system.isEmpty();
     // Clients in other programs report a little later.
     await pause(500);
-    if (isEmpty) return;
+    if (isEmpty) break;
   }
+  // An empty broker may still have topic messages for a node that catches up.
+  const untilMs = monotonicMs() + catchUpMs * patience;
+  while (findMissed(recordsOf(history.events)).length > 0 && monotonicMs() < untilMs) await pause(500);
 }
 
 function isSilent({ events }: History): boolean {

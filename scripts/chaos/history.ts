@@ -1,3 +1,6 @@
+/** The channel of topic messages for plain subscribers. */
+export const topicChannel = 'topic';
+
 /** What clients and the conductor of a run have seen. `atMs` is the machine's monotonic clock, which all processes share. */
 export type ChaosEvent = { readonly atMs: number } & (
   | ({ readonly type: 'sent' } & SentMessage)
@@ -21,6 +24,8 @@ export type ChaosEvent = { readonly atMs: number } & (
   | { readonly type: 'settled'; readonly id: string; readonly consumer: string }
   | { readonly type: 'committing' | 'committed' | 'aborted'; readonly transaction: string }
   | { readonly type: 'subscribed'; readonly consumer: string; readonly channel: string }
+  /** A message has reached a plain subscriber of a topic, whose `subscribed` is the time of the RECEIPT. */
+  | { readonly type: 'received'; readonly message: string; readonly consumer: string }
   | { readonly type: 'connected' | 'disconnected'; readonly consumer: string; readonly node: string }
   /** An ERROR that the client did not provoke. */
   | { readonly type: 'refused'; readonly consumer: string; readonly reason: string }
@@ -36,7 +41,7 @@ export type ChaosEvent = { readonly atMs: number } & (
 export interface SentMessage {
   /** `PRODUCER-NUMBER`, with ascending numbers. */
   readonly id: string;
-  /** Where it is consumed: a queue, or a durable subscription. */
+  /** Where it is consumed: a queue, a durable subscription, or `topicChannel`. */
   readonly channel: string;
   readonly transaction?: string;
   readonly group?: string;

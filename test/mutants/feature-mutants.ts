@@ -4,6 +4,7 @@ import type { Mutant, SourceEdit } from './mutant.ts';
 const dispatch = 'core/build/src/master/dispatch';
 const queueDispatch = `${dispatch}/queue-dispatch.js`;
 const stream = 'core/build/src/edge/proposal-stream.js';
+const distribution = 'core/build/src/master/topic-distribution.js';
 
 /** A bug that is tested with clients that use the broken feature. `faults`: the faults that reveal it. Default: all. */
 function broken(
@@ -64,6 +65,18 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   ]),
   broken('topic messages are sent again after transactions', 'durable subscriptions', [
     { file: stream, from: 'publishBefore(last);', to: '' },
+  ]),
+  broken('a topic message is complete when it is forwarded', 'plain subscribers', [
+    { file: distribution, from: 'number = Math.min(number, connection.confirmed);', to: ';' },
+  ]),
+  broken('an absent node does not get topic messages through the log', 'plain subscribers', [
+    { file: distribution, from: 'if (options.servingNodes().some(', to: 'if ([].some(' },
+  ]),
+  broken('a forwarded topic message overtakes those in the log', 'plain subscribers', [
+    { file: distribution, from: 'applied: this.#barrier', to: 'applied: 0' },
+  ]),
+  broken('a snapshot skips topic messages without an ERROR', 'plain subscribers', [
+    { file: 'core/build/src/edge/edge.js', from: "this.closeTopicSubscribers('this node was too", to: "void ('" },
   ]),
   broken('messages in memory are sent again to the next master', 'messages in memory', [
     { file: stream, from: 'if (isTopic(destination))', to: 'if (number > 0)' },

@@ -34,8 +34,6 @@ export interface Load {
   readonly automatic: boolean;
   /** Whether there are clients that prefer one node, hold messages and keep transactions open. */
   readonly sessions: boolean;
-  /** The interval between messages to a topic; null for no topic. */
-  readonly topicMs: number | null;
   /** Optional features of the broker (`features/`). */
   readonly features: readonly FeatureName[];
 }
@@ -98,8 +96,7 @@ function drawLoad(random: SimRandom, nodes: number): Load {
     fills,
     automatic: random.chance(0.4),
     sessions: random.fork('sessions').chance(0.6),
-    topicMs: random.pick([40, 250, null, null]),
-    features: drawFeatures(random.fork('features')),
+    features: [...drawFeatures(random.fork('features')), ...(random.chance(0.5) ? ['plain subscribers' as const] : [])],
   };
 }
 

@@ -8,7 +8,6 @@ import { SimClient } from './sim-client.ts';
 import type { ClientScript } from './sim-client.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import type { Load } from './scenario.ts';
-import { TopicSubscriber, TopicPublisher } from './sim-topic.ts';
 import { SessionWorkload } from './sessions/session-workload.ts';
 import { ConsumerScript, ProducerScript } from './sim-workload.ts';
 
@@ -22,8 +21,6 @@ export class Workload {
   readonly automatic: DeliveryChecker = new DeliveryChecker({ lossy: true });
   readonly producers: readonly ProducerScript[];
   readonly consumers: readonly ConsumerScript[];
-  readonly #publisher: TopicPublisher | null;
-  readonly #subscriber: TopicSubscriber | null;
   readonly #sessions: SessionWorkload | null;
   readonly #features: ReadonlyMap<string, Feature>;
 
@@ -77,19 +74,20 @@ export class Workload {
     const masters = {
       masterships: () => sessions.commands.masterships,
       coldStarts: () => sessions.seen['cold starts of masters'] ?? 0,
+      featureLevel: () => {
+        const levels = cluster.nodes.flatMap(({ node }) => node?.log.level ?? []);
+        return levels.length === 0 ? 0 : Math.min(...levels);
+      },
     };
     const make = (name: FeatureName): Feature =>
       features[name]({ clients, addresses, random: random.fork(name), paceMs: load.paceMs, ...masters });
     this.#features = new Map(load.features.map((name) => [name, make(name)]));
     this.producers = producers;
     this.consumers = consumers;
-    this.#publisher = load.topicMs === null ? null : start('talker', new TopicPublisher(clients, load.topicMs));
-    this.#subscriber = this.#publisher === null ? null : start('listener', new TopicSubscriber(this.#publisher));
   }
 
   /** Ends the load: producers send a few last messages, and consumers no longer disconnect or return messages. */
   close(): void {
-    this.#publisher?.stop();
     this.#sessions?.close();
     for (const feature of this.#features.values()) feature.close();
     for (const producer of this.producers) producer.close();
@@ -107,7 +105,7 @@ export class Workload {
 
   /** Errors that clients have received without a cause. */
   get errors(): readonly string[] {
-    const scripts = [...this.producers, ...this.consumers, ...(this.#subscriber === null ? [] : [this.#subscriber])];
+    const scripts = [...this.producers, ...this.consumers];
     return [...scripts.flatMap((script) => script.errors), ...(this.#sessions?.errors ?? [])];
   }
 
@@ -129,7 +127,6 @@ export class Workload {
     return {
       redeliveries: this.consumers.reduce((sum, { redelivered }) => sum + redelivered, 0),
       'dead letters': this.consumers.reduce((sum, { deadLetters }) => sum + deadLetters, 0),
-      'topic messages': this.#subscriber?.received ?? 0,
       'ACKs of sole consumers': this.#sessions?.soleConsumerAcks ?? 0,
       'transactions refused after an expired lease': this.#sessions?.refused ?? 0,
       'messages with ack:auto': this.automatic.deliveries,

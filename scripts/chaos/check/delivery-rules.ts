@@ -1,3 +1,4 @@
+import { topicChannel } from '../history.ts';
 import { copiesMax, mustArrive } from './messages.ts';
 import type { Records } from './messages.ts';
 
@@ -6,6 +7,30 @@ export function findLost({ messages, outcomes }: Records): readonly string[] {
   return [...messages.values()]
     .filter((message) => mustArrive(message, outcomes) && message.deliveries.length === 0)
     .map(({ id, channel }) => `${id} of ${channel}`);
+}
+
+/**
+ * Confirmed topic messages that a subscription lacks, although they were sent after it began. A subscription that has
+ * ended must have the messages that were confirmed before the last one that it got was sent.
+ */
+export function findMissed({ messages, events }: Records): readonly string[] {
+  const subscriptions = new Map<string, { sinceMs: number; hasEnded: boolean; received: Set<string> }>();
+  for (const event of events) {
+    if (event.type === 'subscribed' && event.channel === topicChannel)
+      subscriptions.set(event.consumer, { sinceMs: event.atMs, hasEnded: false, received: new Set() });
+    const subscription = 'consumer' in event ? subscriptions.get(event.consumer) : undefined;
+    if (event.type === 'received') subscription?.received.add(event.message);
+    if (event.type === 'disconnected' && subscription !== undefined) subscription.hasEnded = true;
+  }
+  const sent = [...messages.values()].filter(({ channel }) => channel === topicChannel);
+  return [...subscriptions].flatMap(([consumer, { sinceMs, hasEnded, received }]) => {
+    const untilMs = hasEnded ? (sent.findLast(({ id }) => received.has(id))?.sentMs ?? 0) : Infinity;
+    return sent
+      .filter(
+        ({ id, sentMs, confirmedMs }) => sentMs > sinceMs && (confirmedMs ?? Infinity) < untilMs && !received.has(id),
+      )
+      .map(({ id }) => `${id} at ${consumer}`);
+  });
 }
 
 /** Delivered, and never sent, or sent in a transaction that was not committed. */

@@ -7,6 +7,8 @@ type Of<T extends ChaosEvent['type']> = Extract<ChaosEvent, { readonly type: T }
 export interface Message extends SentMessage {
   /** SENDs, the first of which says what the message is. */
   sends: number;
+  /** Its first SEND. */
+  readonly sentMs: number;
   /** Its last receipt; null: none came. */
   confirmedMs: number | null;
   readonly deliveries: Of<'delivered'>[];
@@ -71,7 +73,8 @@ export function recordsOf(history: readonly ChaosEvent[]): Records {
     if (event.type !== 'sent') continue;
     const known = messages.get(event.id);
     if (known !== undefined) known.sends++;
-    else messages.set(event.id, { ...event, sends: 1, confirmedMs: null, deliveries: [], settled: 0 });
+    else
+      messages.set(event.id, { ...event, sends: 1, sentMs: event.atMs, confirmedMs: null, deliveries: [], settled: 0 });
   }
   for (const event of events) {
     if (!('id' in event) || event.type === 'sent') continue;

@@ -1,5 +1,13 @@
 import type { ChaosEvent } from '../history.ts';
-import { findDoubled, findExpired, findLost, findPhantoms, findReordered, findUnmarked } from './delivery-rules.ts';
+import {
+  findDoubled,
+  findExpired,
+  findLost,
+  findMissed,
+  findPhantoms,
+  findReordered,
+  findUnmarked,
+} from './delivery-rules.ts';
 import { findSharedGroups } from './group-rules.ts';
 import { recordsOf } from './messages.ts';
 import { findHalfTransactions } from './transaction-rules.ts';
@@ -23,7 +31,7 @@ export interface Verdict {
 export function judge(history: readonly ChaosEvent[]): Verdict {
   const records = recordsOf(history);
   return {
-    lost: findLost(records),
+    lost: [...findLost(records), ...findMissed(records)],
     phantoms: findPhantoms(records),
     doubled: findDoubled(records),
     unmarkedRepeats: findUnmarked(records),

@@ -19,6 +19,8 @@ export interface ClientContext {
 /** What a client does with each of its connections. */
 export interface Script {
   readonly headers?: string;
+  /** The client stays at a node that is silent. */
+  readonly isPatient?: boolean;
   /** The connection is there. `consumer` names it. */
   readonly begin: (consumer: string) => void;
   readonly hear: (frame: RawFrame, consumer: string) => void;
@@ -80,7 +82,9 @@ export class Connection {
     this.#socket = client;
     const { history, dialect } = this.#context;
     const consumer = `${this.#name} (${++this.#count})`;
-    const patience = setTimeout(() => client.drop(), silenceMs);
+    const patience = setTimeout(() => {
+      if (this.#script.isPatient !== true || this.#client === null) client.drop();
+    }, silenceMs);
     client.socket.on('data', () => {
       patience.refresh();
       for (const frame of client.frames.splice(0)) {

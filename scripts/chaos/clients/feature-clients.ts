@@ -1,8 +1,10 @@
-import { monotonicMs } from '../history.ts';
+import { monotonicMs, topicChannel } from '../history.ts';
 import type { System } from '../systems/system.ts';
+import { Connection } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { Consumer } from './consumer.ts';
 import type { ConsumerPlan } from './consumer.ts';
+import { idOf } from './message-body.ts';
 import { Producer } from './producer.ts';
 import type { ProducerPlan } from './producer.ts';
 import { installedPrograms, ProgramClient } from './program-client.ts';
@@ -19,6 +21,7 @@ export class FeatureClients {
   readonly #producers: Producer[] = [];
   readonly #consumers: Consumer[] = [];
   readonly #relays: Relay[] = [];
+  readonly #subscribers: Connection[] = [];
   readonly #programs: ProgramClient[] = [];
   readonly #paceMs: number;
   #clients = 0;
@@ -70,6 +73,11 @@ export class FeatureClients {
       const destination = `/topic/chaos-${run}`;
       this.#consume({ name: `subscriber-${run}`, destination, channel: 'subscription', isDurable: true });
     }
+    if (has.has('topics')) {
+      const topic = { destination: `/topic/plain-${run}`, channel: topicChannel, mayBeLost: true };
+      for (const first of context.places.keys()) this.#subscribe(topic.destination, first);
+      for (const name of ['t1', 't2']) this.#produce({ name, ...topic });
+    }
     if (linked !== null) {
       const destination = queue('linked');
       const far = { ...context, places: linked };
@@ -106,11 +114,26 @@ export class FeatureClients {
   }
 
   leave(): void {
-    for (const client of [...this.#producers, ...this.#consumers, ...this.#relays, ...this.#programs]) client.leave();
+    for (const clients of [this.#producers, this.#consumers, this.#relays, this.#programs, this.#subscribers])
+      for (const client of clients) client.leave();
   }
 
   #produce(plan: Omit<ProducerPlan, 'first' | 'paceMs'>): void {
     this.#producers.push(new Producer(this.#context, { ...plan, first: this.#clients++, paceMs: this.#paceMs }));
+  }
+
+  /** Adds a plain subscriber that stays at its node until the node closes the connection. */
+  #subscribe(destination: string, first: number): void {
+    const { history } = this.#context;
+    const connection: Connection = new Connection(this.#context, `listener${first}`, first, {
+      isPatient: true,
+      begin: () => connection.say(`SUBSCRIBE\nid:0\ndestination:${destination}\nreceipt:subscribed\n\n\0`),
+      hear: ({ command, body }, consumer) => {
+        if (command === 'RECEIPT') history.add({ type: 'subscribed', consumer, channel: topicChannel });
+        else history.add({ type: 'received', message: idOf(body), consumer });
+      },
+    });
+    this.#subscribers.push(connection);
   }
 
   #consume(plan: Omit<ConsumerPlan, 'first'>): void {

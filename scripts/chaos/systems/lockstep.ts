@@ -16,8 +16,8 @@ export const lockstepDialect: Dialect = {
   connect: 'host:chaos\n',
   queue: '',
   prefetch: (count) => `prefetch-count:${count}\n`,
-  has: new Set<Feature>(['duplicate-id', 'groups', 'durable', 'ttl', 'transactions']),
-  isExpectedError: (message) => expected.test(message),
+  has: new Set<Feature>(['duplicate-id', 'groups', 'durable', 'ttl', 'transactions', 'topics']),
+  isExpectedError: (message) => expected.test(message) || message.includes('may have missed messages'),
 };
 
 const settings = {

@@ -20,8 +20,8 @@ export interface Dialect {
   readonly isExpectedError: (message: string) => boolean;
 }
 
-/** `transactions`: they are atomic, whatever fails. */
-export type Feature = 'duplicate-id' | 'groups' | 'durable' | 'ttl' | 'transactions';
+/** `transactions`: they are atomic, whatever fails. `topics`: plain subscribers miss nothing, or get an ERROR. */
+export type Feature = 'duplicate-id' | 'groups' | 'durable' | 'ttl' | 'transactions' | 'topics';
 
 /** A process that can be struck. */
 export interface SystemNode {

@@ -33,6 +33,8 @@ export interface FeatureContext {
    * have jumped.
    */
   readonly coldStarts: () => number;
+  /** The lowest feature level that a running member uses; 0: none runs. */
+  readonly featureLevel: () => number;
 }
 
 export function startClient<S extends ClientScript>(

@@ -9,6 +9,7 @@ import { ScheduledMessages } from './scheduled-messages.ts';
 import type { FeatureName } from './names.ts';
 import { FullQueues } from './full-queues.ts';
 import { AckTimeouts } from './ack-timeouts.ts';
+import { PlainSubscribers } from './plain-subscribers.ts';
 import { RequestReply } from './request-reply.ts';
 import { Selectors } from './selectors.ts';
 
@@ -26,4 +27,5 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'messages in memory': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
   'full queues': (context) => new FullQueues(context),
+  'plain subscribers': (context) => new PlainSubscribers(context),
 };

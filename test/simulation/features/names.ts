@@ -14,4 +14,5 @@ export const featureNames = [
   'full queues',
 ] as const;
 
-export type FeatureName = (typeof featureNames)[number];
+/** Half of all scenarios have `plain subscribers`, besides the others. */
+export type FeatureName = (typeof featureNames)[number] | 'plain subscribers';

@@ -1,13 +1,57 @@
 import type { Frame } from '@lockstep/stomp-server/codec';
+import type { SimProcess } from '@lockstep/testkit';
 
-import { TopicPublisher } from '../sim-topic.ts';
 import { bodyText } from '../sim-client.ts';
+import type { ClientScript, SimClient } from '../sim-client.ts';
 import { idOf } from '../sim-workload.ts';
 import { startClient, numberOf } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
 
 const destination = '/queue/fleeting';
+const headers = [
+  ['destination', destination],
+  ['persistent', 'false'],
+] as const;
+
+/** Sends numbered messages, each once. Messages without a master are lost. */
+class Publisher implements ClientScript {
+  sent = 0;
+  readonly #process: SimProcess;
+  readonly #paceMs: number;
+  #connected = false;
+  /** Number of connections so far. Messages are ordered only within a connection. */
+  #connections = 0;
+  #isStopped = false;
+
+  constructor(process: SimProcess, paceMs: number) {
+    this.#process = process;
+    this.#paceMs = paceMs;
+  }
+
+  connected(client: SimClient): void {
+    this.#connected = true;
+    this.#connections++;
+    if (this.sent > 0) return;
+    this.#publish(client);
+  }
+
+  frame(): void {}
+
+  disconnected(): void {
+    this.#connected = false;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #publish(client: SimClient): void {
+    if (this.#isStopped) return;
+    if (this.#connected) client.send('SEND', headers, `t-${++this.sent} ${this.#connections}`);
+    this.#process.clock.setTimer(this.#paceMs, () => this.#publish(client));
+  }
+}
 
 /**
  * Messages with `persistent:false`, each sent once. Some may be lost, but none is delivered twice without the
@@ -16,7 +60,7 @@ const destination = '/queue/fleeting';
 export class NonPersistentMessages implements Feature {
   readonly checkers: readonly [] = [];
   readonly #consumer: FeatureConsumer;
-  readonly #publisher: TopicPublisher;
+  readonly #publisher: Publisher;
   /** The message-id of each received message, by its number. */
   readonly #messageIds = new Map<number, string>();
   readonly #firstDeliveries = new Set<number>();
@@ -31,9 +75,8 @@ export class NonPersistentMessages implements Feature {
       isOnlyConsumer: true,
       check,
     });
-    const target = { destination, headers: [['persistent', 'false']] } as const;
     const paceMs = context.random.fork('fleeting pace').pick([20, 100]);
-    this.#publisher = startClient(context, 'fleeting talker', new TopicPublisher(context.clients, paceMs, target));
+    this.#publisher = startClient(context, 'fleeting talker', new Publisher(context.clients, paceMs));
   }
 
   #check(frame: Frame, connection: number): string | null {

@@ -55,7 +55,7 @@ export function drawSteadyScenario(seed: number, random: SimRandom): SteadyScena
       patience: { leaseMs: 10_000, masterWaitMs: 20_000 },
       load: {
         ...{ producers: 0, consumers: 0, messages: 0, paceMs: 0, fills: [] },
-        ...{ automatic: false, sessions: false, topicMs: null, features: [] },
+        ...{ automatic: false, sessions: false, features: [] },
       },
     },
     condition: drawCondition(kind, random.fork('condition')),
