@@ -22,5 +22,5 @@ import { createNodeRuntime } from './runtime/node-runtime.ts';
 export async function connect(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
   checkOptions('connect', options);
   if (options.tls !== undefined) checkOptions('tls', options.tls);
-  return FailoverClient.open(uri, options, createNodeRuntime(options.tls ?? {}));
+  return FailoverClient.open(uri, options, createNodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri)));
 }

@@ -30,7 +30,7 @@ export interface Network {
   /**
    * Resolves when connected. The caller must call `Connection.start` in the turn in which the promise resolves. Rejects
    * with NetworkError. With `tls` the peer may still refuse this side's certificate afterwards: the connection then
-   * closes with `untrusted`.
+   * closes with `untrusted`. The lookup of a host name has a limit of `timeoutMs` of its own.
    */
   connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection>;
 }
@@ -99,13 +99,14 @@ export interface Connection {
 
 /**
  * `refused`: no process listens at the address. `reset`: an established connection broke. `untrusted`: the TLS
- * handshake failed, because one side rejects the other's certificate or does not speak TLS.
+ * handshake failed, because one side rejects the other's certificate or does not speak TLS. `unresolved`: the host name has no known address.
  */
 export type NetworkErrorCode =
   | 'refused'
   | 'reset'
   | 'timeout'
   | 'unreachable'
+  | 'unresolved'
   | 'in-use'
   | 'denied'
   | 'untrusted'

@@ -206,4 +206,6 @@ export interface LinkSources {
 export interface AlarmOptions {
   /** Checks for problems of the process, in addition to those of the node. */
   readonly finders: readonly AlarmCheck[];
+  /** The check for host names whose lookups are slow or fail, which may explain a missing master. */
+  readonly lookups?: AlarmCheck;
 }

@@ -1,4 +1,4 @@
-import type { Dial } from '@lockstep/client/connection';
+import type { Dial, HostLookups } from '@lockstep/client/connection';
 
 import type { LinkSettings } from '@lockstep/node';
 import { dialBroker } from '../ports/clients/dial-broker.ts';
@@ -26,10 +26,12 @@ export function readLinkTrust(links: readonly LinkSettings[]): LinkTrust {
 export class LinkDialler {
   #trust: LinkTrust;
   readonly #keepAlive: KeepAlive;
+  readonly #lookups: HostLookups;
 
-  constructor(trust: LinkTrust, keepAlive: KeepAlive) {
+  constructor(trust: LinkTrust, keepAlive: KeepAlive, lookups: HostLookups) {
     this.#trust = trust;
     this.#keepAlive = keepAlive;
+    this.#lookups = lookups;
   }
 
   /** Applies to new connections. */
@@ -39,6 +41,7 @@ export class LinkDialler {
 
   readonly dialOf = ({ name }: LinkSettings): Dial => {
     const noTrust = { ca: null, cert: null, key: null };
-    return (broker, timeoutMs) => dialBroker(broker, timeoutMs, this.#trust.get(name) ?? noTrust, this.#keepAlive);
+    return (broker, timeoutMs) =>
+      dialBroker(broker, timeoutMs, this.#trust.get(name) ?? noTrust, this.#keepAlive, this.#lookups);
   };
 }

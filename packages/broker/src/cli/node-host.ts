@@ -16,7 +16,7 @@ import { HttpsListener, httpTimeouts } from '../ports/https-listener.ts';
 import { KeepAlive } from '../ports/keep-alive.ts';
 import { NodeClock } from '../ports/node-clock.ts';
 import { NodeDisk } from '../ports/node-disk.ts';
-import { NodeNetwork } from '../ports/node-network.ts';
+import { createHostLookups, NodeNetwork } from '../ports/node-network.ts';
 import { NodeRandom } from '../ports/node-random.ts';
 import type { RefusedLogin } from '../security/node-security.ts';
 import { readCertificates } from './certificates.ts';
@@ -32,7 +32,7 @@ import { openAdmin } from './open-admin.ts';
 import type { AdminPortOptions, OpenAdmin } from './open-admin.ts';
 import { openLogs } from './open-logs.ts';
 import type { OpenLogs } from './open-logs.ts';
-import { processAlarms } from './process-alarms.ts';
+import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { programDetails } from './program-details.ts';
 import { programVersion } from './program-files.ts';
 import { readSecret } from './read-config.ts';
@@ -126,13 +126,18 @@ export class NodeHost {
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
     logStart(log, settings, version);
     const keepAlive = new KeepAlive(settings.keepAliveMs);
-    const links = new LinkDialler(certificates.links, keepAlive);
+    const lookups = createHostLookups();
+    const links = new LinkDialler(certificates.links, keepAlive, lookups);
     const destinations = new DestinationPolicies(settings.destinations);
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
     const clientTransports = new ClientTransports(settings, certificates.listeners, sockets, log, clock);
     clientTransports.security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
-    const peers = new NodeNetwork(new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }), slots.peers);
+    const peers = new NodeNetwork(
+      new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }),
+      slots.peers,
+      lookups,
+    );
     const https =
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
@@ -150,7 +155,7 @@ export class NodeHost {
     const node = await startNode({
       ...settings,
       destinations,
-      alarms: { finders },
+      alarms: { finders, lookups: () => lookupAlarms(lookups) },
       links: { settings: settings.links, dialOf: links.dialOf },
       ...{ version, clock, random, log, hostName: hostNameOf(settings) },
       disk: new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)),

@@ -1,3 +1,4 @@
+import type { HostLookups } from '@lockstep/client/connection';
 import type { Clock } from '@lockstep/kernel';
 
 import type { AlarmCheck, AlarmCondition } from '@lockstep/node';
@@ -27,6 +28,17 @@ function reloadRefused(reason: string): AlarmCondition {
     remedy: 'correct the file, then send SIGHUP to the process; the node may not start again with this file',
     isLogged: true,
   };
+}
+
+/** Returns an alarm for each host name of a member or link whose lookups are slow or fail. */
+export function lookupAlarms({ problems }: Pick<HostLookups, 'problems'>): readonly AlarmCondition[] {
+  return problems.map(({ host, reason, addresses }) => ({
+    code: 'name-lookup',
+    severity: 'warning',
+    about: host,
+    reason: addresses.length === 0 ? reason : `${reason}; its last address (${addresses.join(', ')}) stays in use`,
+    remedy: 'check the name, the name servers of this machine, and whether the host is running',
+  }));
 }
 
 /** What the alarms need to know about the configuration. */

@@ -43,6 +43,8 @@ export class NodeConnection implements Connection {
     this.#socket = socket;
     this.#keepAlive = keepAlive;
     keepAlive.watch(socket);
+    // Before Node.js 24, `tls.connect` ignores the option `noDelay`.
+    socket.setNoDelay(true);
     const addresses = addressesOf(socket);
     this.remote = remote ?? addresses.remote;
     this.local = addresses.local;

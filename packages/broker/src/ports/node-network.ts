@@ -1,13 +1,17 @@
+import dns from 'node:dns';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
-import type { Server as TlsServer, TLSSocket } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer, TLSSocket } from 'node:tls';
+import type { Server as TlsServer } from 'node:tls';
 
+import { HostLookups } from '@lockstep/client/connection';
+import type { ResolvedHost } from '@lockstep/client/connection';
 import { formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, Listener, ListenTls, MutualTls, Network } from '@lockstep/kernel';
 
 import { KeepAlive } from './keep-alive.ts';
 import { toNetworkError } from './network-errors.ts';
+import { NodeClock } from './node-clock.ts';
 import { NodeConnection, remoteOf } from './node-connection.ts';
 import { explainDistrust, secureContext, toTlsError } from './node-tls.ts';
 import { SocketSlots } from './socket-slots.ts';
@@ -30,16 +34,61 @@ function withNetworkErrors<T>(operation: string, work: Work<T>): Promise<T> {
   });
 }
 
+export function createHostLookups(): HostLookups {
+  return new HostLookups(dns, new NodeClock());
+}
+
+/** See `HostLookups.resolve`. Rejects with NetworkError. */
+export function resolveHost(lookups: HostLookups, { host }: Address, waitMs: number): Promise<ResolvedHost> {
+  return lookups.resolve(host, waitMs).catch((error: Error) => {
+    throw new NetworkError('unresolved', error.message, error.cause);
+  });
+}
+
+/** Resolves when the TCP or TLS socket that `open` returns is connected to `address`. Rejects with NetworkError. */
+export function openConnection(
+  open: () => Socket,
+  address: Address,
+  timeoutMs: number,
+  keepAlive: KeepAlive,
+): Promise<Connection> {
+  const operation = `connect ${formatAddress(address)}`;
+  return withNetworkErrors(operation, (resolve, reject) => {
+    const socket = open();
+    const isTls = socket instanceof TLSSocket;
+    const timer = setTimeout(() => {
+      socket.destroy();
+      reject(new NetworkError('timeout', `${operation}: no answer within ${timeoutMs} ms`));
+    }, timeoutMs);
+    const onError = (error: Error): void => {
+      clearTimeout(timer);
+      reject((isTls ? toTlsError : toNetworkError)(error, operation));
+    };
+    socket.once('error', onError);
+    socket.once(isTls ? 'secureConnect' : 'connect', () => {
+      clearTimeout(timer);
+      socket.off('error', onError);
+      resolve(new NodeConnection(socket, keepAlive));
+    });
+  });
+}
+
 /** TCP, with optional TLS. */
 export class NodeNetwork implements Network {
   readonly #keepAlive: KeepAlive;
   readonly #slots: SocketSlots;
+  readonly #lookups: HostLookups;
   readonly #secureServers = new Set<TlsServer>();
   /** Replaces the certificates given by callers; null until a reload. */
   #renewed: MutualTls | null = null;
 
   /** `slots` limits the connections that its listeners accept. */
-  constructor(keepAlive: KeepAlive = new KeepAlive(), slots: SocketSlots = new SocketSlots(Infinity)) {
+  constructor(
+    keepAlive: KeepAlive = new KeepAlive(),
+    slots: SocketSlots = new SocketSlots(Infinity),
+    lookups: HostLookups = createHostLookups(),
+  ) {
+    this.#lookups = lookups;
     this.#keepAlive = keepAlive;
     this.#slots = slots;
   }
@@ -75,30 +124,19 @@ export class NodeNetwork implements Network {
     });
   }
 
-  connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection> {
-    const operation = `connect ${formatAddress(address)}`;
-    return withNetworkErrors(operation, (resolve, reject) => {
-      const to = { host: address.host, port: address.port, ...SOCKET };
-      // The caller identifies the peer by the names in its certificate, not by its address.
-      const socket: Socket =
-        tls === undefined
-          ? connect(to)
-          : connectTls({ ...to, ...secureContext(this.#renewed ?? tls), checkServerIdentity: () => undefined });
-      const timer = setTimeout(() => {
-        socket.destroy();
-        reject(new NetworkError('timeout', `${operation}: no answer within ${timeoutMs} ms`));
-      }, timeoutMs);
-      const onError = (error: Error): void => {
-        clearTimeout(timer);
-        reject((tls === undefined ? toNetworkError : toTlsError)(error, operation));
-      };
-      socket.once('error', onError);
-      socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
-        clearTimeout(timer);
-        socket.off('error', onError);
-        resolve(new NodeConnection(socket, this.#keepAlive));
-      });
-    });
+  async connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection> {
+    const to = {
+      host: address.host,
+      port: address.port,
+      allowHalfOpen: true,
+      ...(await resolveHost(this.#lookups, address, timeoutMs)),
+    };
+    // The caller identifies the peer by the names in its certificate, not by its address.
+    const open = (): Socket =>
+      tls === undefined
+        ? connect(to)
+        : connectTls({ ...to, ...secureContext(this.#renewed ?? tls), checkServerIdentity: () => undefined });
+    return openConnection(open, address, timeoutMs, this.#keepAlive);
   }
 
   #secureServer(tls: ListenTls, onConnection: (connection: Connection) => void): Server {

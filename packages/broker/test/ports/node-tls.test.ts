@@ -1,4 +1,5 @@
-import { connect } from 'node:tls';
+import { Socket } from 'node:net';
+import { connect, TLSSocket } from 'node:tls';
 
 import { NodeNetwork } from '../../src/ports/node-network.ts';
 import type { Address, Connection, Listener, MutualTls, Network, NetworkError } from '@lockstep/kernel';
@@ -157,4 +158,15 @@ t.test('a client that connects and closes at once is not reported as untrusted',
   await accepted;
   later.destroy();
   t.equal(reports, 0);
+});
+
+t.test('an outgoing TLS connection sends small writes at once', async (t) => {
+  const network = new SecureNetwork();
+  const listener = await network.listen(LOOPBACK, (accepted) => accepted.destroy());
+  t.teardown(() => listener.close());
+  const calls = t.capture(TLSSocket.prototype, 'setNoDelay', Socket.prototype.setNoDelay);
+  const connection = await network.connect(listener.address, 60_000);
+  const own = calls().filter(({ receiver }) => (receiver as Socket).localPort === connection.local.port);
+  connection.destroy();
+  t.match(own, [{ args: [true] }]);
 });

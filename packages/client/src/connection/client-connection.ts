@@ -2,6 +2,7 @@ import { FrameParser, FrameWriter, HeartBeats, StompError, transcodeHeaderBlock 
 import type { Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
+import { LookupError } from './host-lookups.ts';
 import { describeEndpoint } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
@@ -89,6 +90,9 @@ export class ClientConnection {
           : await dial(broker, connectTimeoutMs);
     } catch (error) {
       if (error instanceof StompClientError) throw error;
+      if (error instanceof LookupError) {
+        throw new StompClientError('unreachable', `${where} is not reachable: ${error.message}`, error.cause);
+      }
       throw new StompClientError('unreachable', `${where} is not reachable`, error);
     }
     return new ClientConnection(broker, connection, options).#handshake();

@@ -7,3 +7,5 @@ export type { BrokerAddress } from './broker-uri.ts';
 export { ClientConnection, toClientError } from './client-connection.ts';
 export type { Dial, HeaderList } from './client-connection.ts';
 export { StompClientError, WrongPortError } from './client-error.ts';
+export { HostLookups, LookupError } from './host-lookups.ts';
+export type { ResolvedHost } from './host-lookups.ts';

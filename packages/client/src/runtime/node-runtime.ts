@@ -1,3 +1,4 @@
+import dns from 'node:dns';
 import { connect as connectTcp, isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -5,6 +6,8 @@ import { WebSocket } from 'ws';
 
 import type { ClientTlsOptions } from '../api.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
+import { HostLookups } from '../connection/host-lookups.ts';
+import type { ResolvedHost } from '../connection/host-lookups.ts';
 import { describeEndpoint } from '../connection/streams.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream } from '../connection/streams.ts';
@@ -28,29 +31,41 @@ const clock: ClientClock = {
   atTurnEnd: (callback) => void setImmediate(callback),
 };
 
-/** The clock, chance and sockets of Node.js. */
-export function createNodeRuntime(tls: ClientTlsOptions): ClientRuntime {
+/**
+ * The clock, chance and sockets of Node.js. A client that `failsOver` tries the next address while a lookup is slow;
+ * any other waits for the lookup.
+ */
+export function createNodeRuntime(tls: ClientTlsOptions, failsOver: boolean): ClientRuntime {
+  const lookups = new HostLookups(dns, clock);
+  const resolve = ({ host }: BrokerEndpoint, timeoutMs: number): Promise<ResolvedHost> =>
+    lookups.resolve(host, failsOver ? timeoutMs : Infinity);
   return {
     clock,
     randomBelow: (bound) => Math.floor(Math.random() * bound),
     // 60 random bits.
     createId: () => crypto.randomUUID().slice(0, 18),
-    network: { connect: openTcp },
-    dial: (broker, timeoutMs) =>
-      broker.transport === 'ssl' ? openTls(broker, timeoutMs, tls) : openWebSocket(broker, timeoutMs, tls),
+    network: { connect: async (address, timeoutMs) => openTcp(address, await resolve(address, timeoutMs), timeoutMs) },
+    dial: async (broker, timeoutMs) => {
+      const open = broker.transport === 'ssl' ? openTls : openWebSocket;
+      return open(broker, await resolve(broker.address, timeoutMs), timeoutMs, tls);
+    },
   };
 }
 
-function openTcp(address: BrokerEndpoint, timeoutMs: number): Promise<ClientStream> {
-  return untilOpen(connectTcp({ ...address, noDelay: true }), 'connect', timeoutMs);
+function openTcp(address: BrokerEndpoint, resolved: ResolvedHost, timeoutMs: number): Promise<ClientStream> {
+  return untilOpen(connectTcp({ ...address, ...resolved }), 'connect', timeoutMs);
 }
 
-async function openTls(broker: BrokerAddress, timeoutMs: number, tls: ClientTlsOptions): Promise<ClientStream> {
+async function openTls(
+  broker: BrokerAddress,
+  resolved: ResolvedHost,
+  timeoutMs: number,
+  tls: ClientTlsOptions,
+): Promise<ClientStream> {
   const { address } = broker;
   const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
   try {
-    const socket = connectTls({ ...address, ...serverName, ...trustOf(tls) });
-    socket.setNoDelay(true);
+    const socket = connectTls({ ...address, ...resolved, ...serverName, ...trustOf(tls) });
     return await untilOpen(socket, 'secureConnect', timeoutMs);
   } catch (error) {
     throw explainHandshakeError(error as Error, broker);
@@ -76,10 +91,16 @@ function untilOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs
   });
 }
 
-function openWebSocket(broker: BrokerAddress, timeoutMs: number, tls: ClientTlsOptions): Promise<ClientStream> {
+function openWebSocket(
+  broker: BrokerAddress,
+  resolved: ResolvedHost,
+  timeoutMs: number,
+  tls: ClientTlsOptions,
+): Promise<ClientStream> {
   const { transport, address, path } = broker;
   return new Promise((resolve, reject) => {
     const webSocket = new WebSocket(`${transport}://${describeEndpoint(address)}${path}`, SUBPROTOCOLS, {
+      ...resolved,
       ...trustOf(tls),
       handshakeTimeout: timeoutMs,
       maxPayload: MESSAGE_BYTES_MAX,

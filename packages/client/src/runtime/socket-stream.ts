@@ -20,6 +20,7 @@ export class SocketStream implements ClientStream {
   /** `socket` is connected. This object takes ownership of it. */
   constructor(socket: Socket) {
     this.#socket = socket;
+    socket.setNoDelay(true);
     const { remote, local } = endpointsOf(socket);
     this.remote = remote;
     this.local = local;

@@ -24,6 +24,8 @@ export interface MemberAlarmInput {
   readonly removed: boolean;
   /** Null while this node is connected to a master. */
   readonly waiting: MasterWait | null;
+  /** Host names whose lookups are slow or fail. */
+  readonly lookups?: readonly AlarmCondition[];
 }
 
 /** Alarms for members. The master reports unreachable and slow members; each node reports a missing master itself. */
@@ -34,11 +36,13 @@ export function memberAlarms({
   isNew,
   removed,
   waiting,
+  lookups = [],
 }: MemberAlarmInput): readonly AlarmCondition[] {
   if (removed) return [removal(node)];
   if (waiting !== null) {
     if (waiting.forMs < masterlessMs) return [];
-    return [isNew ? notMember(node) : noMajority(node, members, waiting)];
+    const alarm = isNew ? notMember(node) : noMajority(node, members, waiting, lookups.length > 0);
+    return [{ ...alarm, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
   if (!isMaster) return [];
   return members.flatMap(({ id, alive, lag }): readonly AlarmCondition[] => {
@@ -71,9 +75,18 @@ function notMember(node: NodeId): AlarmCondition {
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }
 
-function noMajority(node: NodeId, members: readonly LogMemberStatus[], { forMs }: MasterWait): AlarmCondition {
+function noMajority(
+  node: NodeId,
+  members: readonly LogMemberStatus[],
+  { forMs }: MasterWait,
+  hasLookupProblem: boolean,
+): AlarmCondition {
   const { reached, missing, needed } = reachableVoters({ node, members });
   const reason = `there has been no master for ${formatDuration(forMs)}: no message is acknowledged or delivered`;
+  if (hasLookupProblem && reached.length >= needed) {
+    const remedy = 'enough members are running: repair the lookup of their host names';
+    return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
+  }
   const remedy =
     reached.length >= needed
       ? 'enough members can be reached for an election: if it does not succeed, check their logs; members that have lost their data have no vote, and if too few others are left, only `lockstep recover` helps, on the data of one of those'

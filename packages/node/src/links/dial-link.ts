@@ -53,6 +53,7 @@ export async function dialLink(link: LinkSettings, ports: LinkDialPorts): Promis
 function causeOf(error: Error): string {
   const { cause } = error;
   if (!(cause instanceof NetworkError)) return cause instanceof Error ? causeOf(cause) : '';
+  if (cause.code === 'unresolved') return ` (${cause.message})`;
   // The code is enough for most errors, but a certificate problem needs its description.
   return cause.code === 'untrusted' ? ` (untrusted: ${cause.message})` : ` (${cause.code})`;
 }

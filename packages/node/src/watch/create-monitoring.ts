@@ -70,6 +70,7 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
   });
   const clocks = new ClockAlarms(clock);
   const users = access === undefined ? null : new UserAlarms({ ...asking, access, secret: cluster.secret, isMaster });
+  const lookups = options.alarms?.lookups ?? (() => []);
   const alarms = new AlarmService({
     ...{ ...asking, clock },
     book: new AlarmRegistry({ node, clock, log: options.log, publishAdvisory: (fact) => host.publishAdvisory(fact) }),
@@ -83,8 +84,10 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
           isNew: raft === null,
           removed,
           waiting: status().waiting ?? null,
+          lookups: lookups(),
         });
       },
+      lookups,
       () => diskAlarms(log.disk.state, broker.master.isActive),
       () =>
         storeAlarms({

@@ -2,14 +2,15 @@ import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
+import type { ClientOptions } from 'ws';
 
 import { formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
-import type { BrokerAddress } from '@lockstep/client/connection';
+import type { BrokerAddress, HostLookups } from '@lockstep/client/connection';
 
 import { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
-import { NodeConnection } from '../node-connection.ts';
+import { createHostLookups, openConnection, resolveHost } from '../node-network.ts';
 import { toTlsError } from '../node-tls.ts';
 import { WebSocketConnection } from './web-socket-connection.ts';
 
@@ -26,69 +27,36 @@ export interface ClientTrust {
 }
 
 /** Connects to a broker over TLS or WebSocket. Rejects with NetworkError. */
-export function dialBroker(
+export async function dialBroker(
   broker: BrokerAddress,
   timeoutMs: number,
-  files: ClientTrust,
+  { ca, cert, key }: ClientTrust,
   keepAlive: KeepAlive = new KeepAlive(),
+  lookups: HostLookups = createHostLookups(),
 ): Promise<Connection> {
-  const { ca, cert, key } = files;
-  const trust = {
+  const { address } = broker;
+  const options = {
+    ...(await resolveHost(lookups, address, timeoutMs)),
     minVersion: 'TLSv1.2' as const,
     ...(ca === null ? {} : { ca: Buffer.from(ca) }),
     ...(cert === null || key === null ? {} : { cert: Buffer.from(cert), key: Buffer.from(key) }),
   };
-  const dial = broker.transport === 'ssl' ? dialTls : dialWebSocket;
-  return dial(broker, timeoutMs, trust, keepAlive);
-}
-
-interface Trust {
-  readonly minVersion: 'TLSv1.2';
-  readonly ca?: Buffer;
-  readonly cert?: Buffer;
-  readonly key?: Buffer;
-}
-
-function dialTls(
-  { address }: BrokerAddress,
-  timeoutMs: number,
-  trust: Trust,
-  keepAlive: KeepAlive,
-): Promise<Connection> {
-  const { host, port } = address;
-  const operation = `connect ${formatAddress(address)}`;
-  return new Promise((resolve, reject) => {
-    const serverName = isIP(host) === 0 ? { servername: host } : {};
-    const settings = { allowHalfOpen: true, noDelay: true } as const;
-    const socket = connectTls({ host, port, ...serverName, ...settings, ...trust });
-    const timer = setTimeout(() => {
-      socket.destroy();
-      reject(new NetworkError('timeout', `${operation}: no answer within ${timeoutMs} ms`));
-    }, timeoutMs);
-    const onError = (error: Error): void => {
-      clearTimeout(timer);
-      reject(toTlsError(error, operation));
-    };
-    socket.once('error', onError);
-    socket.once('secureConnect', () => {
-      clearTimeout(timer);
-      socket.off('error', onError);
-      resolve(new NodeConnection(socket, keepAlive));
-    });
-  });
+  if (broker.transport !== 'ssl') return dialWebSocket(broker, timeoutMs, options, keepAlive);
+  const to = { ...address, allowHalfOpen: true, ...(isIP(address.host) === 0 ? { servername: address.host } : {}) };
+  return openConnection(() => connectTls({ ...to, ...options }), address, timeoutMs, keepAlive);
 }
 
 function dialWebSocket(
   broker: BrokerAddress,
   timeoutMs: number,
-  trust: Trust,
+  options: ClientOptions,
   keepAlive: KeepAlive,
 ): Promise<Connection> {
   const { transport, address, path } = broker;
   const operation = `connect ${formatAddress(address)}`;
   return new Promise((resolve, reject) => {
     const client = new WebSocket(`${transport}://${formatAddress(address)}${path}`, SUBPROTOCOLS, {
-      ...trust,
+      ...options,
       handshakeTimeout: timeoutMs,
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
