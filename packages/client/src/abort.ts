@@ -6,17 +6,35 @@ export function checkNotAborted(signal: AbortSignal | undefined): void {
   throw new StompClientError('aborted', 'the call was aborted before it started', signal.reason);
 }
 
+/** Node.js warns of a leak when a signal has more than ten listeners, so all calls with one signal share a listener. */
+const callbacksBySignal = new WeakMap<AbortSignal, Set<() => void>>();
+
+function runCallbacks(this: AbortSignal): void {
+  for (const callback of callbacksBySignal.get(this) ?? []) callback();
+}
+
+/** Calls back when the signal fires. Returns a function that stops listening. */
+export function onAbort(signal: AbortSignal | undefined, callback: () => void): () => void {
+  if (!signal) return () => {};
+  const callbacks = callbacksBySignal.get(signal) ?? new Set();
+  callbacksBySignal.set(signal, callbacks);
+  if (callbacks.size === 0) signal.addEventListener('abort', runCallbacks, { once: true });
+  callbacks.add(callback);
+  return () => {
+    callbacks.delete(callback);
+    if (callbacks.size === 0) signal.removeEventListener('abort', runCallbacks);
+  };
+}
+
 /** Settles like `work`, or rejects as soon as the signal fires. `abort` then ends the work and returns the error. */
 export function abortable<T>(
   work: Promise<T>,
   signal: AbortSignal | undefined,
   abort: (reason: unknown) => StompClientError,
 ): Promise<T> {
-  if (signal === undefined) return work;
+  if (!signal) return work;
   return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(abort(signal.reason));
-    signal.addEventListener('abort', onAbort, { once: true });
-    const stopListening = (): void => signal.removeEventListener('abort', onAbort);
+    const stopListening = onAbort(signal, () => reject(abort(signal.reason)));
     work.then(
       (value) => {
         stopListening();

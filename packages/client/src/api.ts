@@ -30,13 +30,18 @@ export interface ConnectOptions {
   readonly headers?: HeaderValues;
   /** For `ssl://` and `wss://`. */
   readonly tls?: ClientTlsOptions;
-  /** Interval of heart-beats in both directions, in milliseconds; 0: none. Default 10,000. */
+  /** Interval of heart-beats in both directions, in milliseconds; 0 or `Infinity`: none. Default 10,000. */
   readonly heartBeatMs?: number;
-  /** Timeout of each connection attempt, and again for its CONNECTED, in milliseconds. Default 3,000. */
+  /**
+   * Timeout of each connection attempt, and again for its CONNECTED, in milliseconds; `Infinity`: none. Default 3,000.
+   */
   readonly connectTimeoutMs?: number;
   /** Ends the attempts to connect. Has no effect once `connect` has resolved. */
   readonly signal?: AbortSignal;
-  /** Called after each successful connection, with `HOST:PORT`. */
+  /**
+   * Called after each successful connection, with `HOST:PORT`. An error of this callback or the following ones becomes
+   * an uncaught exception, and does not affect the client.
+   */
   readonly onConnected?: (broker: string) => void;
   /**
    * Called after each lost connection, and after each failed attempt to connect to any of the brokers. The client goes
@@ -92,7 +97,10 @@ export interface SubscribeOptions {
   readonly prefetch?: number | null;
   /** Further headers of SUBSCRIBE, such as `selector`. */
   readonly headers?: HeaderValues;
-  /** Unsubscribes and ends the iteration, without an error. */
+  /**
+   * Ends the iteration, without an error. The program can still acknowledge the messages that it has taken. The client
+   * unsubscribes when it has done so, and at the latest 30 seconds after the end of the loop.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -189,7 +197,10 @@ export interface StompClient {
   subscribe(destination: string, options?: SubscribeOptions): Promise<ClientSubscription>;
   /** Starts a transaction. */
   begin(): ClientTransaction;
-  /** Waits for the receipts of earlier requests if there is a connection, and disconnects. Never rejects. */
+  /**
+   * Waits for the receipts of earlier requests if there is a connection, for `connectTimeoutMs` and at most 30 seconds,
+   * and disconnects. Leaves no socket or timer. Never rejects.
+   */
   close(): Promise<void>;
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;

@@ -150,9 +150,10 @@ export class BrokerConnector {
 
 /** The message with that of the network. */
 function describeFailure({ message, cause }: StompClientError): string {
-  if (!(cause instanceof Error)) return message;
+  if (cause === undefined) return message;
+  const { message: reason, code } = cause as { readonly message: string; readonly code?: unknown };
   // An error about several addresses of one host has only a code.
-  return `${message}: ${cause.message || String((cause as Error & { readonly code?: unknown }).code)}`;
+  return `${message}: ${reason || String(code)}`;
 }
 
 /**

@@ -47,11 +47,31 @@ export function checkOptions(call: keyof OptionsOf, options: unknown): void {
   if (typeof options !== 'object' || options === null) {
     throw new StompClientError('misuse', `${call}: the options must be an object, not ${describe(options)}`);
   }
+  const { signal } = options as { readonly signal?: Partial<AbortSignal> | null };
+  if (signal !== undefined && signal !== null && typeof signal.addEventListener !== 'function') {
+    throw new StompClientError('misuse', `${call}: signal must be an AbortSignal, such as controller.signal`);
+  }
   const known = OPTIONS[call];
   for (const name of Object.keys(options)) {
     if (Object.hasOwn(known, name)) continue;
     const allowed = Object.keys(known).join(', ');
     throw new StompClientError('misuse', `${call}: there is no option '${name}'; the options are ${allowed}`);
+  }
+}
+
+/** @throws StompClientError `misuse` for a value that would fail only later, when the client uses it */
+export function checkConnectOptions(options: ConnectOptions): void {
+  checkOptions('connect', options);
+  if (options.tls !== undefined) checkOptions('tls', options.tls);
+  for (const name of ['onConnected', 'onDisconnected', 'onClosed'] as const) {
+    const callback: unknown = options[name] ?? null;
+    if (callback === null || typeof callback === 'function') continue;
+    throw new StompClientError('misuse', `connect: ${name} must be a function, not ${describe(callback)}`);
+  }
+  for (const name of ['heartBeatMs', 'connectTimeoutMs'] as const) {
+    const ms = options[name] ?? 0;
+    if (ms >= 0) continue;
+    throw new StompClientError('misuse', `connect: ${name} must be a number of at least 0, or Infinity, not ${ms}`);
   }
 }
 
@@ -64,7 +84,8 @@ export function checkDestination(call: 'send' | 'subscribe', destination: unknow
 
 /** @throws StompClientError `misuse` */
 export function checkBody(body: unknown): asserts body is MessageContent {
-  if (typeof body === 'string' || body instanceof Uint8Array) return;
+  // Test runners have several realms, each with its own class, so `instanceof` would refuse some arrays.
+  if (typeof body === 'string' || Object.prototype.toString.call(body) === '[object Uint8Array]') return;
   const hint = typeof body === 'object' && body !== null ? ': convert it with JSON.stringify' : '';
   const message = `send: the body must be a string or a Uint8Array, not ${describe(body)}${hint}`;
   throw new StompClientError('misuse', message);

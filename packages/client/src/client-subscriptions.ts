@@ -2,17 +2,18 @@ import { checkDestination, checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { toHeaderList } from './incoming-message.ts';
 import { MessageStream } from './message-stream.ts';
-import { abortable, checkNotAborted } from './abort.ts';
+import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { ClientSubscription, SubscribeOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
+import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { ClientRequest } from './request-queue.ts';
 
 interface ActiveSubscription {
   readonly stream: MessageStream;
   readonly request: ClientRequest;
-  /** The broker delivers unacknowledged messages again. */
-  readonly isAcknowledged: boolean;
+  /** Stops listening to the program's signal. */
+  readonly stopListening: () => void;
   /** The broker has confirmed it once, so the client renews it after a fail-over. */
   isEstablished: boolean;
   /** The program has left before that. */
@@ -27,6 +28,7 @@ const BUFFER_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The subscriptions of a client, which outlive its connections. */
 export class ClientSubscriptions {
+  readonly #clock: ClientClock;
   readonly #submit: (request: ClientRequest) => Promise<void>;
   readonly #active = new Map<string, ActiveSubscription>();
   #bufferedBytes = 0;
@@ -34,7 +36,8 @@ export class ClientSubscriptions {
   readonly #onRelief: () => void;
 
   /** `onRelief`: the program has read enough, or waits for a message, so that reading should go on. */
-  constructor(submit: (request: ClientRequest) => Promise<void>, onRelief: () => void) {
+  constructor(clock: ClientClock, submit: (request: ClientRequest) => Promise<void>, onRelief: () => void) {
+    this.#clock = clock;
     this.#submit = submit;
     this.#onRelief = onRelief;
   }
@@ -53,20 +56,15 @@ export class ClientSubscriptions {
     checkOptions('subscribe', options);
     const { signal } = options;
     checkNotAborted(signal);
-    const unsubscribe = (): void => void stream.unsubscribe();
-    const stream = new MessageStream(destination, {
+    const stream = new MessageStream(destination, options.ack, this.#clock, {
       changed: (bytes) => this.#countBuffered(bytes),
-      unsubscribe: async () => {
-        signal?.removeEventListener('abort', unsubscribe);
-        await this.#remove(id);
-      },
+      unsubscribe: () => this.#remove(id),
     });
     const headers = subscribeHeaders(id, destination, options);
     const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true } as const;
-    const isAcknowledged = options.ack !== 'auto';
-    const subscription = { stream, request, isAcknowledged, isEstablished: false, isCancelled: false };
+    const stopListening = onAbort(signal, () => stream.stop());
+    const subscription = { stream, request, stopListening, isEstablished: false, isCancelled: false };
     this.#active.set(id, subscription);
-    signal?.addEventListener('abort', unsubscribe, { once: true });
     try {
       // Without a connection, the receipt can take long. A program that is about to stop does not wait for it.
       const establishing = this.#establish(id, subscription);
@@ -76,7 +74,6 @@ export class ClientSubscriptions {
         (reason) => new StompClientError('aborted', 'the call was aborted', reason),
       );
     } catch (error) {
-      signal?.removeEventListener('abort', unsubscribe);
       if (!subscription.isCancelled) throw error;
     }
     return stream;
@@ -86,26 +83,32 @@ export class ClientSubscriptions {
     this.#active.get(message.subscription)?.stream.push(message);
   }
 
+  markSettled(message: IncomingMessage): void {
+    this.#active.get(message.subscription)?.stream.markSettled(message);
+  }
+
   /** Subscribes again over a new connection. A subscription that the broker refuses ends with its error. */
   renew(add: (request: ClientRequest) => Promise<void>): void {
     for (const [id, { stream, request, isEstablished }] of this.#active) {
       if (!isEstablished) continue;
       add({ ...request, isRepeatable: false }).catch((error: unknown) => {
         if (!(error instanceof StompClientError) || error.code !== 'refused') return;
-        this.#active.delete(id);
+        this.#forget(id);
         stream.finish(error);
       });
     }
   }
 
-  /** After a lost connection: the broker delivers these messages again. */
-  discardUnread(): void {
-    for (const { stream, isAcknowledged } of this.#active.values()) if (isAcknowledged) stream.discardUnread();
+  handleLoss(): void {
+    for (const { stream } of this.#active.values()) stream.handleLoss();
   }
 
   finishAll(error: StompClientError | null): void {
-    for (const { stream } of this.#active.values()) stream.finish(error);
-    this.#active.clear();
+    for (const [id, { stream }] of this.#active) {
+      this.#forget(id);
+      stream.handleLoss();
+      stream.finish(error);
+    }
   }
 
   /** Resolves when the broker has confirmed the subscription. Ends one that the program has left meanwhile. */
@@ -113,7 +116,7 @@ export class ClientSubscriptions {
     try {
       await this.#submit(subscription.request);
     } catch (error) {
-      this.#active.delete(id);
+      this.#forget(id);
       throw error;
     }
     subscription.isEstablished = true;
@@ -125,13 +128,18 @@ export class ClientSubscriptions {
     if (subscription === undefined) return;
     subscription.isCancelled = true;
     if (!subscription.isEstablished) return;
-    this.#active.delete(id);
+    this.#forget(id);
     try {
       await this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers: [['id', id]] }], isRepeatable: false });
     } catch (error) {
       // Without its connection, the subscription has ended anyway.
       if (!(error instanceof StompClientError) || error.code === 'refused') throw error;
     }
+  }
+
+  #forget(id: string): void {
+    this.#active.get(id)?.stopListening();
+    this.#active.delete(id);
   }
 
   #countBuffered(bytes: number): void {

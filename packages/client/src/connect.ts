@@ -1,7 +1,7 @@
-import { checkOptions } from './check-arguments.ts';
+import { checkConnectOptions } from './check-arguments.ts';
 import type { ConnectOptions, StompClient } from './api.ts';
 import { FailoverClient } from './failover-client.ts';
-import { createNodeRuntime } from './runtime/node-runtime.ts';
+import { NodeRuntime } from './runtime/node-runtime.ts';
 
 /**
  * Connects to a STOMP broker.
@@ -20,7 +20,6 @@ import { createNodeRuntime } from './runtime/node-runtime.ts';
  * ```
  */
 export async function connect(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
-  checkOptions('connect', options);
-  if (options.tls !== undefined) checkOptions('tls', options.tls);
-  return FailoverClient.open(uri, options, createNodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri)));
+  checkConnectOptions(options);
+  return FailoverClient.open(uri, options, new NodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri)));
 }

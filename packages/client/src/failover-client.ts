@@ -5,7 +5,7 @@ import { checkBody, checkDestination, checkOptions } from './check-arguments.ts'
 import { BrokerConnector } from './broker-connector.ts';
 import { parseBrokerUri } from './connection/broker-uri.ts';
 import { toClientError } from './connection/client-connection.ts';
-import { StompClientError } from './connection/client-error.ts';
+import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import { IncomingMessage, toHeaderList } from './incoming-message.ts';
 import { RequestQueue } from './request-queue.ts';
@@ -24,7 +24,15 @@ export interface ClientRuntime extends Pick<ClientConnectionOptions, 'clock' | '
   readonly randomBelow: (bound: number) => number;
   /** A text that no other client has, for `duplicate-id`. */
   readonly createId: () => string;
+  /** Destroys every socket of this client, also those that still connect, and resolves when they are closed. */
+  readonly close: () => Promise<void>;
 }
+
+const CONNECT_TIMEOUT_MS = 3000;
+/** `close` waits for a silent broker as long as a connection attempt does, but no longer than this. */
+const CLOSE_TIMEOUT_MS_MAX = 30_000;
+/** Longer intervals have more digits than brokers read, and mean the same as no heart-beats. */
+const HEART_BEAT_MS_MAX = 10 ** 14;
 
 const utf8 = new TextEncoder();
 
@@ -42,6 +50,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   #lastId = 0;
   #isPaused = false;
   #isClosing = false;
+  #disconnected: Promise<void> | null = null;
+  /** Resolves when the sockets of the closed client are gone. */
+  #released: Promise<void> | null = null;
   #isClosed = false;
   /** Why the client has closed; null after `close`. */
   #closeCause: StompClientError | null = null;
@@ -53,13 +64,14 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#id = runtime.createId();
     this.#requests = new RequestQueue(runtime.clock, parsed.timeoutMs);
     this.#subscriptions = new ClientSubscriptions(
+      runtime.clock,
       (request) => this.#submit(request),
       () => this.#controlFlow(),
     );
     this.#connector = new BrokerConnector(parsed, {
       connection: connectionOptions(options, runtime),
-      randomBelow: runtime.randomBelow,
-      onFailedAttempt: (error) => options.onDisconnected?.(error),
+      randomBelow: (bound) => runtime.randomBelow(bound),
+      onFailedAttempt: (error) => this.#notify(() => options.onDisconnected?.(error)),
     });
   }
 
@@ -67,8 +79,13 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   static async open(uri: string, options: api.ConnectOptions, runtime: ClientRuntime): Promise<FailoverClient> {
     const client = new FailoverClient(uri, options, runtime);
     checkNotAborted(options.signal);
-    const connecting = client.#connector.connect();
-    client.#use(await abortable(connecting, options.signal, (reason) => client.#connector.abort(reason)));
+    try {
+      const connecting = client.#connector.connect();
+      client.#use(await abortable(connecting, options.signal, (reason) => client.#connector.abort(reason)));
+    } catch (error) {
+      await runtime.close();
+      throw error;
+    }
     return client;
   }
 
@@ -85,7 +102,11 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       return this.#submit({ frames: [frame], isRepeatable: true }, options.signal);
     }
     connection.write(frame.command, frame.headers, frame.body);
-    return connection.waitForDrain();
+    return abortable(
+      connection.waitForDrain(),
+      options.signal,
+      (reason) => new StompClientError('aborted', 'the call was aborted', reason, IN_DOUBT),
+    );
   }
 
   sendAll(
@@ -108,15 +129,12 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   async close(): Promise<void> {
-    if (this.#isClosed) return;
-    this.#isClosing = true;
     if (this.#connection !== null) {
-      const timeoutMs = this.#options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS;
-      const timer = this.#runtime.clock.setTimer(timeoutMs, () => this.#finish(null));
-      await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
-      timer.cancel();
+      this.#disconnected ??= this.#disconnect();
+      await this.#disconnected;
     }
     this.#finish(null);
+    await this.#released;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -127,11 +145,32 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return false;
     try {
-      await this.#submit({ frames: [frame], isRepeatable: false });
+      const confirmed = this.#submit({ frames: [frame], isRepeatable: false });
+      this.#subscriptions.markSettled(message);
+      await confirmed;
       return true;
     } catch (error) {
       if (error instanceof StompClientError && error.code !== 'refused') return false;
       throw error;
+    }
+  }
+
+  async #disconnect(): Promise<void> {
+    this.#isClosing = true;
+    const timeoutMs = Math.min(this.#options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, CLOSE_TIMEOUT_MS_MAX);
+    const timer = this.#runtime.clock.setTimer(timeoutMs, () => this.#finish(null));
+    await ignoreFailure(this.#submit({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
+    timer.cancel();
+  }
+
+  /** Runs a callback of the program. Its error becomes an uncaught exception, outside the work of the client. */
+  #notify(callback: () => void): void {
+    try {
+      callback();
+    } catch (error) {
+      this.#runtime.clock.atTurnEnd(() => {
+        throw error;
+      });
     }
   }
 
@@ -154,7 +193,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       frames.push({ ...frame, headers: [...transaction, ...frame.headers] });
     }
     frames.push({ command: 'COMMIT', headers: transaction });
-    await this.#submit({ frames, isRepeatable });
+    const confirmed = this.#submit({ frames, isRepeatable });
+    for (const step of steps) if ('message' in step) this.#subscriptions.markSettled(step.message);
+    await confirmed;
   }
 
   #messageFrame(destination: string, body: api.MessageContent, options: api.SendOptions): OutgoingFrame {
@@ -196,15 +237,17 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   #use(connection: ClientConnection): void {
+    if (this.#isClosed) return connection.destroy();
     this.#connection = connection;
     this.#isPaused = false;
     this.#epoch++;
+    this.#requests.resume(connection, (add) => this.#subscriptions.renew(add));
+    this.#notify(() => this.#options.onConnected?.(describeEndpoint(connection.broker.address)));
+    // Last, because it reports at once if the connection is lost already.
     connection.listen({
       frame: (frame) => this.#handleFrame(frame),
       closed: (error) => this.#handleLoss(error),
     });
-    this.#options.onConnected?.(describeEndpoint(connection.broker.address));
-    this.#requests.resume(connection, (add) => this.#subscriptions.renew(add));
   }
 
   #handleFrame(frame: Frame): void {
@@ -234,10 +277,10 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   #handleLoss(error: StompClientError): void {
     if (this.#isClosed || this.#connection === null) return;
     this.#connection = null;
-    this.#subscriptions.discardUnread();
     this.#requests.suspend(error.code === 'lost' ? error : new StompClientError('lost', error.message, error));
-    this.#options.onDisconnected?.(error);
-    if (this.#isClosing) return;
+    this.#subscriptions.handleLoss();
+    this.#notify(() => this.#options.onDisconnected?.(error));
+    if (this.#isClosing || this.#isClosed) return;
     // An ERROR is about one frame. It is no reason to give up the others.
     if (!this.#connector.reconnects && error.code !== 'refused') return this.#finish(error);
     this.#connector.connect().then(
@@ -252,13 +295,14 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     this.#closeCause = error;
     this.#connector.stop();
     this.#requests.rejectAll(error ?? this.#closedError());
-    this.#subscriptions.discardUnread();
     this.#subscriptions.finishAll(error);
     const connection = this.#connection;
     this.#connection = null;
-    connection?.listen({ frame() {}, closed() {} });
+    // A broker that hangs, or has stopped reading, would never close its side.
     connection?.end();
-    this.#options.onClosed?.(error);
+    connection?.destroy();
+    this.#released = this.#runtime.close();
+    this.#notify(() => this.#options.onClosed?.(error));
   }
 
   #closedError(): StompClientError {
@@ -268,10 +312,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 }
 
-const CONNECT_TIMEOUT_MS = 3000;
-
 function connectionOptions(options: api.ConnectOptions, runtime: ClientRuntime): ClientConnectionOptions {
   const { clock, network, dial } = runtime;
+  const heartBeatMs = Math.ceil(options.heartBeatMs ?? 10_000);
   return {
     clock,
     network,
@@ -280,7 +323,7 @@ function connectionOptions(options: api.ConnectOptions, runtime: ClientRuntime):
     passcode: options.passcode ?? null,
     ...(options.host === undefined ? {} : { host: options.host }),
     headers: toHeaderList(options.headers ?? {}),
-    heartBeatMs: options.heartBeatMs ?? 10_000,
+    heartBeatMs: heartBeatMs > HEART_BEAT_MS_MAX ? 0 : heartBeatMs,
     connectTimeoutMs: options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS,
   };
 }

@@ -22,6 +22,8 @@ export class IncomingMessage implements ReceivedMessage {
   readonly subscription: string;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
+  /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
+  ordinal = 0;
 
   constructor(frame: Frame, subscription: string, epoch: number, settler: MessageSettler) {
     this.#frame = frame;

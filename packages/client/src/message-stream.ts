@@ -1,5 +1,6 @@
 import type { StompClientError } from './connection/client-error.ts';
-import type { ClientSubscription, ReceivedMessage } from './api.ts';
+import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 
 interface Reader {
@@ -15,10 +16,14 @@ export interface MessageStreamEvents {
 }
 
 const DONE = { done: true, value: undefined } as const;
+/** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
+const SETTLE_WAIT_MS = 30_000;
 
 /** The messages of one subscription between the connection and the program's loop. */
 export class MessageStream implements ClientSubscription {
   readonly destination: string;
+  readonly #ack: SubscribeOptions['ack'];
+  readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
   #messages: IncomingMessage[] = [];
   /** The index of the next message in `#messages`. */
@@ -27,9 +32,17 @@ export class MessageStream implements ClientSubscription {
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
   #end: StompClientError | null | undefined = undefined;
+  /** Messages of the current connection that the program has taken, and those of them that it has settled. */
+  #takenCount = 0;
+  #settledCount = 0;
+  /** The iteration has ended, and the subscription lasts until the program has settled its messages. */
+  #isStopping = false;
+  #settleTimer: ClientTimer | null = null;
 
-  constructor(destination: string, events: MessageStreamEvents) {
+  constructor(destination: string, ack: SubscribeOptions['ack'], clock: ClientClock, events: MessageStreamEvents) {
     this.destination = destination;
+    this.#ack = ack;
+    this.#clock = clock;
     this.#events = events;
   }
 
@@ -41,19 +54,41 @@ export class MessageStream implements ClientSubscription {
   push(message: IncomingMessage): void {
     if (this.#end !== undefined) return;
     const reader = this.#readers.shift();
-    if (reader !== undefined) return reader.resolve({ done: false, value: message });
+    if (reader !== undefined) return reader.resolve(this.#handOver(message));
     this.#messages.push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
   }
 
-  /** Discards what the program has not read yet. The broker delivers it again. */
-  discardUnread(): void {
-    const bytes = this.#bufferedBytes;
-    this.#messages = [];
-    this.#next = 0;
-    this.#bufferedBytes = 0;
-    this.#events.changed(-bytes);
+  /** The connection is gone. The broker delivers unacknowledged messages again, so the unread ones are discarded. */
+  handleLoss(): void {
+    if (this.#ack !== 'auto') this.#discardUnread();
+    this.#takenCount = 0;
+    this.#settledCount = 0;
+    this.#unsubscribeIfSettled();
+  }
+
+  /** The client has written an ACK or NACK for a message of the current connection. */
+  markSettled(message: IncomingMessage): void {
+    if (message.ordinal === 0) return;
+    if (this.#ack === 'client') this.#settledCount = Math.max(this.#settledCount, message.ordinal);
+    else this.#settledCount++;
+    message.ordinal = 0;
+    this.#unsubscribeIfSettled();
+  }
+
+  /**
+   * Ends the iteration now, and the subscription when the program has settled the messages that it has taken. An
+   * earlier UNSUBSCRIBE would give those to another consumer while their jobs still run.
+   */
+  stop(): void {
+    if (this.#end !== undefined) return;
+    const isLoopWaiting = this.isStarving;
+    this.#discardUnread();
+    this.finish(null);
+    this.#isStopping = true;
+    this.#unsubscribeIfSettled();
+    if (isLoopWaiting) this.#limitSettleWait();
   }
 
   /** Ends the iteration after the buffered messages, with an error unless it is null. */
@@ -72,7 +107,7 @@ export class MessageStream implements ClientSubscription {
     const message = this.#messages[this.#next];
     if (message !== undefined) {
       this.#take(message);
-      return Promise.resolve({ done: false, value: message });
+      return Promise.resolve(this.#handOver(message));
     }
     if (this.#end === undefined) {
       const result = new Promise<IteratorResult<ReceivedMessage, undefined>>((resolve, reject) => {
@@ -81,6 +116,7 @@ export class MessageStream implements ClientSubscription {
       this.#events.changed(0);
       return result;
     }
+    this.#limitSettleWait();
     const error = this.#end;
     this.#end = null;
     return error === null ? Promise.resolve(DONE) : Promise.reject(error);
@@ -92,14 +128,44 @@ export class MessageStream implements ClientSubscription {
   }
 
   async unsubscribe(): Promise<void> {
-    if (this.#end !== undefined) return;
-    this.discardUnread();
+    if (this.#end !== undefined && !this.#isStopping) return;
+    this.#isStopping = false;
+    this.#settleTimer?.cancel();
+    this.#discardUnread();
     this.finish(null);
     await this.#events.unsubscribe();
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #unsubscribeIfSettled(): void {
+    if (this.#isStopping && this.#settledCount === this.#takenCount) this.#unsubscribeUnobserved();
+  }
+
+  /** The loop has ended. A message that the program never settles must not stay with it for ever. */
+  #limitSettleWait(): void {
+    if (!this.#isStopping) return;
+    this.#settleTimer ??= this.#clock.setTimer(SETTLE_WAIT_MS, () => this.#unsubscribeUnobserved());
+  }
+
+  #unsubscribeUnobserved(): void {
+    // A refusal ends the connection, and the subscription with it. The program learns of it in `onDisconnected`.
+    this.unsubscribe().catch(() => {});
+  }
+
+  #handOver(message: IncomingMessage): IteratorYieldResult<ReceivedMessage> {
+    if (this.#ack !== 'auto') message.ordinal = ++this.#takenCount;
+    return { done: false, value: message };
+  }
+
+  #discardUnread(): void {
+    const bytes = this.#bufferedBytes;
+    this.#messages = [];
+    this.#next = 0;
+    this.#bufferedBytes = 0;
+    this.#events.changed(-bytes);
   }
 
   #take(message: IncomingMessage): void {

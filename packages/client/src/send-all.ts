@@ -1,4 +1,4 @@
-import { checkNotAborted } from './abort.ts';
+import { checkNotAborted, onAbort } from './abort.ts';
 import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import type { MessageContent, MessageToSend, SendAllOptions, SendOptions } from './api.ts';
@@ -29,8 +29,7 @@ export async function sendAll(send: Send, messages: Messages, options: SendAllOp
     while (open >= limit) await new Promise<void>((resolve) => (wake = resolve));
   };
   const source = new StoppableSource(messages);
-  const onAbort = (): void => source.stop();
-  signal?.addEventListener('abort', onAbort, { once: true });
+  const stopListening = onAbort(signal, () => source.stop());
   const settled = (): void => {
     open--;
     wake();
@@ -48,7 +47,7 @@ export async function sendAll(send: Send, messages: Messages, options: SendAllOp
       await untilFewerThan(window);
     }
   } finally {
-    signal?.removeEventListener('abort', onAbort);
+    stopListening();
     await source.close();
   }
   await untilFewerThan(1);

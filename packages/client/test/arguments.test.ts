@@ -12,6 +12,10 @@ t.test('connect rejects wrong arguments, and the message names the valid ones', 
   const names = /^connect: there is no option 'username'; the options are login, passcode, host, .*onClosed$/;
   await refused(['tcp://127.0.0.1', { username: 'ann' }], 'misuse', names);
   await refused(['ssl://127.0.0.1', { tls: { pfx: '' } }], 'misuse', /^tls: there is no option 'pfx'.* ca, cert, key$/);
+  await refused(['tcp://127.0.0.1', { onClosed: 'log' }], 'misuse', /^connect: onClosed must be a function, not a str/);
+  await refused(['tcp://127.0.0.1', { connectTimeoutMs: NaN }], 'misuse', /^connect: connectTimeoutMs .*, not NaN$/);
+  await refused(['tcp://127.0.0.1', { heartBeatMs: -1 }], 'misuse', /^connect: heartBeatMs must be .*, not -1$/);
+  await refused(['tcp://127.0.0.1', { signal: new AbortController() }], 'misuse', /^connect: signal must be an Abort/);
 });
 
 t.test('a call with a wrong argument rejects, and the connection stays open', async (t) => {

@@ -134,7 +134,13 @@ export class ClientBench {
 
   open(uri: string, options: ConnectOptions = {}): Promise<FailoverClient> {
     const { network, clock, random } = this.#client;
-    const runtime = { network, clock, randomBelow: (bound: number) => random.below(bound), createId: () => 'client' };
+    const runtime = {
+      network,
+      clock,
+      randomBelow: (bound: number) => random.below(bound),
+      createId: () => 'client',
+      close: async () => {},
+    };
     return FailoverClient.open(
       uri,
       {

@@ -116,7 +116,7 @@ function readOptions(query: string, whole: string): Options {
   const number = (name: string, fallback: number): number => {
     const value = options.get(name);
     if (value === undefined) return fallback;
-    if (!/^(-1|\d{1,9})$/.test(value)) throw invalidUri(whole, `${name}=${value} is not a number`);
+    if (!/^(-1|\d{1,15})$/.test(value)) throw invalidUri(whole, `${name}=${value} is not a number`);
     return Number(value);
   };
   const maxReconnectAttempts = number('maxReconnectAttempts', -1);

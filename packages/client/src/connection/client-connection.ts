@@ -140,9 +140,9 @@ export class ClientConnection {
     this.#connection.resume();
   }
 
-  /** Resolves when the network has accepted the written data, or the connection has closed. */
+  /** Resolves when the network has accepted the written frames, or the connection has closed. */
   waitForDrain(): Promise<void> {
-    if (!this.#isCongested || this.#isClosed) return Promise.resolve();
+    if (this.#isClosed || !(this.#isFlushScheduled || this.#isCongested)) return Promise.resolve();
     return new Promise((resolve) => this.#drainWaiters.push(resolve));
   }
 
@@ -261,7 +261,7 @@ export class ClientConnection {
 
   #flush(): void {
     this.#isFlushScheduled = false;
-    if (this.#isClosed) return;
+    if (this.#isClosed || this.#writer.pendingBytes === 0) return;
     let hasCapacity = true;
     this.#connection.cork();
     const connection = this.#connection;
@@ -271,11 +271,17 @@ export class ClientConnection {
     connection.uncork();
     this.#heartBeats?.recordSent();
     this.#isCongested = !hasCapacity;
+    if (hasCapacity) this.#resolveDrainWaiters();
   }
 
   #handleDrain(): void {
     this.#successor?.drain();
     this.#isCongested = false;
+    if (this.#writer.pendingBytes === 0) this.#resolveDrainWaiters();
+  }
+
+  #resolveDrainWaiters(): void {
+    if (this.#drainWaiters.length === 0) return;
     const waiting = this.#drainWaiters;
     this.#drainWaiters = [];
     for (const resolve of waiting) resolve();
@@ -290,7 +296,7 @@ export class ClientConnection {
   #handleClose(error: StompClientError): void {
     this.#isClosed = true;
     this.#heartBeats?.stop();
-    this.#handleDrain();
+    this.#resolveDrainWaiters();
     this.#events.closed(error);
   }
 }

@@ -1,4 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import dns from 'node:dns';
+import type { IncomingMessage } from 'node:http';
 import { connect as connectTcp, isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -10,7 +12,8 @@ import { HostLookups } from '../connection/host-lookups.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
 import { describeEndpoint } from '../connection/streams.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
-import type { BrokerEndpoint, ClientClock, ClientStream } from '../connection/streams.ts';
+import type { Dial } from '../connection/client-connection.ts';
+import type { BrokerEndpoint, ClientClock, ClientStream, ClientTimer } from '../connection/streams.ts';
 import type { ClientRuntime } from '../failover-client.ts';
 import { MessageSocketStream } from './message-socket-stream.ts';
 import { SocketStream } from './socket-stream.ts';
@@ -21,100 +24,137 @@ const MESSAGE_BYTES_MAX = 512 * 1024 * 1024;
 const NETWORK_ERROR = /^(?:ECONN|EHOST|ENET|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_|EACCES|EPERM|EADDR)/;
 /** OpenSSL's error for an answer that is not TLS. Its code differs between sockets and requests. */
 const NO_TLS = 'wrong version number';
+/** Node.js runs a timer with a longer delay at once. */
+const DELAY_MS_MAX = 0x7fffffff;
 
-const clock: ClientClock = {
-  monotonicMs: () => performance.now(),
-  setTimer: (delayMs, callback) => {
-    const timer = setTimeout(callback, delayMs);
-    return { cancel: () => clearTimeout(timer) };
-  },
-  atTurnEnd: (callback) => void setImmediate(callback),
-};
-
-/**
- * The clock, chance and sockets of Node.js. A client that `failsOver` tries the next address while a lookup is slow;
- * any other waits for the lookup.
- */
-export function createNodeRuntime(tls: ClientTlsOptions, failsOver: boolean): ClientRuntime {
-  const lookups = new HostLookups(dns, clock);
-  const resolve = ({ host }: BrokerEndpoint, timeoutMs: number): Promise<ResolvedHost> =>
-    lookups.resolve(host, failsOver ? timeoutMs : Infinity);
-  return {
-    clock,
-    randomBelow: (bound) => Math.floor(Math.random() * bound),
-    // 60 random bits.
-    createId: () => crypto.randomUUID().slice(0, 18),
-    network: { connect: async (address, timeoutMs) => openTcp(address, await resolve(address, timeoutMs), timeoutMs) },
-    dial: async (broker, timeoutMs) => {
-      const open = broker.transport === 'ssl' ? openTls : openWebSocket;
-      return open(broker, await resolve(broker.address, timeoutMs), timeoutMs, tls);
-    },
+/** The clock, chance and sockets of Node.js for one client. It knows its timers and sockets, so `close` leaves none. */
+export class NodeRuntime implements ClientRuntime {
+  readonly clock: ClientClock = {
+    monotonicMs: () => performance.now(),
+    setTimer: (delayMs, callback) => this.#setTimer(delayMs, callback),
+    atTurnEnd: (callback) => void setImmediate(callback),
   };
-}
+  readonly network: ClientRuntime['network'] = { connect: (address, timeoutMs) => this.#openTcp(address, timeoutMs) };
+  readonly dial: Dial = (broker, timeoutMs) =>
+    broker.transport === 'ssl' ? this.#openTls(broker, timeoutMs) : this.#openWebSocket(broker, timeoutMs);
+  readonly #tls: ClientTlsOptions;
+  readonly #failsOver: boolean;
+  readonly #lookups = new HostLookups(dns, this.clock);
+  readonly #timers = new Set<ClientTimer>();
+  readonly #sockets = new Set<Socket | WebSocket>();
+  #isClosed = false;
 
-function openTcp(address: BrokerEndpoint, resolved: ResolvedHost, timeoutMs: number): Promise<ClientStream> {
-  return untilOpen(connectTcp({ ...address, ...resolved }), 'connect', timeoutMs);
-}
-
-async function openTls(
-  broker: BrokerAddress,
-  resolved: ResolvedHost,
-  timeoutMs: number,
-  tls: ClientTlsOptions,
-): Promise<ClientStream> {
-  const { address } = broker;
-  const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
-  try {
-    const socket = connectTls({ ...address, ...resolved, ...serverName, ...trustOf(tls) });
-    return await untilOpen(socket, 'secureConnect', timeoutMs);
-  } catch (error) {
-    throw explainHandshakeError(error as Error, broker);
+  /** A client that `failsOver` tries the next address while a lookup is slow; any other waits for the lookup. */
+  constructor(tls: ClientTlsOptions, failsOver: boolean) {
+    this.#tls = tls;
+    this.#failsOver = failsOver;
   }
-}
 
-function untilOpen(socket: Socket, event: 'connect' | 'secureConnect', timeoutMs: number): Promise<ClientStream> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => {
-      socket.destroy();
-      reject(new Error(`no answer within ${timeoutMs} ms`));
-    }, timeoutMs);
-    const onError = (error: Error): void => {
-      clearTimeout(timer);
-      reject(error);
+  randomBelow(bound: number): number {
+    return Math.floor(Math.random() * bound);
+  }
+
+  /** Not from `randomUUID`: tests replace that with a constant, and the broker would drop messages as duplicates. */
+  createId(): string {
+    return randomBytes(8).toString('hex');
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    const closed = [...this.#sockets].map((socket) => new Promise((resolve) => socket.once('close', resolve)));
+    for (const socket of this.#sockets) destroy(socket);
+    await Promise.all(closed);
+  }
+
+  #setTimer(delayMs: number, callback: () => void): ClientTimer {
+    let handle: NodeJS.Timeout | undefined;
+    const timer = {
+      cancel: () => {
+        clearTimeout(handle);
+        this.#timers.delete(timer);
+      },
     };
-    socket.once('error', onError);
-    socket.once(event, () => {
-      clearTimeout(timer);
-      socket.off('error', onError);
-      resolve(new SocketStream(socket));
-    });
-  });
-}
+    const wait = (restMs: number): void => {
+      const expire = (): void => {
+        if (restMs > DELAY_MS_MAX) return wait(restMs - DELAY_MS_MAX);
+        this.#timers.delete(timer);
+        callback();
+      };
+      handle = setTimeout(expire, Math.min(restMs, DELAY_MS_MAX));
+    };
+    if (this.#isClosed) return timer;
+    this.#timers.add(timer);
+    wait(delayMs);
+    return timer;
+  }
 
-function openWebSocket(
-  broker: BrokerAddress,
-  resolved: ResolvedHost,
-  timeoutMs: number,
-  tls: ClientTlsOptions,
-): Promise<ClientStream> {
-  const { transport, address, path } = broker;
-  return new Promise((resolve, reject) => {
+  async #resolve({ host }: BrokerEndpoint, timeoutMs: number): Promise<ResolvedHost> {
+    return this.#lookups.resolve(host, this.#failsOver ? timeoutMs : Infinity);
+  }
+
+  async #openTcp(address: BrokerEndpoint, timeoutMs: number): Promise<ClientStream> {
+    const socket = connectTcp({ ...address, ...(await this.#resolve(address, timeoutMs)) });
+    await this.#untilOpen(socket, 'connect', timeoutMs);
+    return new SocketStream(socket);
+  }
+
+  async #openTls(broker: BrokerAddress, timeoutMs: number): Promise<ClientStream> {
+    const { address } = broker;
+    const resolved = await this.#resolve(address, timeoutMs);
+    const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
+    try {
+      const socket = connectTls({ ...address, ...resolved, ...serverName, ...trustOf(this.#tls) });
+      await this.#untilOpen(socket, 'secureConnect', timeoutMs);
+      return new SocketStream(socket);
+    } catch (error) {
+      throw explainHandshakeError(error as Error, broker);
+    }
+  }
+
+  async #openWebSocket(broker: BrokerAddress, timeoutMs: number): Promise<ClientStream> {
+    const { transport, address, path } = broker;
     const webSocket = new WebSocket(`${transport}://${describeEndpoint(address)}${path}`, SUBPROTOCOLS, {
-      ...resolved,
-      ...trustOf(tls),
-      handshakeTimeout: timeoutMs,
+      ...(await this.#resolve(address, timeoutMs)),
+      ...trustOf(this.#tls),
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
     });
-    const onError = (error: Error): void => reject(explainHandshakeError(error, broker));
-    webSocket.once('error', onError);
-    webSocket.once('upgrade', ({ socket }) => {
-      webSocket.once('open', () => {
-        webSocket.off('error', onError);
-        resolve(new MessageSocketStream(webSocket, socket));
+    const upgraded = new Promise<IncomingMessage>((resolve) => webSocket.once('upgrade', resolve));
+    try {
+      await this.#untilOpen(webSocket, 'open', timeoutMs);
+    } catch (error) {
+      throw explainHandshakeError(error as Error, broker);
+    }
+    return new MessageSocketStream(webSocket, (await upgraded).socket);
+  }
+
+  #untilOpen(socket: Socket | WebSocket, event: string, timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const fail = (error: Error): void => {
+        reject(error);
+        destroy(socket);
+      };
+      const timer = this.#setTimer(timeoutMs, () => fail(new Error(`no answer within ${timeoutMs} ms`)));
+      this.#sockets.add(socket);
+      socket.on('error', reject);
+      socket.once('close', () => {
+        this.#sockets.delete(socket);
+        timer.cancel();
+        reject(new Error('the connection has been closed'));
       });
+      socket.once(event, () => {
+        timer.cancel();
+        resolve();
+      });
+      if (this.#isClosed) fail(new Error('the client has been closed'));
     });
-  });
+  }
+}
+
+function destroy(socket: Socket | WebSocket): void {
+  if (socket instanceof WebSocket) socket.terminate();
+  else socket.destroy();
 }
 
 interface Trust {
