@@ -11,7 +11,7 @@ import { licenses } from './licenses.ts';
 import { packageSources } from './package-sources.ts';
 
 /** Libraries load these modules only in functions that the program never calls, or can do without them. */
-const unusedModules: ReadonlySet<string> = new Set([
+export const unusedModules: ReadonlySet<string> = new Set([
   // Native, and not part of the published package.
   'msgpackr-extract',
   // The admin server has its own validation, and no test requests. These modules are half of its code.

@@ -1,59 +1,93 @@
 /** Bundles the published package: `rolldown -c scripts/package/rolldown.config.ts`, in the root of the repository. */
+import { readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 
 import { defineConfig } from 'rolldown';
-import type { ConfigExport, Plugin } from 'rolldown';
+import type { ConfigExport, Plugin, RolldownOptions } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 
+import { injectedGlobals, isolatedModules } from './isolation.ts';
 import { licenses } from './licenses.ts';
 import { packageSources } from './package-sources.ts';
 import program from './program.config.ts';
 
-/** Modules for programs that import the package. Each has an entry in `exports` of package.json. */
+/** Modules for programs that import the package. Each has an entry in `exports` and `typesVersions` of package.json. */
 const library = {
   index: './packages/broker/src/embedded/index.ts',
   client: './packages/client/src/index.ts',
 };
 
-/** Libraries in the bundle. As a dependency, msgpackr brings an install script, which pnpm refuses with an error. */
-const bundled = ['msgpackr'];
-
-const alias = packageSources(process.cwd());
-
-const shared = {
-  platform: 'node',
-  // The dependencies in package.json, and Node's own modules.
-  external: (id: string): boolean => !id.startsWith('.') && !isAbsolute(id) && !(id in alias) && !bundled.includes(id),
-  resolve: { alias },
-} as const;
-
 const folder = 'build/lib';
+const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
+const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd()) } } as const;
+
+/** The ES module only exports what the CommonJS module has, so a program that loads both has one copy of each class. */
+const esModule: Plugin = {
+  name: 'es-module',
+  generateBundle(_options, files) {
+    for (const file of Object.values(files)) {
+      if (file.type !== 'chunk') continue;
+      const source = `export { ${file.exports.join(', ')} } from './${file.fileName}';\n`;
+      this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source });
+    }
+  },
+};
+
+/** As in `@types/node`. Without it, the types would need a `lib` that has this symbol. */
+const asyncDispose =
+  'declare global {\n  interface SymbolConstructor {\n    readonly asyncDispose: unique symbol;\n  }\n}\n';
 
 const declarationsOnly: Plugin = {
   name: 'declarations-only',
   generateBundle(_options, files) {
-    for (const name of Object.keys(files)) if (!name.endsWith('.d.ts')) delete files[name];
+    for (const [fileName, file] of Object.entries(files)) {
+      if (file.type !== 'chunk' || !fileName.endsWith('.d.ts')) {
+        delete files[fileName];
+        continue;
+      }
+      const name = fileName.slice(0, -'.d.ts'.length);
+      this.emitFile({ type: 'asset', fileName: `${name}.d.cts`, source: `${file.code}\n${asyncDispose}` });
+      file.code = `export * from './${name}.cjs';\n`;
+    }
   },
 };
 
-const config: ConfigExport = defineConfig([
-  program,
-  {
-    ...shared,
-    input: library,
-    plugins: [licenses],
-    output: { dir: folder, cleanDir: true, chunkFileNames: 'chunks/[name]-[hash].js', comments: { legal: true } },
-  },
-  {
-    ...shared,
-    input: library,
-    plugins: [
-      dts({ oxc: true, sourcemap: false, tsconfig: join(process.cwd(), 'tsconfig.base.json') }),
-      declarationsOnly,
-    ],
-    output: { dir: folder, chunkFileNames: 'chunks/[name]-[hash].js' },
-  },
-]);
+function bundleEntry([name, path]: [string, string], index: number): RolldownOptions[] {
+  const input = { [name]: path };
+  const define = {
+    BUNDLED_VERSION: JSON.stringify(version),
+    // An application that is bundled as an ES module has no `__dirname`.
+    'import.meta.dirname': "typeof __dirname === 'string' ? __dirname : undefined",
+  };
+  const tsconfig = join(process.cwd(), 'tsconfig.base.json');
+  return [
+    {
+      ...shared,
+      input,
+      transform: { inject: injectedGlobals, define },
+      plugins: [isolatedModules, licenses, esModule],
+      output: {
+        dir: folder,
+        cleanDir: index === 0,
+        format: 'cjs',
+        strict: true,
+        entryFileNames: '[name].cjs',
+        // After `jest.resetModules()`, a file that is loaded later would get other copies of the classes.
+        codeSplitting: false,
+        comments: { legal: true, annotation: false, jsdoc: false },
+      },
+    },
+    {
+      ...shared,
+      input,
+      external: (id) => !id.startsWith('.') && !isAbsolute(id) && !(id in shared.resolve.alias),
+      plugins: [dts({ oxc: true, sourcemap: false, tsconfig }), declarationsOnly],
+      output: { dir: folder },
+    },
+  ];
+}
+
+const config: ConfigExport = defineConfig([program, ...Object.entries(library).flatMap(bundleEntry)]);
 
 // oxlint-disable-next-line import/no-default-export -- rolldown expects it
 export default config;

@@ -45,6 +45,12 @@ async function run({ suite, files }: Choice): Promise<Counts> {
     const build = ['--yes', 'pnpm@12', '--filter', '@lockstep/console', 'build'];
     execFileSync('npx', build, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
   }
+  const env = { ...suite.env };
+  if (suite.needsTarball === true) {
+    env['TEST_TARBALL'] = join(root, 'build/tested.tgz');
+    const pack = ['--yes', 'pnpm@12', 'pack', '--out', env['TEST_TARBALL']];
+    execFileSync('npx', pack, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
+  }
   if (suite.startsProgram?.some((folder) => files.some((file) => file.startsWith(folder)))) {
     execFileSync(process.execPath, ['scripts/package/bundle-program.js'], { cwd: root, stdio: 'inherit' });
   }
@@ -52,7 +58,7 @@ async function run({ suite, files }: Choice): Promise<Counts> {
   const report = new TapReport(print);
   mkdirSync(join(root, '.tap'), { recursive: true });
   const raw = createWriteStream(join(root, `.tap/${suite.name}.tap`));
-  await runFiles(groupsOf(suite, files), { root, ...suite }, (line) => {
+  await runFiles(groupsOf(suite, files), { root, ...suite, env }, (line) => {
     raw.write(`${line}\n`);
     report.line(line);
   });

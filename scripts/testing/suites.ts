@@ -21,6 +21,8 @@ export interface Suite {
   readonly startsProgram?: readonly string[];
   /** Its pages are built first. */
   readonly needsConsole?: boolean;
+  /** The package is packed first, because files that pack at the same time would disturb each other. */
+  readonly needsTarball?: boolean;
   /** Seconds for one file: a guard against hanging. A busy machine may need ten times as long as a quiet one. */
   readonly fileSecondsMax: number;
   /** Processes that run at the same time on busy cores. */
@@ -104,7 +106,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     slowest: ['surviving-clients', 'members', 'damaged-member', 'alarms'].map((name) => `test/build/cluster/${name}.`),
   }),
   // One to two minutes of CPU time, a third of it npm's build from git.
-  processSuite('package', ['test/build/package'], { files: ['test/build/deploy/image.test.js'] }),
+  processSuite('package', ['test/build/package'], { files: ['test/build/deploy/image.test.js'], needsTarball: true }),
   processSuite('embedded', ['test/build/embedded']),
   processSuite('federation', ['test/build/federation']),
   // Builds the released version from the repository's history.

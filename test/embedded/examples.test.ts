@@ -58,7 +58,7 @@ t.before(async () => {
 
 t.test('docs/clients/embedded.md quotes every example in full', async (t) => {
   const page = readFileSync(join(root, 'docs/clients/embedded.md'), 'utf8');
-  const files = readdirSync(examples).filter((name) => name.endsWith('.js'));
+  const files = readdirSync(examples).filter((name) => /\.c?js$/.test(name));
   t.ok(files.length >= 3);
   for (const name of files) t.ok(page.includes(`\`\`\`js\n${readFileSync(join(examples, name), 'utf8')}\`\`\``), name);
 });

@@ -14,7 +14,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { freeBasePort } from '../harness/free-ports.ts';
-import { findNode, freshEnvironment, packPackage, root, runCommand } from './run-command.ts';
+import { findNode, freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -72,7 +72,7 @@ async function readConsoleOfCluster(cwd: string, node: string): Promise<string> 
 }
 
 t.test('the package can be installed and used outside the repository', async (t) => {
-  const tarball = await packPackage(temporaryFolder(t));
+  const tarball = await testedTarball(temporaryFolder(t));
   for (const { node: major, manager, source } of combinations) {
     await t.test(`the package works with Node.js ${major}, installed by ${manager} from ${source}`, async (t) => {
       const folder = temporaryFolder(t);

@@ -52,3 +52,8 @@ export async function packPackage(directory: string, clone: string = root): Prom
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
   return join(directory, `lockstep-${version}.tgz`);
 }
+
+/** Returns the tarball that the suite's runner has packed. A test file that runs alone packs one into the directory. */
+export async function testedTarball(directory: string): Promise<string> {
+  return process.env['TEST_TARBALL'] ?? packPackage(directory);
+}

@@ -123,7 +123,7 @@ const status = { summary: 'Status of the broker, as seen by this node', answers:
 const STARTING = { ready: false, reason: stillStarting };
 
 const NOT_BUILT =
-  'The console has not been built: run `npx --yes pnpm@12 build` in the repository, and restart this node.\nThe API is available: /api/v1/status\n';
+  'The files of the console are missing. In a clone of the repository, run `npx --yes pnpm@12 build` and restart this node. In a bundled application, mark the package lockstep as external.\nThe API is available: /api/v1/status\n';
 
 /** Stands for fastify's compilers of JSON Schema, which no route uses, and which take long to load. */
 function unusedCompiler(): never {

@@ -30,14 +30,19 @@ const delays: Readonly<Record<string, (histogram: DelayHistogram) => number>> = 
   p99: (histogram) => histogram.percentile(99),
 };
 
+/** By sampling interval. Their observers can't be stopped, so the brokers that a process starts share them. */
+const defaultMetrics = new Map<number, Registry>();
+
 /** Metrics of memory, CPU time, garbage collection and the event loop. Every read of the metrics resets `eventLoop`. */
 export function createProcessRegistry(eventLoop: DelayHistogram | null): Registry {
-  const registry = new Registry();
-  collectDefaultMetrics({
-    register: registry,
-    eventLoopMonitoringPrecision: eventLoop === null ? samplingMs : never,
-    gcDurationBuckets: collectionBounds,
-  });
+  const precisionMs = eventLoop === null ? samplingMs : never;
+  let register = defaultMetrics.get(precisionMs);
+  if (register === undefined) {
+    register = new Registry();
+    defaultMetrics.set(precisionMs, register);
+    collectDefaultMetrics({ register, eventLoopMonitoringPrecision: precisionMs, gcDurationBuckets: collectionBounds });
+  }
+  const registry = Registry.merge([register]);
   if (eventLoop !== null) replaceEventLoopDelays(registry, eventLoop);
   return registry;
 }

@@ -13,9 +13,9 @@ const contentTypes: Readonly<Record<string, string>> = {
 };
 
 /** Returns the console's files by URL path; empty if the console is not built. */
-export function consoleFiles(folder: string = consoleFolder()): ReadonlyMap<string, ConsoleFile> {
+export function consoleFiles(folder: string | null = consoleFolder()): ReadonlyMap<string, ConsoleFile> {
   const files = new Map<string, ConsoleFile>();
-  if (!existsSync(folder)) return files;
+  if (folder === null || !existsSync(folder)) return files;
   for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
     const type = contentTypes[extname(name)];
     if (type === undefined) continue;

@@ -9,6 +9,8 @@ export interface LogOutput {
   readonly stream: DestinationStream;
   /** Writes the buffered lines synchronously, just before the process exits. */
   flush(): void;
+  /** Discards further lines, and removes the listeners that pino has added to the process. */
+  close(): void;
 }
 
 /** Number of retries for a stalled reader when the process exits; each waits 100 ms. */
@@ -31,7 +33,17 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
       destination.destroy();
     }
   };
-  if (!pretty) return { stream: { write: (line) => void destination.write(escapeControlsInJson(line)) }, flush };
+  let isClosed = false;
+  const output = (format: (line: string) => string): LogOutput => ({
+    stream: { write: (line) => void (isClosed || destination.write(format(line))) },
+    flush,
+    close() {
+      isClosed = true;
+      // Standard output itself stays open.
+      destination.destroy();
+    },
+  });
+  if (!pretty) return output(escapeControlsInJson);
   const { prettyFactory } = await import('pino-pretty');
   const prettify = prettyFactory({
     colorize: process.stdout.isTTY === true && process.env['NO_COLOR'] === undefined,
@@ -39,14 +51,7 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
     singleLine: true,
     translateTime: 'SYS:HH:MM:ss.l',
   });
-  return {
-    stream: {
-      write(line) {
-        destination.write(prettifySafely(prettify, line));
-      },
-    },
-    flush,
-  };
+  return output((line) => prettifySafely(prettify, line));
 }
 
 /**

@@ -110,13 +110,15 @@ export class NodeHost {
     ];
   }
 
-  /** Releases everything and writes the rest of the log. */
+  /** Releases everything and writes the rest of the log. Rejects with the first error, after all steps have run. */
   async close(): Promise<void> {
-    for (const step of this.closingSteps) await step();
+    const errors: Error[] = [];
+    for (const step of this.closingSteps) await step().catch((error: Error) => errors.push(error));
     this.log.info('stopped');
     this.log.finish();
     this.logs.flush();
     this.logs.auditFile.open(null);
+    if (errors[0] !== undefined) throw errors[0];
   }
 
   /** Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. */

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { assert } from '@lockstep/kernel';
@@ -14,16 +14,25 @@ interface ProgramPackage {
   readonly manifest: Manifest;
 }
 
+/** The published library has the version in its code, because an application may bundle it without its files. */
+declare const BUNDLED_VERSION: string | undefined;
+
 /**
  * Returns the package that this file belongs to: the installed one, or the repository. It is found by its name, because
- * the compiled file is in another place in each of them.
+ * the compiled file is in another place in each of them. Returns null in the bundle of an application.
  */
-function findPackage(): ProgramPackage {
-  for (let folder = import.meta.dirname; ; folder = dirname(folder)) {
-    const path = join(folder, 'package.json');
-    const manifest = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Manifest) : null;
-    if (manifest?.name === 'lockstep') return { folder, manifest };
-    assert(dirname(folder) !== folder, 'the package.json of lockstep is missing');
+function findPackage(folder: string | undefined = import.meta.dirname): ProgramPackage | null {
+  if (folder === undefined) return null;
+  const manifest = readManifest(folder);
+  if (manifest?.name === 'lockstep') return { folder, manifest };
+  return dirname(folder) === folder ? null : findPackage(dirname(folder));
+}
+
+function readManifest(folder: string): Manifest | null {
+  try {
+    return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest | null;
+  } catch {
+    return null;
   }
 }
 
@@ -31,12 +40,13 @@ let found: ProgramPackage | null = null;
 
 function programPackage(): ProgramPackage {
   found ??= findPackage();
+  assert(found !== null, 'the package.json of lockstep is missing');
   return found;
 }
 
 /** Returns the version of the package. All parts of the repository have this version. */
 export function programVersion(): string {
-  return programPackage().manifest.version;
+  return typeof BUNDLED_VERSION === 'string' ? BUNDLED_VERSION : programPackage().manifest.version;
 }
 
 /** Returns the path of the script that runs `lockstep`. */
@@ -45,7 +55,8 @@ export function launcherPath(): string {
   return join(folder, manifest.bin.lockstep);
 }
 
-/** Returns the folder that the web console is built into. */
-export function consoleFolder(): string {
-  return join(programPackage().folder, 'build/console');
+/** Returns the folder that the web console is built into; null in the bundle of an application. */
+export function consoleFolder(): string | null {
+  found ??= findPackage();
+  return found === null ? null : join(found.folder, 'build/console');
 }

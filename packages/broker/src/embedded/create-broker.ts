@@ -17,9 +17,20 @@ const nodeMin = [20, 19] as const;
  */
 export async function createBroker(options: CreateBrokerOptions = {}): Promise<EmbeddedBroker> {
   requireNodeVersion(process.versions.node);
+  // Now, because the application may change it while the broker starts.
+  const directory = workingDirectory();
   // An application that imports this package loads the broker only if it starts one.
   const { startEmbedded } = await import('./start-embedded.ts');
-  return startEmbedded(options);
+  return startEmbedded(options, directory);
+}
+
+/** Returns null if the directory has been deleted. */
+function workingDirectory(): string | null {
+  try {
+    return process.cwd();
+  } catch {
+    return null;
+  }
 }
 
 function requireNodeVersion(version: string): void {

@@ -23,14 +23,14 @@ export class EmbeddedNode implements EmbeddedBroker {
   readonly data: string;
   readonly #host: Pick<NodeHost, 'close'>;
   readonly #node: RunningNode;
-  readonly #removeData: () => Promise<void>;
+  readonly #cleanUp: () => Promise<void>;
   readonly #failureListeners: ((error: Error) => void)[] = [];
   #closed: Promise<void> | null = null;
 
   constructor(
     host: Pick<NodeHost, 'close'>,
     { node, admin, settings }: Pick<HostedNode, 'node' | 'admin' | 'settings'>,
-    removeData: () => Promise<void>,
+    cleanUp: () => Promise<void>,
   ) {
     this.urls = node.listeners.map(({ kind, advertised }) => `${schemes[kind]}://${formatAddress(advertised)}`);
     this.url = this.urls[0] as string;
@@ -39,7 +39,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     this.data = settings.data;
     this.#host = host;
     this.#node = node;
-    this.#removeData = removeData;
+    this.#cleanUp = cleanUp;
     node.onFailure((error) => void this.#fail(error));
   }
 
@@ -115,7 +115,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     try {
       await this.#host.close();
     } finally {
-      await this.#removeData();
+      await this.#cleanUp();
     }
   }
 
@@ -131,7 +131,8 @@ export class EmbeddedNode implements EmbeddedBroker {
         throw error;
       });
     }
-    for (const listener of this.#failureListeners) listener(error);
+    // The error of one listener is an uncaught exception, and the others still run.
+    for (const listener of this.#failureListeners) queueMicrotask(() => listener(error));
   }
 }
 

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { isAbsolute, resolve } from 'node:path';
 
 import { ConfigError } from '../config/config-error.ts';
 import { loadConfig } from '../config/load-config.ts';
@@ -32,18 +32,25 @@ export function withDefaults(given: Values, temporary: string | null): Values {
   return { listeners: freePorts, ...(temporary === null ? {} : { data: temporary }), ...given, ...unsynced };
 }
 
-/** @throws BrokerError with a line for each mistake */
-export function readOptions(values: Values): NodeSettings {
+/**
+ * `directory`: the working directory, or null if it has been deleted.
+ * @throws BrokerError with a line for each mistake
+ */
+export function readOptions(values: Values, directory: string | null): NodeSettings {
+  const resolvePath = (base: string, path: string): string => {
+    if (directory !== null || isAbsolute(path)) return resolve(base, path);
+    throw new BrokerError(`${place}: '${path}' is relative to a working directory that is gone: give an absolute path`);
+  };
   const yaml = { name: place, values: clonePlainData(values), scalars: [], oddBlank: null, locate: () => place };
   try {
     return loadConfig({
-      file: { yaml, directory: process.cwd() },
+      file: { yaml, directory: directory ?? '' },
       environment: {},
       flags: {},
       anonymous: false,
       memoryBytes: usableMemoryBytes(),
-      workingDirectory: process.cwd(),
-      resolvePath: resolve,
+      workingDirectory: directory ?? '',
+      resolvePath,
       exists: existsSync,
     });
   } catch (error) {

@@ -13,24 +13,26 @@ import type { CreateBrokerOptions } from './options.ts';
 import { givenOptions, readOptions, withDefaults } from './read-options.ts';
 import { makeTemporaryDirectory, removeTemporaryDirectory } from './temporary-directory.ts';
 
-const noOutput: LogOutput = { stream: { write() {} }, flush() {} };
+const noOutput: LogOutput = { stream: { write() {} }, flush() {}, close() {} };
 
-/** @throws BrokerError */
-export async function startEmbedded(options: CreateBrokerOptions): Promise<EmbeddedBroker> {
+/** `directory`: the working directory, or null if it has been deleted. @throws BrokerError */
+export async function startEmbedded(options: CreateBrokerOptions, directory: string | null): Promise<EmbeddedBroker> {
   const given = givenOptions(options);
   const temporary = given['data'] === undefined ? await makeTemporaryDirectory() : null;
-  const removeData = async (): Promise<void> => {
+  let output = noOutput;
+  const cleanUp = async (): Promise<void> => {
+    output.close();
     if (temporary !== null) await removeTemporaryDirectory(temporary);
   };
   try {
-    const settings = readOptions(withDefaults(given, temporary));
+    const settings = readOptions(withDefaults(given, temporary), directory);
     const wantsLog = options.log?.level !== undefined || options.log?.pretty !== undefined;
-    const output = wantsLog ? await logOutput(settings.log.pretty) : noOutput;
-    const broker = await startNode(settings, output, removeData);
+    if (wantsLog) output = await logOutput(settings.log.pretty);
+    const broker = await startNode(settings, output, cleanUp);
     if (settings.cluster.members.length === 1) await broker.ready();
     return broker;
   } catch (error) {
-    await removeData();
+    await cleanUp();
     throw error;
   }
 }
@@ -38,13 +40,13 @@ export async function startEmbedded(options: CreateBrokerOptions): Promise<Embed
 async function startNode(
   settings: NodeSettings,
   output: LogOutput,
-  removeData: () => Promise<void>,
+  cleanUp: () => Promise<void>,
 ): Promise<EmbeddedNode> {
   let host: NodeHost | null = null;
   try {
     host = await NodeHost.open(settings, output, 'keys');
     const hosted = await host.start((options) => BrokerNode.start(options));
-    return new EmbeddedNode(host, hosted, removeData);
+    return new EmbeddedNode(host, hosted, cleanUp);
   } catch (error) {
     await host?.close();
     const failure = error instanceof CommandError ? error : startFailure(error, settings, 'keys');

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 
 import { BrokerError } from './broker-error.ts';
 
@@ -16,7 +16,7 @@ function removeAll(): void {
 export async function makeTemporaryDirectory(): Promise<string> {
   let path: string;
   try {
-    path = await mkdtemp(join(tmpdir(), 'lockstep-'));
+    path = await mkdtemp(resolve(tmpdir(), 'lockstep-'));
   } catch (error) {
     const { message } = error as Error;
     const remedy = 'name a writable directory with the option `data`, or with the environment variable TMPDIR';

@@ -97,7 +97,7 @@ t.test('without a built console, its page names the build command and the API wo
   const server = serverOf(new FakeNode(), consoleFiles('/nowhere'));
   const page = await server.inject('/');
   t.equal(page.statusCode, 503);
-  t.match(page.body, /^The console has not been built: run `npx --yes pnpm@12 build`/);
+  t.match(page.body, /^The files of the console are missing\. .* run `npx --yes pnpm@12 build`/);
   t.equal((await server.inject('/api/v1/status')).statusCode, 200);
 });
 

@@ -16,7 +16,7 @@ class FaultyNode extends FakeNode {
 }
 
 t.test('a fault of the node is reported after the broker has closed', async (t) => {
-  const settings = readOptions(withDefaults({}, '/tmp/unused'));
+  const settings = readOptions(withDefaults({}, '/tmp/unused'), '/');
   const node = new FaultyNode(settings as unknown as BrokerNodeOptions, {
     listeners: [{ kind: 'stomp', bound: { host: '127.0.0.1', port: 1 }, advertised: { host: 'x', port: 1 } }],
     peers: null,

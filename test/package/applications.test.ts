@@ -1,0 +1,184 @@
+/** Installs the tarball once in the project `application`, and uses it there with the tools that its users have. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
+
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
+
+const folder = mkdtempSync(join(tmpdir(), 'lockstep-package-'));
+const application = join(folder, 'application');
+const run = (...command: string[]): Promise<string> => runCommand(command, { cwd: application });
+const tool = (name: string): string => join(application, 'node_modules/.bin', name);
+
+const tarball = await testedTarball(folder);
+cpSync(join(root, 'test/package/application'), application, { recursive: true });
+cpSync(join(root, 'docs/examples/reminder.test.cjs'), join(application, 'reminder.test.cjs'));
+await run('npm', 'install', '--ignore-scripts', '--no-audit', tarball);
+
+interface Broker {
+  readonly url: string;
+  readonly urls: readonly string[];
+  messages(queue: string): Promise<readonly { text(): string }[]>;
+  close(): Promise<void>;
+}
+
+const installed = createRequire(join(application, 'package.json'))('lockstep') as { createBroker(): Promise<Broker> };
+const broker = await installed.createBroker();
+t.teardown(async () => {
+  await broker.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+t.test('publint and arethetypeswrong accept the package', async (t) => {
+  const tools = join(root, 'test/node_modules/.bin');
+  t.match(await run(join(tools, 'publint'), 'run', '--strict', tarball), 'All good!');
+  t.match(await run(join(tools, 'attw'), '--no-emoji', tarball), 'No problems found');
+  t.ok(existsSync(join(application, 'node_modules/lockstep/deploy/systemd/lockstep@.service')));
+});
+
+t.test("the guide's worker finishes its job when it is stopped, and returns the other messages", async (t) => {
+  const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
+  const [, source = ''] = /^## Stop a worker$.*?^```js\n(.*?)^```$/ms.exec(guide) ?? [];
+  const untilStopped = "await new Promise((resolve) => stop.signal.addEventListener('abort', resolve))";
+  const worker = source.replace(/failover:\(.*?\)/, broker.url).replace(/await setTimeout\(\d+\)/, untilStopped);
+  writeFileSync(join(application, 'worker.mjs'), worker);
+  await using client = await connect(broker.url);
+  await client.sendAll('/queue/orders', ['{"number":1}', '{"number":2}', '{"number":3}']);
+  const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', 'worker.mjs'], {
+    cwd: application,
+    env: freshEnvironment(),
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  const ended = once(child, 'close');
+  const lines: string[] = [];
+  for await (const line of createInterface({ input: child.stdout })) {
+    lines.push(line);
+    if (line === 'order 1') child.kill('SIGTERM');
+  }
+  t.same(await ended, [0, null]);
+  t.same(lines, ['ready', 'order 1', 'stopped']);
+  const orders = await client.subscribe('/queue/orders');
+  for (const number of [2, 3]) t.same((await orders.next()).value?.json(), { number });
+});
+
+t.test('sends without a receipt wait for the network, and timers run meanwhile', async (t) => {
+  for (const url of broker.urls) {
+    const sent = await run('node', 'produce.mjs', url);
+    // The buffers of the system take a few MiB.
+    t.ok(/^\d+\n$/.test(sent) && Number(sent) < 20_000, `${url}: '${sent}'`);
+  }
+});
+
+t.test('errors of callbacks are reported, and the client goes on', async (t) => {
+  const lines = (await run('node', 'throwing-callbacks.mjs', broker.url)).trim().split('\n');
+  t.same(lines, ['onConnected', 'onDisconnected', 'onConnected', 'received true', 'onClosed']);
+});
+
+t.test('a client leaves no socket or timer, even if its broker hangs', async (t) => {
+  const codes = { connecting: 'aborted', sending: 'closed', reconnecting: 'closed' };
+  for (const url of broker.urls) {
+    for (const [moment, code] of Object.entries(codes)) {
+      t.equal(await run('node', 'close.mjs', url, moment), `${code}\n[]\n`, `${url}, ${moment}`);
+    }
+  }
+});
+
+t.test('the package leaves the process as it found it, and has one copy of each class', async (t) => {
+  t.equal(await run('node', 'host.mjs'), 'unchanged\n');
+});
+
+t.test('Jest needs no settings, and its fake timers do not affect the package', async (t) => {
+  const report: unknown = JSON.parse(await run(tool('jest'), '--json', '--runInBand'));
+  t.has(report, { success: true, numPassedTests: 6 });
+});
+
+t.test('the fake timers of Vitest and of Node.js do not affect the package', async (t) => {
+  const report: unknown = JSON.parse(await run(tool('vitest'), 'run', '--reporter=json', '.test.mjs'));
+  t.has(report, { success: true, numPassedTests: 3 });
+  t.match(await run('node', 'mock-timers.mjs'), /^200 .*"role":"master"/);
+});
+
+t.test('a program that esbuild has bundled runs without the package, and only the console is missing', async (t) => {
+  const elsewhere = join(folder, 'deployed');
+  mkdirSync(elsewhere);
+  for (const [file, ...flags] of [
+    ['app.mjs', '--format=esm'],
+    ['app.cjs', '--format=cjs', '--minify'],
+  ] as const) {
+    const target = [`--outfile=${join(elsewhere, file)}`, '--platform=node', ...flags];
+    const warnings = await run(
+      'sh',
+      '-c',
+      '"$@" 2>&1',
+      'sh',
+      tool('esbuild'),
+      'bundled.mjs',
+      '--bundle',
+      '--log-level=warning',
+      ...target,
+    );
+    t.equal(warnings, '');
+    const output = await runCommand(['node', file], { cwd: elsewhere });
+    t.match(output, /starting \{"version":"\d+\.\d+\.\d+"/);
+    t.match(output, /^503 The files of the console are missing/m);
+  }
+});
+
+/** Uses every exported type. `@ts-expect-error` fails the compilation if the next line is correct. */
+const program = `
+  import { BrokerError, createBroker } from 'lockstep';
+  import type { CreateBrokerOptions, EmbeddedBroker, QueuedMessage, QueueSummary } from 'lockstep';
+  import { connect, StompClientError } from 'lockstep/client';
+  import type { ReceivedMessage, StompClient } from 'lockstep/client';
+
+  export async function main(): Promise<unknown> {
+    const options: CreateBrokerOptions = { data: './data', listeners: [{ stomp: 0 }], limits: { bodyBytes: '1MiB' } };
+    const broker: EmbeddedBroker = await createBroker(options);
+    const queues: readonly QueueSummary[] = await broker.queues();
+    const messages: readonly QueuedMessage[] = await broker.messages(queues[0]?.name ?? '/queue/orders');
+    const ids: readonly string[] = messages.map(({ id }) => id);
+    const isExpected = (error: unknown): boolean => error instanceof BrokerError;
+    const client: StompClient = await connect(broker.url);
+    await client.send('/queue/orders', '{}');
+    const receive = async (): Promise<ReceivedMessage | null> => {
+      for await (const message of await client.subscribe('/queue/orders')) return message;
+      return null;
+    };
+    const isLost = (error: unknown): boolean => error instanceof StompClientError && error.code === 'lost';
+    // @ts-expect-error
+    await client.send('/queue/orders', 7);
+    // @ts-expect-error
+    await createBroker({ limits: { bodyByte: 1 } });
+    await client[Symbol.asyncDispose]();
+    return [ids, isExpected, receive, isLost];
+  }
+`;
+
+t.test('TypeScript finds the types with every module setting', async (t) => {
+  for (const file of ['program.ts', 'program.mts']) writeFileSync(join(application, file), program);
+  const strict = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess', '--skipDefaultLibCheck'];
+  const newest = join(root, 'node_modules/.bin/tsc');
+  for (const [compiler, ...settings] of [
+    [tool('tsc'), '--module', 'commonjs', '--typeRoots', 'none'],
+    [tool('tsc'), '--module', 'node16', '--typeRoots', 'none', 'program.mts'],
+    [newest, '--module', 'nodenext', '--types', 'node', 'program.mts'],
+    [newest, '--module', 'esnext', '--moduleResolution', 'bundler'],
+  ] as const) {
+    t.equal(
+      await run(compiler, ...strict, '--target', 'es2022', '--noEmit', ...settings, 'program.ts'),
+      '',
+      settings[1],
+    );
+  }
+});
