@@ -7,25 +7,12 @@ import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased } from '../harness/released-build.ts';
-import { nodeOptionsFor } from '../harness/source-edits.ts';
+import { buildReleased, releasedVersions } from '../harness/released-build.ts';
 import { restartRound } from '../harness/surviving/rounds.ts';
 import { SurvivingClients } from '../harness/surviving/surviving-clients.ts';
 import { until } from '../harness/until.ts';
 
-const released: Launch = { build: await buildReleased() };
-
-/** Today's build, with a feature level of its own above those of every earlier version. */
-const today: Launch = {
-  nodeOptions: nodeOptionsFor([
-    {
-      file: 'raft-log/build/src/driver/levels.js',
-      from: 'export const supportedLevels = { min: 1, max: ',
-      to: 'export const supportedLevels = { min: 1, max: 1 + ',
-    },
-  ]),
-};
-
+const today: Launch = {};
 const newLevel = /all members (?:speak|support feature) level (?:[3-9]|\d\d)/;
 const logOf = (node: ProcessNode): string => readFileSync(`${node.data}.log`, 'utf8');
 const noViolations = {
@@ -55,7 +42,7 @@ async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, laun
   );
 }
 
-t.test('nodes can be upgraded one by one, and downgraded until the last one is upgraded', async (t) => {
+async function upgradeFrom(t: Test, released: Launch): Promise<void> {
   const cluster = await ProcessCluster.start({ launch: released, config: JSON.stringify(patientSettings) });
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
@@ -79,6 +66,13 @@ t.test('nodes can be upgraded one by one, and downgraded until the last one is u
   cluster.revive(c);
   const { length } = logOf(c);
   await until('the released version to stop', () => c.process === null);
-  t.match(logOf(c).slice(length), /did not start: .* written by a newer Lockstep/);
+  t.match(logOf(c).slice(length), /did not start: .* (?:written by a newer Lockstep|Lockstep \S+ wrote it)/);
   await replace(t, cluster, c, today);
-});
+}
+
+for (const version of releasedVersions) {
+  const build = await buildReleased(version);
+  t.test(`nodes of ${version} can be upgraded one by one, and downgraded until the last one is upgraded`, async (t) =>
+    upgradeFrom(t, { build }),
+  );
+}

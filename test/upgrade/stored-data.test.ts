@@ -7,11 +7,10 @@ import type { Test } from 'tap';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { program } from '../harness/program-runs.ts';
-import { buildReleased } from '../harness/released-build.ts';
+import { buildReleased, releasedVersions } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { check, churn, fill } from './stored-data.ts';
 
-const released = await buildReleased();
 /** Small segments, so that the node soon writes records and a snapshot. */
 const smallFiles = 'journal: { segmentBytes: 512KiB }';
 
@@ -23,7 +22,11 @@ function filesOf(node: ProcessNode, part: 'journal' | 'records' | 'snapshot'): r
 }
 
 /** Starts a node of the released version, and stores data of every kind. */
-async function filledNode(t: Test, config: string): Promise<{ cluster: ProcessCluster; node: ProcessNode }> {
+async function filledNode(
+  t: Test,
+  released: string,
+  config: string,
+): Promise<{ cluster: ProcessCluster; node: ProcessNode }> {
   const cluster = await ProcessCluster.start({ nodes: 1, config, launch: { build: released } });
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
@@ -38,19 +41,17 @@ async function start(cluster: ProcessCluster, node: ProcessNode, build: string):
   await cluster.settled();
 }
 
-t.test(
-  'the current version opens the journal of a killed node, and the released version can open it afterwards',
-  async (t) => {
-    const { cluster, node } = await filledNode(t, '{}');
+async function openJournal(t: Test, released: string): Promise<void> {
+  const { cluster, node } = await filledNode(t, released, '{}');
+  await cluster.kill(node);
+  t.same(filesOf(node, 'records'), []);
+  // The second start finds the new feature level in use.
+  for (let starts = 0; starts < 2; starts++) {
+    await start(cluster, node, program);
+    await check(t, node);
     await cluster.kill(node);
-    t.same(filesOf(node, 'records'), []);
-    for (const build of [program, released]) {
-      await start(cluster, node, build);
-      await check(t, node);
-      await cluster.kill(node);
-    }
-  },
-);
+  }
+}
 
 /** Damage by a crash or by an administrator, which the released version repairs at its start. */
 const damages: Readonly<Record<string, (node: ProcessNode) => void>> = {
@@ -73,30 +74,35 @@ const damages: Readonly<Record<string, (node: ProcessNode) => void>> = {
   },
 };
 
-t.test(
-  'the current version opens the stored data of the released version, with and without repairable damage',
-  async (t) => {
-    const { cluster, node } = await filledNode(t, smallFiles);
-    await churn(node);
-    await until('a snapshot and records', () => filesOf(node, 'snapshot').length * filesOf(node, 'records').length > 0);
-    await cluster.kill(node);
-    const whole = `${node.data}-whole`;
-    cpSync(node.data, whole, { recursive: true });
-    await start(cluster, node, program);
-    await check(t, node);
-    await cluster.kill(node);
-    for (const [what, damage] of Object.entries(damages)) {
-      await t.test(`the current version repairs ${what}`, async (t) => {
-        t.teardown(async () => cluster.kill(node));
-        for (const build of [released, program]) {
-          rmSync(node.data, { recursive: true });
-          cpSync(whole, node.data, { recursive: true });
-          damage(node);
-          await start(cluster, node, build);
-          if (build === program) await check(t, node);
-          await cluster.kill(node);
-        }
-      });
-    }
-  },
-);
+async function openRecords(t: Test, released: string): Promise<void> {
+  const { cluster, node } = await filledNode(t, released, smallFiles);
+  await churn(node);
+  await until('a snapshot and records', () => filesOf(node, 'snapshot').length * filesOf(node, 'records').length > 0);
+  await cluster.kill(node);
+  const whole = `${node.data}-whole`;
+  cpSync(node.data, whole, { recursive: true });
+  await start(cluster, node, program);
+  await check(t, node);
+  await cluster.kill(node);
+  for (const [what, damage] of Object.entries(damages)) {
+    await t.test(`the current version repairs ${what}`, async (t) => {
+      t.teardown(async () => cluster.kill(node));
+      for (const build of [released, program]) {
+        rmSync(node.data, { recursive: true });
+        cpSync(whole, node.data, { recursive: true });
+        damage(node);
+        await start(cluster, node, build);
+        if (build === program) await check(t, node);
+        await cluster.kill(node);
+      }
+    });
+  }
+}
+
+for (const version of releasedVersions) {
+  const released = await buildReleased(version);
+  t.test(`the current version opens the journal of a killed node of ${version}`, async (t) => openJournal(t, released));
+  t.test(`the current version opens the stored data of ${version}, with and without repairable damage`, async (t) =>
+    openRecords(t, released),
+  );
+}
