@@ -7,6 +7,7 @@ import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
 
 import type { ClientTlsOptions } from '../api.ts';
+import { hasWrongDate, nameCertificateDates } from './certificate-dates.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { HostLookups } from '../connection/host-lookups.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
@@ -105,6 +106,7 @@ export class NodeRuntime implements ClientRuntime {
     const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
     try {
       const socket = connectTls({ ...address, ...resolved, ...serverName, ...trustOf(this.#tls) });
+      nameCertificateDates(socket);
       await this.#untilOpen(socket, 'secureConnect', timeoutMs);
       return new SocketStream(socket);
     } catch (error) {
@@ -119,6 +121,7 @@ export class NodeRuntime implements ClientRuntime {
       ...trustOf(this.#tls),
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
+      finishRequest: (request) => request.once('socket', nameCertificateDates).end(),
     });
     const upgraded = new Promise<IncomingMessage>((resolve) => webSocket.once('upgrade', resolve));
     try {
@@ -183,5 +186,6 @@ function explainHandshakeError(error: Error, { address, transport, path }: Broke
   }
   if (message.includes(NO_TLS)) return new WrongPortError('untrusted', `${where} does not use TLS`, error);
   if (transport === 'ws' || code === '' || NETWORK_ERROR.test(code)) return error;
-  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error);
+  const advice = hasWrongDate(error) ? 'Renew the certificate, or correct the clock of this machine.' : undefined;
+  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error, advice);
 }
