@@ -10,10 +10,16 @@ overrides:
 importers:
 
   .:
-    dependencies:
+    devDependencies:
+      '@preact/signals':
+        specifier: ^2.11.4
+        version: 2.11.4(preact@11.3.0)
       '@rocicorp/lock':
         specifier: ^1.0.4
         version: 1.0.4
+      '@types/node':
+        specifier: ^20.19.0
+        version: 20.19.43
       commander:
         specifier: ^14.0.3
         version: 14.0.3
@@ -23,18 +29,36 @@ importers:
       hdr-histogram-js:
         specifier: ^3.0.1
         version: 3.0.1
+      msgpackr:
+        specifier: ^2.1.3
+        version: 2.1.3
       pino:
         specifier: ^10.4.0
         version: 10.4.0
       pino-pretty:
         specifier: ^13.2.0
         version: 13.2.0
+      preact:
+        specifier: ^11.3.0
+        version: 11.3.0
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
+      rolldown:
+        specifier: ~1.5.1
+        version: 1.5.1
+      rolldown-plugin-dts:
+        specifier: 0.20.0
+        version: 0.20.0(@typescript/native-preview@7.0.0-dev.20260707.2)(oxc-resolver@11.24.2)(rolldown@1.5.1)(typescript@5.9.3)
       undici:
         specifier: ^6.29.1
         version: 6.29.1
+      uplot:
+        specifier: ^1.6.32
+        version: 1.6.32
+      vite:
+        specifier: ^8.4.4
+        version: 8.4.4(@types/node@20.19.43)(jiti@2.7.0)(yaml@2.9.1)
       ws:
         specifier: ^8.23.0
         version: 8.23.0
@@ -44,31 +68,6 @@ importers:
       zod:
         specifier: ^4.6.7
         version: 4.6.7
-    devDependencies:
-      '@preact/signals':
-        specifier: ^2.11.4
-        version: 2.11.4(preact@11.3.0)
-      '@types/node':
-        specifier: ^20.19.0
-        version: 20.19.43
-      msgpackr:
-        specifier: ^2.1.3
-        version: 2.1.3
-      preact:
-        specifier: ^11.3.0
-        version: 11.3.0
-      rolldown:
-        specifier: ~1.5.1
-        version: 1.5.1
-      rolldown-plugin-dts:
-        specifier: 0.20.0
-        version: 0.20.0(@typescript/native-preview@7.0.0-dev.20260707.2)(oxc-resolver@11.24.2)(rolldown@1.5.1)(typescript@5.9.3)
-      uplot:
-        specifier: ^1.6.32
-        version: 1.6.32
-      vite:
-        specifier: ^8.4.4
-        version: 8.4.4(@types/node@20.19.43)(jiti@2.7.0)(yaml@2.9.1)
 
   examples/javascript:
     dependencies:

@@ -14,8 +14,9 @@ const read = (path: string): Manifest => JSON.parse(readFileSync(join(root, path
 const published = read('.');
 const internal = [...readdirSync(join(root, 'packages')).map((name) => `packages/${name}`), 'test', 'scripts'];
 
-t.test('the published package has the dependencies of the internal packages, in the same versions', (t) => {
-  const ofPackage = { ...published.devDependencies, ...published.dependencies };
+t.test('the published package bundles the dependencies of the internal packages, in the same versions', (t) => {
+  t.equal(published.dependencies, undefined, 'the bundles contain their libraries, so these are devDependencies');
+  const ofPackage = published.devDependencies ?? {};
   for (const path of internal) {
     const { dependencies = {}, devDependencies = {} } = read(path);
     for (const [name, version] of Object.entries({ ...devDependencies, ...dependencies })) {

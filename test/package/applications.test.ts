@@ -99,7 +99,7 @@ t.test('the package leaves the process as it found it, and has one copy of each 
 });
 
 t.test('Jest needs no settings, and its fake timers do not affect the package', async (t) => {
-  const report: unknown = JSON.parse(await run(tool('jest'), '--json', '--runInBand'));
+  const report: unknown = JSON.parse(await run(tool('jest'), '--json', '--runInBand', 'jest.test', 'reminder.test'));
   t.has(report, { success: true, numPassedTests: 6 });
 });
 

@@ -121,7 +121,11 @@ export class NodeRuntime implements ClientRuntime {
       ...trustOf(this.#tls),
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
-      finishRequest: (request) => request.once('socket', nameCertificateDates).end(),
+      finishRequest: (request) => {
+        // A WebSocket that is ended during its handshake reports that before its socket has closed.
+        request.once('socket', (socket) => this.#track(socket));
+        request.once('socket', nameCertificateDates).end();
+      },
     });
     const upgraded = new Promise<IncomingMessage>((resolve) => webSocket.once('upgrade', resolve));
     try {
@@ -132,6 +136,11 @@ export class NodeRuntime implements ClientRuntime {
     return new MessageSocketStream(webSocket, (await upgraded).socket);
   }
 
+  #track(socket: Socket | WebSocket): void {
+    this.#sockets.add(socket);
+    socket.once('close', () => this.#sockets.delete(socket));
+  }
+
   #untilOpen(socket: Socket | WebSocket, event: string, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
       const fail = (error: Error): void => {
@@ -139,10 +148,9 @@ export class NodeRuntime implements ClientRuntime {
         destroy(socket);
       };
       const timer = this.#setTimer(timeoutMs, () => fail(new Error(`no answer within ${timeoutMs} ms`)));
-      this.#sockets.add(socket);
+      this.#track(socket);
       socket.on('error', reject);
       socket.once('close', () => {
-        this.#sockets.delete(socket);
         timer.cancel();
         reject(new Error('the connection has been closed'));
       });
