@@ -29,7 +29,7 @@ interface Entry {
 }
 
 /**
- * Brings topic messages to all nodes, in one order (ADR 0023). A message is complete when every node has confirmed it
+ * Brings topic messages to all nodes, in one order (ADR 0024). A message is complete when every node has confirmed it
  * over its channel, or when it is committed in the log, from which every node delivers it. Neither way overtakes the
  * other: a message enters the log only behind all incomplete ones, and a node handles a forwarded message only when it
  * has applied the earlier ones. The messages are numbered from 1.
