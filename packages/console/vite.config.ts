@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vite';
 import type { UserConfig } from 'vite';
 
+import { renderManual } from '../../scripts/package/manual.ts';
 import { packageSources } from '../../scripts/package/package-sources.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -11,7 +12,11 @@ const config: UserConfig = defineConfig({
   root: import.meta.dirname,
   base: './',
   resolve: { alias: packageSources(root) },
+  plugins: [renderManual(root)],
   build: {
+    rolldownOptions: {
+      input: { index: join(import.meta.dirname, 'index.html'), manual: join(import.meta.dirname, 'src/manual.ts') },
+    },
     outDir: join(root, 'build/console'),
     emptyOutDir: true,
     assetsInlineLimit: 0,

@@ -54,6 +54,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['GET /api/v1/alarms'],
   ['GET /api/v1/events'],
   ['GET /api/v1/history'],
+  ['GET /api/v1/queues/{name}/history', '/api/v1/queues/orders/history'],
   ['GET /api/v1/backup'],
   ['GET /api/v1/diagnosis'],
   ['GET /api/v1/profile', '/api/v1/profile?seconds=1'],

@@ -24,7 +24,7 @@ export type { QueueAdminResult, MessagesPage, MessageView, QueueAdminView } from
 export type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
 export type { UserView } from './security/permission-rules.ts';
 export type { LinkView, RemoteBacklogView } from '@lockstep/node';
-export type { FiguresEvent, FiguresSample } from '@lockstep/node';
+export type { FiguresEvent, FiguresSample, QueueSample } from '@lockstep/node';
 export { BrokerNode } from '@lockstep/node';
 export type {
   BoundListener,

@@ -238,7 +238,10 @@ export class FakeNode implements RunningNode {
   };
   readonly eventListeners: Set<FeedListener> = new Set();
   readonly history: RunningNode['history'] = {
-    samples: [{ atMs: 1_790_000_000_000, messages: 2, receivedPerSecond: 0.5, deliveredPerSecond: 3 }],
+    ofBroker: (spanMs) => [
+      { atMs: 1_790_000_000_000, spanMs, messages: 2, receivedPerSecond: 0.5, deliveredPerSecond: 3 },
+    ],
+    ofQueue: () => [],
   };
   readonly backlogs: RunningNode['backlogs'] = {
     list: async () => (this.ready ? [backlog] : null),

@@ -2,23 +2,23 @@ import type { JSX } from 'preact';
 
 interface DocumentationPage {
   readonly title: string;
-  /** The build copies the file to the console's own, so the link works without other servers. */
-  readonly url: URL;
+  /** The node serves the manual. */
+  readonly path: string;
 }
 
 const queues: DocumentationPage = {
   title: 'Manage queues',
-  url: new URL('../../../docs/operate/queue-admin.md', import.meta.url),
+  path: 'docs/operate/queue-admin.md',
 };
 const topics: DocumentationPage = {
   title: 'Topics and durable subscriptions',
-  url: new URL('../../../docs/clients/topics.md', import.meta.url),
+  path: 'docs/clients/topics.md',
 };
 
 /** Documentation by page name, as in the URL. */
 const documentation: Readonly<Record<string, DocumentationPage>> = {
-  '': { title: 'Web console', url: new URL('../../../docs/operate/console.md', import.meta.url) },
-  nodes: { title: 'Membership', url: new URL('../../../docs/operate/membership.md', import.meta.url) },
+  '': { title: 'Web console', path: 'docs/operate/console.md' },
+  nodes: { title: 'Membership', path: 'docs/operate/membership.md' },
   queues,
   queue: queues,
   'temp-queue': queues,
@@ -27,10 +27,10 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   'temp-topic': topics,
   subscriptions: topics,
   dsub: topics,
-  connections: { title: 'Flow control', url: new URL('../../../docs/clients/flow-control.md', import.meta.url) },
-  links: { title: 'Networks of brokers', url: new URL('../../../docs/operate/networks.md', import.meta.url) },
-  users: { title: 'Security', url: new URL('../../../docs/operate/security.md', import.meta.url) },
-  api: { title: 'Admin API', url: new URL('../../../docs/reference/admin-api.md', import.meta.url) },
+  connections: { title: 'Flow control', path: 'docs/clients/flow-control.md' },
+  links: { title: 'Networks of brokers', path: 'docs/operate/networks.md' },
+  users: { title: 'Security', path: 'docs/operate/security.md' },
+  api: { title: 'Admin API', path: 'docs/reference/admin-api.md' },
 };
 
 /** Links to the documentation of the page. */
@@ -40,7 +40,7 @@ export function DocumentationLink({ page }: { readonly page: string }): JSX.Elem
   return (
     <p class="documentation">
       Documentation:{' '}
-      <a href={found.url.href} target="_blank" rel="noreferrer">
+      <a href={found.path} target="_blank" rel="noreferrer">
         {found.title}
       </a>
     </p>

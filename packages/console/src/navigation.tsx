@@ -61,6 +61,10 @@ export function Navigation(): JSX.Element {
             {title}
           </a>
         ))}
+        <a href="docs/">
+          <Icon name="manual" />
+          Manual
+        </a>
       </nav>
       <User />
       <ThemeSwitch />

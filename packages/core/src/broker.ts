@@ -60,7 +60,8 @@ export class Broker {
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
     this.master = new Master({ state, names, rules, time, options: shared });
-    this.status = new StatusReader({ state, master: this.master, records, monotonicMs });
+    const isUpToDate = (): boolean => this.master.isActive || this.edge.isAccepting;
+    this.status = new StatusReader({ state, master: this.master, records, monotonicMs, isUpToDate });
   }
 
   /**

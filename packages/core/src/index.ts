@@ -111,6 +111,7 @@ export type {
   DeadLetterCounts,
   QueueDetails,
   QueueStatus,
+  QueueUsage,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

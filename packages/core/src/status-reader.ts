@@ -3,7 +3,14 @@ import { isClientDestination } from './model/destinations/client-id.ts';
 import { isOwnerRecord } from './model/destinations/durable-owner.ts';
 import { readMessage } from './model/read-message.ts';
 import type { RecordPort } from './model/record-port.ts';
-import type { DeadLetterCounts, MessageDetails, MessageTotals, QueueDetails, QueueStatus } from './model/status.ts';
+import type {
+  DeadLetterCounts,
+  MessageDetails,
+  MessageTotals,
+  QueueDetails,
+  QueueStatus,
+  QueueUsage,
+} from './model/status.ts';
 import { jobQueue } from './schedule/job.ts';
 import { describeBoundCopy } from './state/live-messages.ts';
 import type { ReplicatedLinkState } from './state/replicated-link-state.ts';
@@ -14,6 +21,8 @@ export interface StatusReaderPorts {
   readonly master: Pick<Master, 'dispatcher' | 'queueAdmin' | 'describeQueue'>;
   readonly records: RecordPort;
   readonly monotonicMs: () => number;
+  /** Whether this node has applied the log up to the present. */
+  readonly isUpToDate: () => boolean;
 }
 
 /** Messages bound to links, by queue. */
@@ -49,6 +58,18 @@ export class StatusReader {
     for (const name of this.queueNames()) yield read(name);
   }
 
+  /** Like `eachQueue`, with counters instead of rates, and with the queues that are empty again. */
+  *eachQueueUsage(): Generator<QueueUsage, void> {
+    const { queues, links } = this.#ports.state();
+    const bound = links.describeBound();
+    for (const { name, list, traffic } of queues.values()) {
+      if (isInternal(name)) continue;
+      const depth = bound.get(name)?.reduce((sum, { messages }) => sum + messages, list.total) ?? list.total;
+      const { consumers } = this.#consumersOf(name);
+      yield { name, depth, consumers, added: traffic.added, removed: traffic.removed };
+    }
+  }
+
   /** Describes the queues with these names. */
   queueStatuses(names: readonly string[]): readonly QueueStatus[] {
     return names.map(this.#queueReader());
@@ -59,7 +80,7 @@ export class StatusReader {
     const { queues, bindings, links } = this.#ports.state();
     const bound = links.describeBound();
     for (const { name, list, paused } of queues.values()) {
-      if (isClientDestination(name) || isOwnerRecord(name) || name === jobQueue) continue;
+      if (isInternal(name)) continue;
       const isKept = list.total > 0 || paused || bound.has(name) || bindings.get(name) !== undefined;
       if (isKept || this.#consumersOf(name).consumers > 0) yield name;
     }
@@ -139,7 +160,9 @@ export class StatusReader {
 
   /** Sets the time by which queues calculate their message rates. Once per turn is enough. */
   updateTime(): void {
-    this.#ports.state().messages.directory.trafficTime.update(this.#ports.monotonicMs());
+    const { trafficTime } = this.#ports.state().messages.directory;
+    trafficTime.update(this.#ports.monotonicMs());
+    trafficTime.isCounting ||= this.#ports.isUpToDate();
   }
 
   #consumersOf(name: string): { readonly consumers: number; readonly inFlight: number } {
@@ -167,4 +190,8 @@ export class StatusReader {
       ...rates,
     };
   }
+}
+
+function isInternal(queue: string): boolean {
+  return isClientDestination(queue) || isOwnerRecord(queue) || queue === jobQueue;
 }

@@ -265,6 +265,7 @@ export class BrokerNode implements RunningNode {
     await this.#host.closeSessions(returnsWaitMs);
     this.#services?.linking.links.end('this node is stopping');
     this.#host.close();
+    await this.#services?.watch.history.closed();
     await this.log.close();
     this.#services?.admin.close();
   }

@@ -74,7 +74,8 @@ export type {
 export { DurationCounts } from './watch/duration-counts.ts';
 export type { FeedListener } from './watch/event-feed.ts';
 export type { FiguresEvent } from './watch/events.ts';
-export type { FiguresSample } from './watch/figures-history.ts';
+export type { FiguresSample } from './history/broker-history.ts';
+export type { QueueSample } from './history/sample-store.ts';
 export type { WatchedSend } from './watch/receipt-times.ts';
 export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';

@@ -17,7 +17,7 @@ import type { ListenerKind } from './node-options.ts';
 import type { OperatorPublisher } from './publish/operator-publisher.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';
 import type { EventFeed } from './watch/event-feed.ts';
-import type { FiguresHistory } from './watch/figures-history.ts';
+import type { BrokerHistory } from './history/broker-history.ts';
 import type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 
 /** One node of a logical broker, as the program uses it. */
@@ -48,8 +48,8 @@ export interface RunningNode {
   measurements(): NodeMeasurements;
   /** Events of the whole broker as they occur. */
   readonly events: Pick<EventFeed, 'subscribe'>;
-  /** Figures of the whole broker over the last hour. */
-  readonly history: Pick<FiguresHistory, 'samples'>;
+  /** Figures of the broker and its queues over the last day. */
+  readonly history: Pick<BrokerHistory, 'ofBroker' | 'ofQueue'>;
   /** Links with other brokers. Works on any node. */
   readonly links: Pick<LinkService, 'list' | 'execute' | 'details' | 'reload'>;
   /** Messages that are kept for other brokers. Works on any node. */

@@ -1,5 +1,5 @@
 /** The console's connections to a node that is busy or starts, and from many tabs. */
-import type { Page } from 'playwright-core';
+import type { Page, Route } from 'playwright-core';
 import t from 'tap';
 
 import { ProcessCluster } from '../../harness/process-cluster.ts';
@@ -41,6 +41,60 @@ t.test('the console says since when there has been no master, also if it was ope
   });
   await page.locator('.banner').getByText('has had no connection to a master since 11:00:00').waitFor();
   await page.unrouteAll({ behavior: 'wait' });
+});
+
+/** Sentences that are only true with an answer of the node. */
+const claims =
+  /No alarms|All queues are empty|There (?:are|is) no (?!history)|No (?:topic has|clients are)|has no (?:links|users)/;
+const lists = /\/api\/v1\/(?!session|status|events)/;
+
+t.test('no page states anything while its requests wait or fail', async (t) => {
+  const opened = await OpenConsole.at(browser, node);
+  const main = opened.page.locator('main');
+  const refuse = (route: Route): Promise<void> => route.fulfill({ status: 503, json: { reason: 'run `this`' } });
+  for (const [answer, sign] of [
+    [() => {}, /^Loading /],
+    [refuse, /^Could not load .*\. Run this\.$/],
+  ] as const) {
+    await opened.page.route(lists, answer);
+    await opened.page.reload();
+    for (const place of ['', 'nodes', 'queues', 'queue/q', 'topics', 'topic/t', 'connections', 'links', 'users']) {
+      await opened.go(place);
+      await main.getByText(sign).first().waitFor();
+      t.notMatch(await main.innerText(), claims, place);
+    }
+    await opened.page.unrouteAll({ behavior: 'ignoreErrors' });
+  }
+  await opened.close();
+});
+
+t.test('data that could not be updated is marked, and goes when an action has changed it', async (t) => {
+  client.say(send('/queue/stale', 'to be purged'));
+  const opened = await OpenConsole.at(browser, node);
+  const { page } = opened;
+  await opened.go('queue/stale');
+  await page.getByText('to be purged').waitFor();
+  await page.route(/\/messages\?/, (route) => route.fulfill({ status: 503, json: { reason: 'no master answers' } }));
+  await opened.press('Refresh');
+  await page.getByText(/^Outdated: this shows the messages at [\d:]+\. No master answers\.$/).waitFor();
+  t.equal(await page.getByText('to be purged').count(), 1);
+  await opened.press('Purge…');
+  await opened.confirm('Purge');
+  await page.getByText('Could not load the messages.').waitFor();
+  t.equal(await page.getByText('to be purged').count(), 0);
+  await opened.close();
+});
+
+t.test('an alarm shows code as code, and the page of the manual as a link', async (t) => {
+  const opened = await OpenConsole.at(browser, node);
+  const remedy = 'run `lockstep <b>retry</b>`: see docs/operate/backup.md';
+  const alarm = { code: 'x', severity: 'warning', about: null, reason: 'trouble', remedy, node: 'a', sinceMs: 1 };
+  await opened.page.route('**/api/v1/alarms', (route) => route.fulfill({ json: [alarm] }));
+  await opened.page.reload();
+  const alarms = opened.page.getByRole('list', { name: 'Alarms' });
+  t.equal(await alarms.locator('code').innerText(), 'lockstep <b>retry</b>');
+  t.equal(await alarms.getByRole('link').getAttribute('href'), 'docs/operate/backup.md');
+  await opened.close();
 });
 
 t.test('the console works in more tabs than a browser has connections to a node', async () => {

@@ -47,8 +47,8 @@ for (const [look, options] of Object.entries(looks)) {
 t.test('the charts of the overview begin with the node’s history', async () => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
   const atMs = Date.now() - 1_800_000;
-  const samples = [{ atMs, messages: 3, receivedPerSecond: 1, deliveredPerSecond: 2 }];
-  await opened.page.route('**/api/v1/history', (route) => route.fulfill({ json: samples }));
+  const samples = [{ atMs, spanMs: 10_000, messages: 3, receivedPerSecond: 1, deliveredPerSecond: 2 }];
+  await opened.page.route('**/api/v1/history?*', (route) => route.fulfill({ json: samples }));
   await opened.page.reload();
   const since = new Date(atMs).toTimeString().slice(0, 8);
   for (const chart of ['Messages per second', 'Messages in all queues']) {
@@ -57,15 +57,40 @@ t.test('the charts of the overview begin with the node’s history', async () =>
   await opened.close();
 });
 
-t.test('the queue page links to its documentation, which the node serves', async (t) => {
-  const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
+t.test('the queue page links to the manual, which is accessible and fits a phone', async (t) => {
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!, looks['phone, dark']);
   await opened.go('queue/orders');
   const link = opened.page.getByRole('link', { name: 'Manage queues' });
-  const answer = await opened.page.request.get(
-    String(await link.evaluate((element) => (element as { href?: string }).href)),
-  );
-  t.match(await answer.text(), /^# /);
+  await opened.page.goto(String(await link.evaluate((element) => (element as { href?: string }).href)));
+  t.match(await opened.page.locator('h1').innerText(), /^Manage queues/);
+  t.same(await opened.accessibilityProblems(), []);
+  t.equal(await opened.overflow(), 0);
+  t.same(opened.browserErrors, []);
   await opened.close();
+});
+
+t.test('every link within the manual leads to a page and to its heading', async (t) => {
+  const start = `http://127.0.0.1:${cluster.nodes[0]!.adminPort}/docs/`;
+  const links = new Set([start]);
+  const texts = new Map<string, string | null>();
+  const broken: string[] = [];
+  for (const link of links) {
+    const [address = '', anchor] = link.split('#');
+    if (!texts.has(address)) {
+      const answer = await fetch(address);
+      const text = await answer.text();
+      texts.set(address, answer.ok ? text : null);
+      const isPage = answer.headers.get('content-type')?.startsWith('text/html') === true;
+      for (const [, href] of isPage ? text.matchAll(/<(?:a href|img src)="([^"]*)"/g) : []) {
+        const target = new URL(href!, address).href;
+        if (target.startsWith(start)) links.add(target);
+      }
+    }
+    const text = texts.get(address) ?? null;
+    if (text === null || (anchor !== undefined && !text.includes(`id="${anchor}"`))) broken.push(link);
+  }
+  t.same(broken, []);
+  t.ok(texts.has(`${start}repository/deploy/README.md`) && texts.has(`${start}operate/networks.md`));
 });
 
 t.test('a long login is truncated, its tooltip shows all of it, and its control character is escaped', async (t) => {

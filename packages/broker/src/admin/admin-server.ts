@@ -13,6 +13,7 @@ import { addQueueAdminRoutes } from './queue-admin-routes.ts';
 import { addClockRoutes } from './clock-routes.ts';
 import { addClientRoutes } from './client-routes.ts';
 import { addEventRoutes } from './event-routes.ts';
+import { addHistoryRoutes } from './history-routes.ts';
 import { addImportRoute } from './import-route.ts';
 import { addJobRoutes } from './job-routes.ts';
 import { addDiagnosisRoutes } from './diagnosis-routes.ts';
@@ -200,6 +201,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addBacklogRoutes(nodeServer);
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
+    addHistoryRoutes(nodeServer);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),
@@ -212,7 +214,7 @@ export function adminServer(options: AdminOptions): TypedServer {
   if (reload !== undefined) addReloadRoute(server, reload);
 
   server.setNotFoundHandler((request, reply) => {
-    const error = `there is no page or route at ${request.url.slice(0, 200)}; /api/docs lists the API`;
+    const error = `there is no page or route at ${request.url.slice(0, 200)}; /api/docs lists the API, and /docs/ is the manual`;
     void reply.code(404).send({ error });
   });
   return server;
@@ -223,5 +225,6 @@ function addPages(server: TypedServer, page: AdminOptions['page']): void {
     const caching = isFixed ? 'public, max-age=31536000, immutable' : 'no-cache';
     server.get(path, (_request, reply) => reply.type(type).header('cache-control', caching).send(content));
   }
+  server.get('/docs', (_request, reply) => reply.redirect(page.has('/docs/') ? 'docs/' : './'));
   if (!page.has('/')) server.get('/', (_request, reply) => reply.code(503).type('text/plain').send(NOT_BUILT));
 }

@@ -2,8 +2,7 @@ import { z } from 'zod';
 
 import type { Access } from '@lockstep/stomp-server';
 
-import type { Alarm, FiguresSample } from '@lockstep/node';
-import { countSchema, timestampSchema } from './answers/parts.ts';
+import type { Alarm } from '@lockstep/node';
 import { alarm } from './answers/alarms.ts';
 import { missingMembersHeader } from './client-routes.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
@@ -27,34 +26,13 @@ const events = {
   answers: { 200: z.string().meta({ contentMediaType: 'text/event-stream' }) },
 };
 
-const sample: z.ZodType<FiguresSample> = z
-  .object({
-    atMs: timestampSchema('Time of the sample'),
-    messages: countSchema('Messages in queues'),
-    receivedPerSecond: z.number().meta({ description: 'Messages from clients, since the previous sample' }),
-    deliveredPerSecond: z.number().meta({ description: 'Messages to clients, since the previous sample' }),
-  })
-  .meta({ id: 'FiguresSample' });
-
-const history = {
-  summary: 'Messages and rates of the last hour',
-  description:
-    'Of the whole broker, one sample every 10 s, the oldest first. Each node has its own history, which begins when the node starts.',
-  answers: { 200: z.array(sample) },
-};
-
-/**
- * Adds `GET /api/v1/alarms`, `GET /api/v1/history`, and `GET /api/v1/events` with server-sent events. Every node
- * answers them.
- */
+/** Adds `GET /api/v1/alarms`, and `GET /api/v1/events` with server-sent events. Every node answers them. */
 export function addEventRoutes(server: TypedServer): void {
   server.get('/api/v1/alarms', { schema: alarms }, async ({ access, node }, reply) => {
     const { items, missing } = await node.alarms.list();
     if (missing.length > 0) reply.header(missingMembersHeader, missing.join(','));
     return reply.send(visibleAlarms(access, items));
   });
-
-  server.get('/api/v1/history', { schema: history }, ({ node }) => node.history.samples);
 
   server.get(
     '/api/v1/events',

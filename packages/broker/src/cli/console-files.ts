@@ -1,27 +1,35 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { extname, join } from 'node:path';
 
 import type { ConsoleFile } from '../admin/admin-server.ts';
 import { consoleFolder } from './program-files.ts';
 
+const plainText = 'text/plain; charset=utf-8';
 const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.svg': 'image/svg+xml',
-  '.md': 'text/plain; charset=utf-8',
 };
 
-/** Returns the console's files by URL path; empty if the console is not built. */
+/** The pages of the manual are HTML under the names of their sources. The examples that they link to are shown as text. */
+function typeOf(path: string): string {
+  const ending = extname(path);
+  if (!path.startsWith('/docs/') || ending === '.svg') return contentTypes[ending] ?? plainText;
+  return ending === '.md' ? contentTypes['.html']! : plainText;
+}
+
+/** Returns the files of the console and the manual by URL path; empty if the console is not built. */
 export function consoleFiles(folder: string | null = consoleFolder()): ReadonlyMap<string, ConsoleFile> {
   const files = new Map<string, ConsoleFile>();
   if (folder === null || !existsSync(folder)) return files;
   for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
-    const type = contentTypes[extname(name)];
-    if (type === undefined) continue;
+    if (!statSync(join(folder, name)).isFile()) continue;
     const path = `/${name.replaceAll('\\', '/')}`;
     const content = readFileSync(join(folder, name));
-    files.set(path === '/index.html' ? '/' : path, { type, content, isFixed: path.startsWith('/assets/') });
+    const file = { type: typeOf(path), content, isFixed: path.startsWith('/assets/') };
+    files.set(path === '/index.html' ? '/' : path, file);
+    if (path === '/docs/README.md') files.set('/docs/', file);
   }
   return files;
 }

@@ -18,7 +18,7 @@ t.test('the alarms of all nodes are listed, with the nodes that did not answer',
 t.test('/history returns the figures of the last hour', async (t) => {
   const node = new FakeNode();
   const answer = await adminServer({ subject: () => node, page: new Map() }).inject('/api/v1/history');
-  t.same([answer.statusCode, answer.json()], [200, node.history.samples]);
+  t.same([answer.statusCode, answer.json()], [200, node.history.ofBroker(3_600_000)]);
 });
 
 t.test('events are streamed until a client leaves or stops reading', async (t) => {

@@ -1,30 +1,42 @@
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
-import type { Alarm, FiguresEvent } from '@lockstep/broker';
+import type { FiguresEvent } from '@lockstep/broker';
 
-const toldFigures = signal<FiguresEvent | null>(null);
-const toldAlarms = signal<readonly Alarm[]>([]);
+import { lateMs, nothing } from './polled-resource.ts';
+import type { ResourceState } from './polled-resource.ts';
 
-/** Figures of the whole broker, every second; null: none received yet. */
-export const figures: ReadonlySignal<FiguresEvent | null> = toldFigures;
-/** Active alarms, the most severe first. */
-export const alarms: ReadonlySignal<readonly Alarm[]> = toldAlarms;
+const toldFigures = signal<ResourceState<FiguresEvent>>(nothing);
+let lateTimer: number | undefined;
+
+/** Figures of the whole broker, every second. */
+export const figures: ReadonlySignal<ResourceState<FiguresEvent>> = toldFigures;
+
+/** Returns undefined if the current figures of the node are unknown. */
+export function figuresOf(node: string): FiguresEvent['nodes'][number] | undefined {
+  const { value, isLate } = figures.value;
+  return isLate ? undefined : value?.nodes.find((one) => one.node === node);
+}
+
+function expectFigures(): void {
+  clearTimeout(lateTimer);
+  lateTimer = setTimeout(() => (toldFigures.value = { ...toldFigures.value, isLate: true }), lateMs);
+}
 
 const againMs = 1000;
 
 /**
- * Subscribes to events while the page is visible. `onNodes`: called when a role or a connection between nodes has
- * changed.
+ * Subscribes to events while the page is visible. `onChange`: called when a role, a connection between nodes or the
+ * alarms have changed.
  *
  * All tabs of a browser share six connections to a node, and each stream occupies one. If hidden tabs kept theirs, no
  * request would get through once six tabs are open.
  */
-export function subscribeToEvents(onNodes: () => void): void {
+export function subscribeToEvents(onChange: () => void): void {
   let source: EventSource | null = null;
   const update = (): void => {
     if (document.visibilityState === 'visible') {
-      source ??= openStream(onNodes, reopen);
+      source ??= openStream(onChange, reopen);
     } else {
       source?.close();
       source = null;
@@ -37,27 +49,21 @@ export function subscribeToEvents(onNodes: () => void): void {
   };
   document.addEventListener('visibilitychange', update);
   update();
+  expectFigures();
 }
 
 /** The browser reconnects by itself, except after an HTTP error: then `onFailed` is called. */
-function openStream(onNodes: () => void, onFailed: (source: EventSource) => void): EventSource {
+function openStream(onChange: () => void, onFailed: (source: EventSource) => void): EventSource {
   const source = new EventSource('api/v1/events');
   source.addEventListener('error', () => {
     // For example, the node is still starting.
     if (source.readyState === EventSource.CLOSED) setTimeout(() => onFailed(source), againMs);
   });
-  const on = <T>(event: string, take: (data: T) => void): void =>
-    source.addEventListener(event, ({ data }: MessageEvent<string>) => take(JSON.parse(data) as T));
-  on<FiguresEvent>('figures', (data) => {
-    toldFigures.value = data;
+  source.addEventListener('figures', ({ data }: MessageEvent<string>) => {
+    const value = JSON.parse(data) as FiguresEvent;
+    toldFigures.value = { ...nothing, value, missing: value.missing, atMs: Date.now() };
+    expectFigures();
   });
-  on<readonly Alarm[]>('alarms', (data) => {
-    toldAlarms.value = data.toSorted((a, b) => weight(b) - weight(a) || b.sinceMs - a.sinceMs);
-  });
-  on('nodes', onNodes);
+  for (const event of ['nodes', 'alarms']) source.addEventListener(event, onChange);
   return source;
-}
-
-function weight({ severity }: Alarm): number {
-  return severity === 'critical' ? 1 : 0;
 }

@@ -13,6 +13,8 @@ export interface ResourceState<T> {
   readonly atMs: number;
   /** Error of the newest request; null: it succeeded. */
   readonly error: ApiError | null;
+  /** The newest request has had no answer for several seconds. */
+  readonly isLate: boolean;
 }
 
 /**
@@ -21,7 +23,10 @@ export interface ResourceState<T> {
  */
 const pauseFactor = 4;
 
-const nothing: ResourceState<never> = { value: null, missing: [], atMs: 0, error: null };
+/** An answer that takes longer is late. */
+export const lateMs = 3000;
+
+export const nothing: ResourceState<never> = { value: null, missing: [], atMs: 0, error: null, isLate: false };
 
 /** Polls a path of the API while a component uses it, with one request at a time. */
 export class PolledResource<T> {
@@ -54,33 +59,42 @@ export class PolledResource<T> {
     if (this.#watchers === 1) void this.refresh();
     return () => {
       this.#watchers -= 1;
-      if (this.#watchers === 0) clearTimeout(this.#timer);
+      if (this.#watchers > 0) return;
+      clearTimeout(this.#timer);
+      // A page that is opened again later must not begin with old data.
+      this.#timer = setTimeout(() => (this.#known.value = nothing), this.#everyMs);
     };
   }
 
-  /** Requests the path at once. Call it after a change. */
-  async refresh(): Promise<void> {
+  /** Requests the path at once. `isOutdated`: the last answer is known to be wrong, and goes if the request fails. */
+  async refresh(isOutdated: boolean = false): Promise<void> {
     // The answer to a request in flight may be older than the change.
     while (this.#asking !== null) await this.#asking;
     clearTimeout(this.#timer);
     const startMs = performance.now();
-    this.#asking = this.#ask();
+    this.#asking = this.#ask(isOutdated);
     await this.#asking;
     this.#asking = null;
     clearTimeout(this.#timer);
-    if (this.#watchers === 0) return;
-    // After an error, the page shows old data until the next answer.
-    const pauseMs = this.#known.value.error === null ? pauseFactor * (performance.now() - startMs) : 0;
-    this.#timer = setTimeout(() => void this.refresh(), Math.max(this.#everyMs, pauseMs));
+    if (this.#watchers === 0) return void (this.#known.value = nothing);
+    const pauseMs = Math.max(this.#everyMs, pauseFactor * (performance.now() - startMs));
+    const delayMs = this.#known.value.error === null ? pauseMs : Math.min(this.#everyMs, lateMs);
+    this.#timer = setTimeout(() => void this.refresh(), delayMs);
   }
 
-  async #ask(): Promise<void> {
+  async #ask(isOutdated: boolean): Promise<void> {
+    const kept = isOutdated ? nothing : this.#known.peek();
+    const late = setTimeout(() => (this.#known.value = { ...kept, isLate: true }), lateMs);
     try {
       const { value, missing } = await ask<T>('GET', this.#path, undefined, this.#withinMs);
-      this.#known.value = { value, missing, atMs: Date.now(), error: null };
+      this.#known.value = { ...nothing, value, missing, atMs: Date.now() };
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      this.#known.value = { ...this.#known.value, error };
+      // The node has answered that the thing is gone, or not for this user.
+      const isRefused = error.status === 403 || error.status === 404;
+      this.#known.value = { ...(isRefused ? nothing : kept), error, isLate: false };
+    } finally {
+      clearTimeout(late);
     }
   }
 }
@@ -106,7 +120,7 @@ export function useResource<T>(path: string, everyMs?: number): ResourceState<T>
   return feed.known.value;
 }
 
-/** Requests all resources in use again. */
+/** Requests all resources in use again, after a change. */
 export function refreshAll(): void {
-  for (const feed of feeds.values()) if (feed.isWatched) void feed.refresh();
+  for (const feed of feeds.values()) if (feed.isWatched) void feed.refresh(true);
 }

@@ -7,7 +7,7 @@ import { useResource } from '../api/polled-resource.ts';
 import { bytesText, countText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { openDialog } from '../parts/dialog.tsx';
-import { IncompleteList } from '../parts/incomplete-list.tsx';
+import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
@@ -71,7 +71,8 @@ const columns: readonly Column<ConnectionView>[] = [
 
 /** Shows the client connections of all nodes. */
 export function Connections(): JSX.Element {
-  const { value, missing } = useResource<readonly ConnectionView[]>('api/v1/connections');
+  const resource = useResource<readonly ConnectionView[]>('api/v1/connections');
+  const { value } = resource;
   return (
     <>
       <div class="head">
@@ -79,17 +80,18 @@ export function Connections(): JSX.Element {
         <Search label="Search connections" />
         {value !== null && <span class="quiet">{countText(value.length, 'client')}</span>}
       </div>
-      <IncompleteList nodes={missing} />
-      <Table
-        label="Connections"
-        columns={columns}
-        items={(value ?? []).filter(({ id, client, user, node }) => isFound(id, client, user, node))}
-        idOf={({ id }) => id}
-        sort={{ key: 'client', isDescending: false }}
-        none={
-          value === null ? 'Asking all nodes…' : value.length > 0 ? 'No client matches.' : 'No clients are connected.'
-        }
-      />
+      <Loaded resource={resource} what="the connections">
+        {(connections) => (
+          <Table
+            label="Connections"
+            columns={columns}
+            items={connections.filter(({ id, client, user, node }) => isFound(id, client, user, node))}
+            idOf={({ id }) => id}
+            sort={{ key: 'client', isDescending: false }}
+            none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}
+          />
+        )}
+      </Loaded>
     </>
   );
 }

@@ -5,7 +5,6 @@ import type { NodeStatus } from '@lockstep/broker';
 import { timeText } from '../format.ts';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { brokerStatus } from '../standing.ts';
 
 type MasterTerm = NodeStatus['masters'][number];
 
@@ -22,9 +21,7 @@ const columns: readonly Column<MasterTerm>[] = [
 ];
 
 /** Shows the masters and the reasons for changes, as seen by the node that served this page since its start. */
-export function Masters(): JSX.Element | null {
-  const now = brokerStatus.value;
-  if (now === null) return null;
+export function Masters({ now }: { readonly now: NodeStatus }): JSX.Element {
   return (
     <section class="lines">
       <h2>Masters</h2>

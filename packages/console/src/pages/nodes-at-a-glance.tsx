@@ -2,29 +2,34 @@ import type { JSX } from 'preact';
 
 import type { MembersAnswer, ClusterMemberStatus } from '@lockstep/broker';
 
-import { figures } from '../api/events.ts';
+import { figuresOf } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
 import { rateText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
+import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 
 /** Shows the role and state of each node, and the message rates of its clients. */
 export function NodesAtAGlance(): JSX.Element {
-  const { value } = useResource<MembersAnswer>('api/v1/members', 1000);
+  const resource = useResource<MembersAnswer>('api/v1/members', 1000);
   return (
     <section>
       <h2>
         <a href="#/nodes">Nodes</a>
       </h2>
-      <Table
-        label="Nodes at a glance"
-        columns={columns}
-        items={value?.members ?? []}
-        idOf={({ id }) => id}
-        sort={{ key: '', isDescending: false }}
-        none="Asking the master…"
-      />
+      <Loaded resource={resource} what="the members">
+        {({ members }) => (
+          <Table
+            label="Nodes at a glance"
+            columns={columns}
+            items={members}
+            idOf={({ id }) => id}
+            sort={{ key: '', isDescending: false }}
+            none="There are no members."
+          />
+        )}
+      </Loaded>
     </section>
   );
 }
@@ -58,7 +63,7 @@ function ofNode(
   { id }: ClusterMemberStatus,
   figure: 'connections' | 'receivedPerSecond' | 'deliveredPerSecond',
 ): number | null {
-  return figures.value?.nodes.find(({ node }) => node === id)?.[figure] ?? null;
+  return figuresOf(id)?.[figure] ?? null;
 }
 
 function RateCell({ value }: { readonly value: number | null }): JSX.Element {

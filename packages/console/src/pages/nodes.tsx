@@ -2,14 +2,16 @@ import type { JSX } from 'preact';
 
 import type { MembersAnswer, NodeStatus, MemberWithRole } from '@lockstep/broker';
 
-import { figures } from '../api/events.ts';
+import { figuresOf } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Facts } from '../parts/facts.tsx';
+import { Loaded } from '../parts/loaded.tsx';
+import { Sentence } from '../parts/sentence.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { brokerStatus } from '../standing.ts';
+import { statusFeed } from '../standing.ts';
 import { openAddNode, confirmPromote, confirmRemoveNode, confirmTransfer } from './node-actions.tsx';
 import { Masters } from './masters.tsx';
 import { Role } from './nodes-at-a-glance.tsx';
@@ -47,7 +49,7 @@ const columns: readonly Column<MemberWithRole>[] = [
 
 /** Null: unknown. */
 function diskOf(node: string): NodeStatus['disk'] {
-  return figures.value?.nodes.find((one) => one.node === node)?.disk ?? null;
+  return figuresOf(node)?.disk ?? null;
 }
 
 function FreeRoom({ node }: { readonly node: string }): JSX.Element {
@@ -62,7 +64,8 @@ function FreeRoom({ node }: { readonly node: string }): JSX.Element {
 
 /** Shows the members of the broker, with the actions that change them. */
 export function Nodes(): JSX.Element {
-  const { value, error } = useResource<MembersAnswer>('api/v1/members', 1000);
+  const resource = useResource<MembersAnswer>('api/v1/members', 1000);
+  const { value } = resource;
   const members = value?.members ?? [];
   return (
     <>
@@ -77,26 +80,36 @@ export function Nodes(): JSX.Element {
           </button>
         </div>
       </div>
-      <Table
-        label="Nodes"
-        columns={columns}
-        items={members}
-        idOf={({ id }) => id}
-        sort={{ key: 'id', isDescending: false }}
-        none={error?.message ?? 'Asking the master…'}
-      />
+      <Loaded resource={resource} what="the members">
+        {() => (
+          <Table
+            label="Nodes"
+            columns={columns}
+            items={members}
+            idOf={({ id }) => id}
+            sort={{ key: 'id', isDescending: false }}
+            none="There are no members."
+          />
+        )}
+      </Loaded>
       {members.map(({ id, obstacle }) =>
         obstacle === undefined ? null : (
           <p key={id} class="warn">
-            Node {id}: {obstacle}
+            <Sentence text={`node ${id}: ${obstacle}`} />
           </p>
         ),
       )}
       {value !== null && !value.confirmed && (
         <p class="quiet">According to node {value.by}; no master has confirmed this.</p>
       )}
-      <Masters />
-      <ThisNode />
+      <Loaded resource={statusFeed.known.value} what="the state of this node">
+        {(now) => (
+          <>
+            <Masters now={now} />
+            <ThisNode now={now} />
+          </>
+        )}
+      </Loaded>
     </>
   );
 }
@@ -122,9 +135,7 @@ function MemberActions({ member: { id, role, part } }: { readonly member: Member
 }
 
 /** The node that served this page. */
-function ThisNode(): JSX.Element | null {
-  const now = brokerStatus.value;
-  if (now === null) return null;
+function ThisNode({ now }: { readonly now: NodeStatus }): JSX.Element {
   return (
     <section>
       <h2>This node: {now.node}</h2>

@@ -1,30 +1,32 @@
 import type { JSX } from 'preact';
+import { useRef } from 'preact/hooks';
 
-import type { FiguresEvent, QueueStatus } from '@lockstep/broker';
+import type { FiguresEvent, FiguresSample, QueueStatus } from '@lockstep/broker';
 
 import { figures } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
-import { bytesText, changeText, numberText, rateText, timeText } from '../format.ts';
+import { bytesText, changeText, numberText, rateText } from '../format.ts';
 import { Alarms } from '../parts/alarms.tsx';
-import { Chart, Key } from '../parts/chart.tsx';
 import { Count } from '../parts/count.tsx';
 import { Figures } from '../parts/facts.tsx';
-import { IncompleteList } from '../parts/incomplete-list.tsx';
+import { HistoryCharts } from '../parts/history-charts.tsx';
+import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
-import { broker } from '../standing.ts';
 import { NodesAtAGlance } from './nodes-at-a-glance.tsx';
 import { busiest } from './busiest.ts';
 import { growthColumn, QueueName } from './queue-cells.tsx';
 
 /** The state of the broker at a glance. */
 export function Overview(): JSX.Element {
-  const now = figures.value;
   return (
     <>
       <h1>Overview</h1>
       <Alarms />
-      {now !== null && <BrokerFigures now={now} />}
+      <Loaded resource={figures.value} what="the figures">
+        {(now) => <BrokerFigures now={now} />}
+      </Loaded>
+      <HistoryCharts path="api/v1/history" now={figures.value.value} charts={charts} />
       <div class="columns">
         <NodesAtAGlance />
         <BusyQueues />
@@ -33,57 +35,38 @@ export function Overview(): JSX.Element {
   );
 }
 
-const changeMs = 10_000;
+type Past = Omit<FiguresSample, 'spanMs'>;
+
+const charts = [
+  {
+    title: 'Messages per second',
+    lines: { received: (past: Past) => past.receivedPerSecond, delivered: (past: Past) => past.deliveredPerSecond },
+  },
+  { title: 'Messages in all queues', lines: { messages: (past: Past) => past.messages } },
+];
+
+const growthMs = 10_000;
 
 function BrokerFigures({ now }: { readonly now: FiguresEvent }): JSX.Element {
-  const { messages, bytes, connections, receivedPerSecond, deliveredPerSecond, missing } = now;
-  const growth = broker.change('messages', changeMs);
-  const { times, values } = broker.series('messages');
-  const since = timeText(times[0] ?? now.atMs).slice(11);
-  const lineOf = (name: string): { readonly name: string; readonly values: readonly (number | null)[] } => ({
-    name,
-    values: broker.series(name).values,
-  });
+  const { atMs, messages, bytes, connections, receivedPerSecond, deliveredPerSecond } = now;
+  const recent = useRef<readonly FiguresEvent[]>([]);
+  recent.current = [...recent.current.filter((one) => one !== now && atMs - one.atMs <= growthMs), now];
+  const [first = now] = recent.current;
+  const growth = atMs > first.atMs ? ((messages - first.messages) * 1000) / (atMs - first.atMs) : 0;
   return (
-    <>
-      <IncompleteList nodes={missing} />
-      <Figures
-        figures={[
-          { name: 'Received', value: rateText(receivedPerSecond), note: '/s' },
-          { name: 'Delivered', value: rateText(deliveredPerSecond), note: '/s' },
-          {
-            name: 'Messages in queues',
-            value: numberText(messages),
-            ...(growth === null || growth === 0 ? {} : { note: `${changeText(growth)}/s` }),
-          },
-          { name: 'Size', value: bytesText(bytes) },
-          { name: 'Clients', value: numberText(connections) },
-        ]}
-      />
-      <div class="columns">
-        <section>
-          <div class="head">
-            <h2>Messages per second</h2>
-            <Key lines={['received', 'delivered']} />
-          </div>
-          <Chart
-            label={`Messages per second since ${since}: now ${rateText(receivedPerSecond)} received, ${rateText(deliveredPerSecond)} delivered`}
-            times={times}
-            lines={[lineOf('received'), lineOf('delivered')]}
-          />
-        </section>
-        <section>
-          <div class="head">
-            <h2>Messages in queues</h2>
-          </div>
-          <Chart
-            label={`Messages in all queues since ${since}: now ${numberText(messages)}`}
-            times={times}
-            lines={[{ name: 'messages', values }]}
-          />
-        </section>
-      </div>
-    </>
+    <Figures
+      figures={[
+        { name: 'Received', value: rateText(receivedPerSecond), note: '/s' },
+        { name: 'Delivered', value: rateText(deliveredPerSecond), note: '/s' },
+        {
+          name: 'Messages in queues',
+          value: numberText(messages),
+          ...(growth === 0 ? {} : { note: `${changeText(growth)}/s` }),
+        },
+        { name: 'Size', value: bytesText(bytes) },
+        { name: 'Clients', value: numberText(connections) },
+      ]}
+    />
   );
 }
 
@@ -91,21 +74,26 @@ type QueueList = { readonly items: readonly QueueStatus[] };
 
 /** The fastest growing and the deepest queues, because a deep queue that does not grow can be a problem, too. */
 function BusyQueues(): JSX.Element {
-  const growing = useResource<QueueList>('api/v1/queues?limit=10&sort=-growth').value?.items ?? [];
-  const deepest = useResource<QueueList>('api/v1/queues?limit=10&sort=-depth').value?.items ?? [];
+  const { value, error } = useResource<QueueList>('api/v1/queues?limit=10&sort=-growth');
+  const growing = error === null ? (value?.items ?? []) : [];
+  const deepest = useResource<QueueList>('api/v1/queues?limit=10&sort=-depth');
   return (
     <section>
       <h2>
         <a href="#/queues">Fastest growing and deepest queues</a>
       </h2>
-      <Table
-        label="Fastest growing and deepest queues"
-        columns={busyColumns}
-        items={busiest(growing, deepest)}
-        idOf={({ name }) => name}
-        sort={{ key: 'growth', isDescending: true }}
-        none="All queues are empty."
-      />
+      <Loaded resource={deepest} what="the queues">
+        {({ items }) => (
+          <Table
+            label="Fastest growing and deepest queues"
+            columns={busyColumns}
+            items={busiest(growing, items)}
+            idOf={({ name }) => name}
+            sort={{ key: 'growth', isDescending: true }}
+            none="All queues are empty."
+          />
+        )}
+      </Loaded>
     </section>
   );
 }

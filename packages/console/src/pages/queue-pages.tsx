@@ -3,8 +3,9 @@ import { useRef, useState } from 'preact/hooks';
 
 import type { Page, QueueStatus } from '@lockstep/broker';
 
-import { useResource } from '../api/polled-resource.ts';
+import { nothing, useResource } from '../api/polled-resource.ts';
 import { countText, numberText } from '../format.ts';
+import { Loaded } from '../parts/loaded.tsx';
 import { Search } from '../parts/search.tsx';
 import { sortOf } from '../parts/sorting.ts';
 import { Table } from '../parts/table.tsx';
@@ -41,11 +42,12 @@ export function QueuePages({ title, one, kind, columns, none, children }: QueueP
   });
   const after = turned.asked === asked ? turned.after : [];
   const begins = after.length === 0 ? '' : `&after=${after.at(-1)}`;
-  const { value, error } = useResource<Page<QueueStatus>>(`api/v1/queues?${asked}${begins}`);
-  // Show the previous page until the next one has arrived.
-  const shown = useRef(value);
-  shown.current = value ?? shown.current;
-  const { items, matched, next } = shown.current ?? { items: [], matched: 0, next: null };
+  const asking = useResource<Page<QueueStatus>>(`api/v1/queues?${asked}${begins}`);
+  // Show the previous page until the next one has arrived, unless that takes long.
+  const shown = useRef(asking);
+  if (asking !== nothing) shown.current = asking;
+  const resource = shown.current;
+  const { items, matched, next } = resource.value ?? { items: [], matched: 0, next: null };
   const first = after.length * rowsMax;
   const turn = (to: readonly string[]): void => {
     setTurned({ asked, after: to });
@@ -56,19 +58,21 @@ export function QueuePages({ title, one, kind, columns, none, children }: QueueP
       <div class="head">
         <h1>{title}</h1>
         <Search label={`Search ${title.toLowerCase()}`} />
-        {shown.current !== null && <span class="quiet">{countText(matched, one)}</span>}
+        {resource.value !== null && <span class="quiet">{countText(matched, one)}</span>}
         {children}
       </div>
-      <Table
-        label={title}
-        columns={columns}
-        items={items}
-        idOf={({ name }) => name}
-        sort={usualSort}
-        none={
-          error?.message ?? (shown.current === null ? 'Asking the master…' : search === '' ? none : 'No name matches.')
-        }
-      />
+      <Loaded resource={resource} what="the list">
+        {() => (
+          <Table
+            label={title}
+            columns={columns}
+            items={items}
+            idOf={({ name }) => name}
+            sort={usualSort}
+            none={search === '' ? none : 'No name matches.'}
+          />
+        )}
+      </Loaded>
       {(after.length > 0 || next !== null) && (
         <div class="head pager">
           <span class="quiet">

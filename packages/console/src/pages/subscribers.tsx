@@ -5,7 +5,7 @@ import type { SubscriptionView } from '@lockstep/broker';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
-import { IncompleteList } from '../parts/incomplete-list.tsx';
+import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 
@@ -53,20 +53,23 @@ const topicColumns: readonly Column<SubscriptionView>[] = [
 
 /** Shows the subscribers of a destination on all nodes. */
 export function Subscribers({ destination }: { readonly destination: string }): JSX.Element {
-  const { value, missing } = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
+  const resource = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
   const isTopic = destination.startsWith('/topic/');
   return (
     <section>
       <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
-      <IncompleteList nodes={missing} />
-      <Table
-        label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
-        columns={isTopic ? topicColumns : columns}
-        items={(value ?? []).filter((one) => one.destination === destination)}
-        idOf={({ connection }, i) => `${connection} ${i}`}
-        sort={{ key: 'unsettled', isDescending: true }}
-        none={value === null ? 'Asking all nodes…' : isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
-      />
+      <Loaded resource={resource} what="the subscriptions">
+        {(subscriptions) => (
+          <Table
+            label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
+            columns={isTopic ? topicColumns : columns}
+            items={subscriptions.filter((one) => one.destination === destination)}
+            idOf={({ connection }, i) => `${connection} ${i}`}
+            sort={{ key: 'unsettled', isDescending: true }}
+            none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
+          />
+        )}
+      </Loaded>
     </section>
   );
 }

@@ -5,7 +5,7 @@ import type { TopicView } from '@lockstep/broker';
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
-import { IncompleteList } from '../parts/incomplete-list.tsx';
+import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
@@ -53,28 +53,29 @@ const columns: readonly Column<TopicView>[] = [
 
 /** Shows the topics with subscribers, and the backlog of these. */
 export function Topics(): JSX.Element {
-  const { value, missing } = useResource<readonly TopicView[]>('api/v1/topics');
+  const resource = useResource<readonly TopicView[]>('api/v1/topics');
   return (
     <>
       <div class="head">
         <h1>Topics</h1>
         <Search label="Search topics" />
       </div>
-      <IncompleteList nodes={missing} />
-      <Table
-        label="Topics"
-        columns={columns}
-        items={(value ?? []).filter(({ name }) => isFound(name))}
-        idOf={({ name }) => name}
-        sort={{ key: 'name', isDescending: false }}
-        none={
-          value === null
-            ? 'Asking all nodes…'
-            : value.length > 0
-              ? 'No topic matches.'
-              : 'No topic has subscribers. Messages to a topic go to its subscribers and to its durable subscriptions.'
-        }
-      />
+      <Loaded resource={resource} what="the topics">
+        {(topics) => (
+          <Table
+            label="Topics"
+            columns={columns}
+            items={topics.filter(({ name }) => isFound(name))}
+            idOf={({ name }) => name}
+            sort={{ key: 'name', isDescending: false }}
+            none={
+              topics.length > 0
+                ? 'No topic matches.'
+                : 'No topic has subscribers. Messages to a topic go to its subscribers and to its durable subscriptions.'
+            }
+          />
+        )}
+      </Loaded>
     </>
   );
 }

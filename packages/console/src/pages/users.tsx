@@ -3,7 +3,9 @@ import type { JSX } from 'preact';
 import type { UserView } from '@lockstep/broker';
 
 import { useResource } from '../api/polled-resource.ts';
+import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
+import { Sentence } from '../parts/sentence.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 
@@ -24,15 +26,13 @@ const columns: readonly Column<UserView>[] = [
   { key: 'may', title: 'May', isWide: true, cell: ({ permissions }) => <Permissions permissions={permissions} /> },
 ];
 
+const noUsers =
+  'This node has no users, so every client may do everything. Set `users` in the configuration to change that.';
+
 /** Shows users and permissions in the configuration of the node that served this page. */
 export function Users(): JSX.Element {
-  const { value, error } = useResource<readonly UserView[]>('api/v1/users', 10_000);
-  const none =
-    value === null
-      ? (error?.message ?? 'Asking the node…')
-      : value.length > 0
-        ? 'No user or group matches.'
-        : 'This node has no users, so every client may do everything. Set `users` in the configuration to change that.';
+  const resource = useResource<readonly UserView[]>('api/v1/users', 10_000);
+  const { value } = resource;
   return (
     <>
       <div class="head">
@@ -40,14 +40,18 @@ export function Users(): JSX.Element {
         <Search label="Search users and groups" />
       </div>
       <div class="lines">
-        <Table
-          label="Users"
-          columns={columns}
-          items={(value ?? []).filter(({ name, groups }) => isFound(name, ...groups))}
-          idOf={({ name }) => name}
-          sort={{ key: 'name', isDescending: false }}
-          none={none}
-        />
+        <Loaded resource={resource} what="the users">
+          {(users) => (
+            <Table
+              label="Users"
+              columns={columns}
+              items={users.filter(({ name, groups }) => isFound(name, ...groups))}
+              idOf={({ name }) => name}
+              sort={{ key: 'name', isDescending: false }}
+              none={users.length > 0 ? 'No user or group matches.' : <Sentence text={noUsers} />}
+            />
+          )}
+        </Loaded>
       </div>
       {value !== null && value.length > 0 && (
         <p class="quiet">

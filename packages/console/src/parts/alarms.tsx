@@ -1,35 +1,57 @@
 import type { JSX } from 'preact';
 
-import { alarms } from '../api/events.ts';
+import type { Alarm } from '@lockstep/broker';
+
 import { timeText } from '../format.ts';
 import { destinationHref } from '../route.ts';
+import { alarmsFeed } from '../standing.ts';
+import { Loaded } from './loaded.tsx';
+import { Sentence } from './sentence.tsx';
 
-/** Shows the alarms of all nodes with their remedies. */
+/** Shows the alarms of all nodes with their remedies, the most severe first. */
 export function Alarms(): JSX.Element {
-  const now = alarms.value;
-  if (now.length === 0) return <p class="quiet">No alarms.</p>;
+  const resource = alarmsFeed.known.value;
+  const isCertain = resource.error === null && !resource.isLate && resource.missing.length === 0;
   return (
-    <ul class="alarms" aria-label="Alarms">
-      {now.map(({ code, severity, about, reason, remedy, node, sinceMs }) => (
-        <li key={`${node} ${code} ${about}`} class={severity}>
-          <b>{capital(reason)}</b> {capital(remedy)}{' '}
-          <small>
-            node {node}, since {timeText(sinceMs)}
-            {about !== null && about.startsWith('/') && (
-              <>
-                {' · '}
-                <a href={destinationHref(about)}>{about}</a>
-              </>
-            )}
-          </small>
-        </li>
-      ))}
-    </ul>
+    <Loaded resource={resource} what="the alarms">
+      {(alarms) =>
+        alarms.length === 0 ? (
+          isCertain && <p class="quiet">No alarms.</p>
+        ) : (
+          <ul class="alarms" aria-label="Alarms">
+            {alarms
+              .toSorted((a, b) => weight(b) - weight(a) || b.sinceMs - a.sinceMs)
+              .map((alarm) => (
+                <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
+              ))}
+          </ul>
+        )
+      }
+    </Loaded>
   );
 }
 
-/** Formats the text as a sentence. */
-export function capital(text: string): string {
-  const sentence = text.charAt(0).toUpperCase() + text.slice(1);
-  return /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
+function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
+  const { severity, about, reason, remedy, node, sinceMs } = alarm;
+  return (
+    <li class={severity}>
+      <b>
+        <Sentence text={reason} />
+      </b>{' '}
+      <Sentence text={remedy} />{' '}
+      <small>
+        node {node}, since {timeText(sinceMs)}
+        {about !== null && about.startsWith('/') && (
+          <>
+            {' · '}
+            <a href={destinationHref(about)}>{about}</a>
+          </>
+        )}
+      </small>
+    </li>
+  );
+}
+
+function weight({ severity }: Alarm): number {
+  return severity === 'critical' ? 1 : 0;
 }

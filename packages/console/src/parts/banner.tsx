@@ -1,10 +1,9 @@
 import type { JSX } from 'preact';
 
-import { alarms } from '../api/events.ts';
 import { countText, listText, timeText } from '../format.ts';
-import { brokerStatus, connectionProblem } from '../standing.ts';
+import { alarmsFeed, brokerStatus, connectionProblem } from '../standing.ts';
 import type { ConnectionProblem } from '../standing.ts';
-import { capital } from './alarms.tsx';
+import { Sentence } from './sentence.tsx';
 
 const banners: Readonly<Record<ConnectionProblem['kind'], (props: ProblemProps) => JSX.Element>> = {
   silent: Silent,
@@ -51,7 +50,7 @@ function Starting({ problem: { sinceMs } }: ProblemProps): JSX.Element {
 
 function NoMaster({ problem: { sinceMs } }: ProblemProps): JSX.Element {
   const waiting = brokerStatus.value?.waiting;
-  const remedy = alarms.value.find(({ code }) => code === 'no-majority')?.remedy;
+  const remedy = alarmsFeed.known.value.value?.find(({ code }) => code === 'no-majority')?.remedy;
   const clients =
     waiting === undefined || waiting.clients === 0
       ? ''
@@ -61,9 +60,8 @@ function NoMaster({ problem: { sinceMs } }: ProblemProps): JSX.Element {
       <strong>
         Node {brokerStatus.value?.node} has had no connection to a master since {timeText(sinceMs).slice(11)}.
       </strong>{' '}
-      {remedy !== undefined && `${capital(remedy)} `}
-      Nothing can be changed, and the lists show only what this node knows.{clients} The page continues automatically
-      when there is a master.
+      {remedy !== undefined && <Sentence text={remedy} />} Nothing can be changed, and the lists show only what this
+      node knows.{clients} The page continues automatically when there is a master.
     </p>
   );
 }

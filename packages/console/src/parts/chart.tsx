@@ -12,11 +12,11 @@ interface ChartProps {
   /** Milliseconds. */
   readonly times: readonly number[];
   readonly lines: readonly { readonly name: string; readonly values: readonly (number | null)[] }[];
-  readonly height?: number;
 }
 
 /** Minimum span of the time axis. A new line starts at its right edge. */
 const spanSecondsMin = 60;
+const height = 140;
 const colours = ['--line-1', '--line-2'];
 
 function colourOf(element: HTMLElement, name: string): string {
@@ -24,7 +24,7 @@ function colourOf(element: HTMLElement, name: string): string {
 }
 
 /** uPlot draws on a canvas: colours are looked up, not inherited. */
-function optionsOf(host: HTMLElement, lines: ChartProps['lines'], height: number): uPlot.Options {
+function optionsOf(host: HTMLElement, lines: ChartProps['lines']): uPlot.Options {
   const axis = {
     stroke: colourOf(host, '--quiet'),
     font: '11px system-ui',
@@ -59,7 +59,7 @@ function optionsOf(host: HTMLElement, lines: ChartProps['lines'], height: number
 }
 
 /** Lines over time. */
-export function Chart({ label, times, lines, height = 140 }: ChartProps): JSX.Element {
+export function Chart({ label, times, lines }: ChartProps): JSX.Element {
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const data = [times.map((ms) => ms / 1000), ...lines.map(({ values }) => [...values])] as uPlot.AlignedData;
@@ -70,7 +70,7 @@ export function Chart({ label, times, lines, height = 140 }: ChartProps): JSX.El
     const element = host.current!;
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(optionsOf(element, lines, height), newest.current, element);
+      plot.current = new uPlot(optionsOf(element, lines), newest.current, element);
     };
     draw();
     const system = matchMedia('(prefers-color-scheme: dark)');
@@ -83,7 +83,7 @@ export function Chart({ label, times, lines, height = 140 }: ChartProps): JSX.El
       plot.current?.destroy();
       plot.current = null;
     };
-  }, [look, height]);
+  }, [look]);
   useEffect(() => plot.current?.setData(data));
   return <div class="chart" ref={host} role="img" aria-label={label} />;
 }

@@ -5,6 +5,7 @@ import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { refreshAll } from '../api/polled-resource.ts';
 import { route } from '../route.ts';
 import { notify } from './notices.tsx';
+import { Sentence } from './sentence.tsx';
 
 export interface DialogOptions {
   readonly title: string;
@@ -72,7 +73,7 @@ function ActionDialog({ title, text, action, isDangerous = false, fields, carryO
         {text !== undefined && <p>{text}</p>}
         {fields}
         <p class="failure" role="alert">
-          {error}
+          {error !== null && <Sentence text={error} />}
         </p>
         <div class="buttons">
           <button type="button" onClick={close}>

@@ -191,3 +191,9 @@ export interface SubscriptionDetails {
    */
   readonly droppedMessages: number;
 }
+
+/** A queue with the numbers of messages that this process has added to it and removed from it. */
+export interface QueueUsage extends Pick<QueueStatus, 'name' | 'depth' | 'consumers'> {
+  readonly added: number;
+  readonly removed: number;
+}

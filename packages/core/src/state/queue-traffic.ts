@@ -10,6 +10,8 @@ export class TrafficTime {
   span = 0;
   /** Elapsed part of the interval, from 0 to 1. */
   elapsedPart = 0;
+  /** False while the node replays its log or catches up: those messages are no traffic. */
+  isCounting = false;
 
   /** `nowMs`: by a monotonic clock. */
   update(nowMs: number): void {
@@ -29,6 +31,9 @@ export interface TrafficRates {
  * differ in it.
  */
 export class QueueTraffic {
+  /** Counts since this object exists. */
+  added = 0;
+  removed = 0;
   readonly #time: TrafficTime;
   /** The interval to which the counts belong. */
   #span = 0;
@@ -43,11 +48,15 @@ export class QueueTraffic {
   }
 
   countAdded(): void {
+    if (!this.#time.isCounting) return;
+    this.added++;
     if (this.#span !== this.#time.span) this.#startInterval();
     this.#added++;
   }
 
   countRemoved(): void {
+    if (!this.#time.isCounting) return;
+    this.removed++;
     if (this.#span !== this.#time.span) this.#startInterval();
     this.#removed++;
   }

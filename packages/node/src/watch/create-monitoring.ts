@@ -12,7 +12,9 @@ import { backlogAlarms, linkAlarms, refusalAlarms } from '../alarms/link-alarms.
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
+import type { AskingNode } from '../ask-nodes.ts';
 import { isDefaultDeadLetterQueue } from '../destination-policies.ts';
+import { BrokerHistory } from '../history/broker-history.ts';
 import type { BacklogService } from '../links/backlog-service.ts';
 import type { LinkService } from '../links/link-service.ts';
 import type { SessionHost } from '../session-host.ts';
@@ -22,13 +24,22 @@ import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';
 import { figuresEvent, nodesEvent } from './events.ts';
 import type { FiguresEvent } from './events.ts';
-import { FiguresHistory } from './figures-history.ts';
 import { RateMeter } from './rates.ts';
 
 export interface MonitoringHost {
   readonly options: Pick<
     BrokerNodeOptions,
-    'node' | 'clock' | 'log' | 'access' | 'alarms' | 'cluster' | 'destinations' | 'journal' | 'limits' | 'version'
+    | 'node'
+    | 'clock'
+    | 'disk'
+    | 'log'
+    | 'access'
+    | 'alarms'
+    | 'cluster'
+    | 'destinations'
+    | 'journal'
+    | 'limits'
+    | 'version'
   >;
   readonly log: ReplicatedLog;
   readonly broker: Broker;
@@ -44,14 +55,14 @@ export interface MonitoringHost {
 export interface Monitoring {
   readonly alarms: AlarmService;
   readonly events: EventFeed;
-  readonly history: FiguresHistory;
+  readonly history: BrokerHistory;
   readonly overview: Pick<BrokerOverview, 'versions'>;
 }
 
 /** Creates the monitoring of a node. */
 export function createMonitoring(watched: MonitoringHost): Monitoring {
-  const { options, log, broker, questions, host, clientLimits, links, backlogs, status } = watched;
-  const { node, clock, limits, journal, access, cluster } = options;
+  const { options, log, broker, questions, host, links, status } = watched;
+  const { node, clock } = options;
   const isMaster = (): boolean => broker.master.isActive;
   const asking = { node, questions, members: () => log.status.members };
   const overview = new BrokerOverview({
@@ -61,6 +72,25 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
     amounts: () => broker.status.messageTotals,
     isMaster,
   });
+  const alarms = createAlarms(watched, asking);
+  const events = new EventFeed(clock, [
+    { event: 'nodes', always: false, read: async () => nodesEvent(status()) },
+    { event: 'figures', always: true, read: createFiguresReader(overview, clock) },
+    { event: 'links', always: false, read: () => links.list() },
+    { event: 'alarms', always: false, read: async () => (await alarms.list()).items },
+  ]);
+  const history = new BrokerHistory({
+    ...{ clock, disk: options.disk, questions, isMaster },
+    eachQueue: () => broker.status.eachQueueUsage(),
+    readFigures: createFiguresReader(overview, clock),
+  });
+  return { alarms, events, history, overview };
+}
+
+function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService {
+  const { options, log, broker, host, clientLimits, links, backlogs, status } = watched;
+  const { node, clock, limits, journal, access, cluster } = options;
+  const isMaster = (): boolean => broker.master.isActive;
   const queues = new QueueAlarms({
     clock,
     isMaster,
@@ -71,7 +101,7 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
   const clocks = new ClockAlarms(clock);
   const users = access === undefined ? null : new UserAlarms({ ...asking, access, secret: cluster.secret, isMaster });
   const lookups = options.alarms?.lookups ?? (() => []);
-  const alarms = new AlarmService({
+  return new AlarmService({
     ...{ ...asking, clock },
     book: new AlarmRegistry({ node, clock, log: options.log, publishAdvisory: (fact) => host.publishAdvisory(fact) }),
     finders: [
@@ -107,13 +137,6 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
       ...(options.alarms?.finders ?? []),
     ],
   });
-  const events = new EventFeed(clock, [
-    { event: 'nodes', always: false, read: async () => nodesEvent(status()) },
-    { event: 'figures', always: true, read: createFiguresReader(overview, clock) },
-    { event: 'links', always: false, read: () => links.list() },
-    { event: 'alarms', always: false, read: async () => (await alarms.list()).items },
-  ]);
-  return { alarms, events, history: new FiguresHistory(clock, createFiguresReader(overview, clock)), overview };
 }
 
 /** Each reader computes its rates since its own previous sample. */

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import { useResource } from '../../api/polled-resource.ts';
+import { Loaded } from '../../parts/loaded.tsx';
 import { isFound, Search } from '../../parts/search.tsx';
 import { ApiField, ApiFields } from './api-fields.tsx';
 import { typeText } from './open-api.ts';
@@ -11,7 +12,8 @@ const everyMs = 3_600_000;
 
 /** Shows the admin API as the node's OpenAPI document describes it. */
 export function ApiPage(): JSX.Element {
-  const { value, error } = useResource<ApiDescription>('api/openapi.json', everyMs);
+  const resource = useResource<ApiDescription>('api/openapi.json', everyMs);
+  const { value } = resource;
   const operations = Object.entries(value?.paths ?? {}).flatMap(([path, methods]) =>
     Object.entries(methods).map(([method, operation]) => ({ path, method: method.toUpperCase(), operation })),
   );
@@ -28,8 +30,9 @@ export function ApiPage(): JSX.Element {
         </a>
       </div>
       <p>Programs can do everything that this console does. Every node answers.</p>
-      {value === null && <p>{error?.message ?? 'Asking the node…'}</p>}
-      {value !== null && found.length === 0 && <p class="none">No request matches.</p>}
+      <Loaded resource={resource} what="the description of the API">
+        {() => found.length === 0 && <p class="none">No request matches.</p>}
+      </Loaded>
       <div class="operations">
         {found.map(({ path, method, operation }) => (
           <details key={`${method} ${path}`}>

@@ -6,6 +6,7 @@ import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';
 import { bytesText, countText, numberText, timeText } from '../../format.ts';
 import { openDialog } from '../../parts/dialog.tsx';
+import { Loaded } from '../../parts/loaded.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 
@@ -42,20 +43,25 @@ const columns: readonly Column<RemoteBacklogView>[] = [
 ];
 
 /** Shows the messages that wait for brokers that can't be reached; nothing if there are none. */
-export function BacklogTable(): JSX.Element | null {
-  const { value } = useResource<readonly RemoteBacklogView[]>('api/v1/backlogs', 5000);
-  if (value === null || value.length === 0) return null;
+export function BacklogTable(): JSX.Element {
+  const resource = useResource<readonly RemoteBacklogView[]>('api/v1/backlogs', 5000);
   return (
-    <section>
-      <h2>Messages for brokers that can’t be reached</h2>
-      <Table
-        label="Brokers that can’t be reached"
-        columns={columns}
-        items={value}
-        idOf={({ broker }) => broker}
-        sort={{ key: 'broker', isDescending: false }}
-        none=""
-      />
-    </section>
+    <Loaded resource={resource} what="the messages that wait for other brokers">
+      {(value) =>
+        value.length > 0 && (
+          <section>
+            <h2>Messages for brokers that can’t be reached</h2>
+            <Table
+              label="Brokers that can’t be reached"
+              columns={columns}
+              items={value}
+              idOf={({ broker }) => broker}
+              sort={{ key: 'broker', isDescending: false }}
+              none=""
+            />
+          </section>
+        )
+      }
+    </Loaded>
   );
 }

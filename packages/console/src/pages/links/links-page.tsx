@@ -9,6 +9,7 @@ import { countText, timeText } from '../../format.ts';
 import { Count } from '../../parts/count.tsx';
 import { openDialog } from '../../parts/dialog.tsx';
 import type { DialogOptions } from '../../parts/dialog.tsx';
+import { Loaded } from '../../parts/loaded.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { brokerStatus } from '../../standing.ts';
@@ -96,9 +97,9 @@ function LinkActions({ link }: { readonly link: LinkView }): JSX.Element {
 
 /** Shows the links of this broker. */
 export function LinksPage(): JSX.Element {
-  const { value, atMs, error } = useResource<readonly LinkView[]>('api/v1/links', 1000);
-  const links = value ?? [];
-  noteLinks(links, atMs);
+  const resource = useResource<readonly LinkView[]>('api/v1/links', 1000);
+  const links = resource.value ?? [];
+  noteLinks(links, resource.atMs);
   const broker = brokerStatus.value?.broker ?? '';
   const [traced, setTraced] = useState<readonly string[]>([]);
   return (
@@ -106,14 +107,18 @@ export function LinksPage(): JSX.Element {
       <h1>Network</h1>
       {links.length > 0 && <Picture broker={broker} links={links} traced={traced} />}
       <Trace broker={broker} onBrokers={setTraced} />
-      <Table
-        label="Links"
-        columns={columns}
-        items={links}
-        idOf={({ name }) => name}
-        sort={{ key: 'name', isDescending: false }}
-        none={error?.message ?? (value === null ? 'Asking the master…' : 'This broker has no links to other brokers.')}
-      />
+      <Loaded resource={resource} what="the links">
+        {() => (
+          <Table
+            label="Links"
+            columns={columns}
+            items={links}
+            idOf={({ name }) => name}
+            sort={{ key: 'name', isDescending: false }}
+            none="This broker has no links to other brokers."
+          />
+        )}
+      </Loaded>
       {links.map(({ name, state, lastError, downSinceMs }) =>
         state === 'open' || lastError === null ? null : (
           <p key={name} class="warn">

@@ -5,6 +5,7 @@ import type { MessagesPage, MessageView } from '@lockstep/broker';
 
 import { resourceAt, useResource } from '../../api/polled-resource.ts';
 import { bytesText, timeText } from '../../format.ts';
+import { Loaded } from '../../parts/loaded.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { queuePath } from './actions.tsx';
@@ -28,8 +29,8 @@ export function Messages({ queue }: { readonly queue: string }): JSX.Element {
   const [pages, setPages] = useState<readonly number[]>([0]);
   const [opened, setOpened] = useState<MessageView | null>(null);
   const path = `${queuePath(queue)}/messages?from=${pages.at(-1)}&limit=${pageSize}&bytes=${previewBytes}`;
-  const { value, error } = useResource<MessagesPage>(path, everyMs);
-  const next = value?.next ?? null;
+  const resource = useResource<MessagesPage>(path, everyMs);
+  const next = resource.value?.next ?? null;
   return (
     <section>
       <div class="head">
@@ -46,14 +47,18 @@ export function Messages({ queue }: { readonly queue: string }): JSX.Element {
           </button>
         </div>
       </div>
-      <Table
-        label={`Messages in ${queue}`}
-        columns={columnsOf(setOpened)}
-        items={value?.messages ?? []}
-        idOf={({ id }) => id}
-        sort={{ key: '', isDescending: false }}
-        none={error?.message ?? (value === null ? 'Asking the master…' : 'There are no messages to show.')}
-      />
+      <Loaded resource={resource} what="the messages">
+        {({ messages }) => (
+          <Table
+            label={`Messages in ${queue}`}
+            columns={columnsOf(setOpened)}
+            items={messages}
+            idOf={({ id }) => id}
+            sort={{ key: '', isDescending: false }}
+            none="There are no messages to show."
+          />
+        )}
+      </Loaded>
       {opened !== null && <MessageDialog queue={queue} message={opened} onClose={() => setOpened(null)} />}
     </section>
   );

@@ -1,13 +1,13 @@
 import type { JSX } from 'preact';
 
-import type { QueueAdminView } from '@lockstep/broker';
+import type { QueueAdminView, QueueSample } from '@lockstep/broker';
 
 import { useResource } from '../../api/polled-resource.ts';
-import type { History } from '../../history.ts';
 import { bytesText, changeText, numberText, rateText } from '../../format.ts';
-import { Chart, Key } from '../../parts/chart.tsx';
 import { Explain } from '../../parts/explain.tsx';
 import { Figures } from '../../parts/facts.tsx';
+import { HistoryCharts } from '../../parts/history-charts.tsx';
+import { Loaded } from '../../parts/loaded.tsx';
 import { publish } from '../../parts/publish.tsx';
 import { destinationHref } from '../../route.ts';
 import { shortName } from '../queue-cells.tsx';
@@ -21,28 +21,37 @@ import {
   resumeQueue,
   confirmRetry,
 } from './actions.tsx';
-import { historyOf } from './depth-history.ts';
 import { Messages } from './messages.tsx';
 
-const changeMs = 10_000;
+type Past = Omit<QueueSample, 'atMs' | 'spanMs'>;
+
+const charts = [
+  { title: 'Messages in the queue', lines: { messages: (past: Past) => past.depth } },
+  {
+    title: 'Messages per second',
+    lines: { in: (past: Past) => past.inPerSecond, out: (past: Past) => past.outPerSecond },
+  },
+  { title: 'Number of consumers', lines: { consumers: (past: Past) => past.consumers } },
+];
 
 /** The page of a queue or durable subscription: the reasons for its state, its messages and the available actions. */
 export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const known = useResource<QueueAdminView>(queuePath(queue), 1000);
-  const { value, error } = known;
-  const history = historyOf(queue, known);
-  const isGone = error?.status === 404;
+  const { value, atMs } = known;
   return (
     <>
       <div class="head">
         <h1>{shortName(queue)}</h1>
         {value?.paused === true && <span class="tag warn">paused</span>}
-        {value !== null && !isGone && <Actions queue={value} />}
+        {value !== null && <Actions queue={value} />}
       </div>
       <Explain subject={queue} />
-      {value !== null && !isGone && (
+      <Loaded resource={known} what="the queue">
+        {(now) => <QueueFigures queue={now} />}
+      </Loaded>
+      {value !== null && (
         <>
-          <QueueFigures queue={value} history={history} />
+          <HistoryCharts path={`${queuePath(queue)}/history`} now={{ ...value, atMs }} charts={charts} />
           <Subscribers destination={queue} />
           <Messages queue={queue} />
         </>
@@ -77,15 +86,9 @@ function Actions({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
   );
 }
 
-interface QueueFiguresProps {
-  readonly queue: QueueAdminView;
-  readonly history: History;
-}
-
-function QueueFigures({ queue, history }: QueueFiguresProps): JSX.Element {
-  const { name, depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond } = queue;
-  const growth = history.change('depth', changeMs);
-  const { times, values } = history.series('depth');
+function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
+  const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond } = queue;
+  const growth = inPerSecond - outPerSecond;
   return (
     <>
       <Figures
@@ -93,7 +96,7 @@ function QueueFigures({ queue, history }: QueueFiguresProps): JSX.Element {
           {
             name: 'Messages',
             value: numberText(depth),
-            ...(growth === null || growth === 0 ? {} : { note: `${changeText(growth)}/s` }),
+            ...(growth === 0 ? {} : { note: `${changeText(growth)}/s` }),
           },
           { name: 'In', value: rateText(inPerSecond), note: '/s' },
           { name: 'Out', value: rateText(outPerSecond), note: '/s' },
@@ -108,21 +111,6 @@ function QueueFigures({ queue, history }: QueueFiguresProps): JSX.Element {
           Receives the messages of <a href={destinationHref(topic)}>{topic}</a>.
         </p>
       )}
-      <section>
-        <div class="head">
-          <h2>Messages over time</h2>
-          <Key lines={['in the queue', 'with consumers']} />
-        </div>
-        <Chart
-          label={`Messages in ${name} since this page was opened: now ${depth}`}
-          times={times}
-          lines={[
-            { name: 'in the queue', values },
-            { name: 'with consumers', values: history.series('unsettled').values },
-          ]}
-          height={110}
-        />
-      </section>
     </>
   );
 }

@@ -1,0 +1,23 @@
+import type { JSX } from 'preact';
+
+/** Text in backticks, or a page of the manual. */
+const marked = /(`[^`]+`|\bdocs\/[a-z]+\/[a-z-]+\.md(?:#[a-z-]+)?)/;
+
+/** Shows a message of the node as a sentence, with code as code, and links to the pages that it names. */
+export function Sentence({ text }: { readonly text: string }): JSX.Element {
+  const sentence = text.startsWith('docs/') ? text : text.charAt(0).toUpperCase() + text.slice(1);
+  const parts = (/[.!?]$/.test(sentence) ? sentence : `${sentence}.`).split(marked);
+  return (
+    <>
+      {parts.map((part, i) => {
+        if (i % 2 === 0) return <span key={i}>{part}</span>;
+        if (part.startsWith('`')) return <code key={i}>{part.slice(1, -1)}</code>;
+        return (
+          <a key={i} href={part}>
+            {part}
+          </a>
+        );
+      })}
+    </>
+  );
+}

@@ -1,0 +1,195 @@
+import type { QueueUsage } from '@lockstep/core';
+import type { Clock, Disk, Timer } from '@lockstep/kernel';
+import type { MemberQuestions } from '@lockstep/raft-log';
+
+import type { FiguresEvent } from '../watch/events.ts';
+import { SampleStore } from './sample-store.ts';
+import type { QueueSample } from './sample-store.ts';
+import { decodeSample, encodeRows, encodeSample, keyOf, noFigures } from './sample.ts';
+import type { QueueFigures, Sample } from './sample.ts';
+
+/** The whole broker during the `spanMs` before `atMs`. Rates are averages. */
+export interface FiguresSample extends Pick<
+  FiguresEvent,
+  'atMs' | 'messages' | 'receivedPerSecond' | 'deliveredPerSecond'
+> {
+  readonly spanMs: number;
+}
+
+export interface BrokerHistoryPorts {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly questions: MemberQuestions;
+  readonly isMaster: () => boolean;
+  readonly eachQueue: () => Iterable<QueueUsage>;
+  /** The rates are those since the previous call. Must not reject. */
+  readonly readFigures: () => Promise<FiguresEvent>;
+}
+
+/** A queue as the master saw it last. */
+interface SeenQueue extends Omit<QueueUsage, 'name'> {
+  readonly key: number;
+  readonly scan: number;
+}
+
+const intervalMs = 10_000;
+/** Slaves ask this long after the master takes a sample, and try again this soon if there is no master. */
+const delayMs = 1000;
+const bytesMax = 32 * 1024 * 1024;
+/** Further queues have no history. A sample then fits into one answer between nodes. */
+const queuesMax = 150_000;
+/** Number of queues read before messages get a turn; takes a few milliseconds. */
+const queuesPerTurn = 1000;
+/** An answer ends with the sample that exceeds this size. */
+const answerBytes = 256 * 1024;
+/** The figures of the whole broker are stored like those of a queue. */
+const brokerKey = 0;
+
+/**
+ * The past of the broker and its queues. Only the master knows the consumers, so it takes a sample every ten seconds,
+ * and the other nodes copy those that they lack. The history therefore outlives any single node.
+ */
+export class BrokerHistory {
+  readonly #ports: BrokerHistoryPorts;
+  readonly #store: SampleStore;
+  readonly #seen = new Map<string, SeenQueue>();
+  #scans = 0;
+  /** Null: this master has not read the queues yet. */
+  #scannedAt: { readonly wallMs: number; readonly monotonicMs: number } | null = null;
+  /** Whether the next sample must name all queues, because the previous one may be of another master. */
+  #needsComplete = true;
+  #timer: Timer | null = null;
+  /** The latest work with files. */
+  #fileWork: Promise<void> | null = null;
+  #isStopped = false;
+
+  constructor(ports: BrokerHistoryPorts) {
+    this.#ports = ports;
+    this.#store = new SampleStore(ports.disk, bytesMax);
+    ports.questions.onQuestion(async (question, asLeader) => {
+      const afterMs = (question as { readonly historyAfterMs?: unknown } | null)?.historyAfterMs;
+      return asLeader && typeof afterMs === 'number' ? this.#encodeSamplesAfter(afterMs) : null;
+    });
+  }
+
+  start(): void {
+    this.#fileWork = this.#store.load();
+    void this.#fileWork.then(() => this.#update());
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timer?.cancel();
+  }
+
+  /** After `stop`: resolves when no file is in use. */
+  async closed(): Promise<void> {
+    await this.#fileWork;
+  }
+
+  /** Oldest first. */
+  ofBroker(spanMs: number): readonly FiguresSample[] {
+    return this.#store.historyOf(brokerKey, this.#ports.clock.wallMs() - spanMs).map((sample) => ({
+      atMs: sample.atMs,
+      spanMs: sample.spanMs,
+      messages: sample.depth,
+      receivedPerSecond: sample.inPerSecond,
+      deliveredPerSecond: sample.outPerSecond,
+    }));
+  }
+
+  /** Oldest first; empty if no sample knows the queue. */
+  ofQueue(name: string, spanMs: number): readonly QueueSample[] {
+    return this.#store.historyOf(keyOf(name), this.#ports.clock.wallMs() - spanMs);
+  }
+
+  async #update(): Promise<void> {
+    const { clock, isMaster } = this.#ports;
+    const pauseMs = await (isMaster() ? this.#takeSample() : this.#copySamples());
+    if (this.#isStopped) return;
+    await (this.#fileWork = this.#store.save());
+    if (!this.#isStopped) this.#timer = clock.setTimer(pauseMs, () => void this.#update());
+  }
+
+  /** Returns the time until the next sample. The first call of a master only reads the counters. */
+  async #takeSample(): Promise<number> {
+    const { clock, readFigures, isMaster } = this.#ports;
+    const before = this.#scannedAt;
+    const now = { wallMs: Math.round(clock.wallMs()), monotonicMs: clock.monotonicMs() };
+    const spanMs = Math.max(1, Math.round(now.monotonicMs - (before?.monotonicMs ?? 0)));
+    const [figures, rows] = await Promise.all([readFigures(), this.#scanQueues(spanMs)]);
+    this.#scannedAt = isMaster() && !this.#isStopped ? now : null;
+    if (this.#scannedAt === null) return delayMs;
+    if (before !== null) {
+      const { messages: depth, receivedPerSecond: inPerSecond, deliveredPerSecond: outPerSecond } = figures;
+      rows.set(brokerKey, { depth, consumers: 0, inPerSecond, outPerSecond });
+      const isComplete = this.#needsComplete;
+      this.#store.add({ fromMs: now.wallMs - spanMs, toMs: now.wallMs, isComplete, rows: encodeRows(rows) });
+    }
+    this.#needsComplete = before === null;
+    return this.#untilNextMs(0);
+  }
+
+  /** Returns the queues that have changed during the last `spanMs`. */
+  async #scanQueues(spanMs: number): Promise<Map<number, QueueFigures>> {
+    const { clock, eachQueue } = this.#ports;
+    const rows = new Map<number, QueueFigures>();
+    const scan = ++this.#scans;
+    // A counter begins at 0 again if its queue was removed.
+    const perSecond = (count: number, before: number): number =>
+      ((count < before ? count : count - before) * 1000) / spanMs;
+    let count = 0;
+    for (const { name, depth, consumers, added, removed } of eachQueue()) {
+      if (++count % queuesPerTurn === 0) await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+      if (this.#isStopped) return rows;
+      const seen = this.#seen.get(name);
+      if (seen === undefined && this.#seen.size >= queuesMax) continue;
+      const key = seen?.key ?? keyOf(name);
+      const [inPerSecond, outPerSecond] = [perSecond(added, seen?.added ?? 0), perSecond(removed, seen?.removed ?? 0)];
+      const previous = this.#needsComplete || seen === undefined ? noFigures : seen;
+      if (inPerSecond + outPerSecond > 0 || depth !== previous.depth || consumers !== previous.consumers)
+        rows.set(key, { depth, consumers, inPerSecond, outPerSecond });
+      if (seen === undefined) this.#seen.set(name, { key, scan, depth, consumers, added, removed });
+      else Object.assign(seen, { scan, depth, consumers, added, removed });
+    }
+    for (const [name, seen] of this.#seen) {
+      if (seen.scan === scan) continue;
+      this.#seen.delete(name);
+      if (seen.depth + seen.consumers > 0) rows.set(seen.key, noFigures);
+    }
+    return rows;
+  }
+
+  /** Returns the time until the next request. */
+  async #copySamples(): Promise<number> {
+    this.#scannedAt = null;
+    this.#seen.clear();
+    const asked = await this.#ports.questions.askLeader({ historyAfterMs: this.#store.samples.at(-1)?.toMs ?? 0 });
+    if (!Array.isArray(asked?.answer) || this.#ports.isMaster()) return delayMs;
+    const samples = asked.answer.flatMap((text) => decodeSample(Buffer.from(String(text), 'base64')) ?? []);
+    for (const sample of samples) this.#store.add(sample);
+    const bytes = samples.reduce((sum, { rows }) => sum + rows.byteLength, 0);
+    return bytes > answerBytes ? 0 : this.#untilNextMs(delayMs);
+  }
+
+  #encodeSamplesAfter(afterMs: number): readonly string[] {
+    const { samples } = this.#store;
+    // The other node has samples of a clock that was ahead, and starts again.
+    const sinceMs = afterMs > this.#ports.clock.wallMs() + intervalMs ? 0 : afterMs;
+    const answer: Sample[] = [];
+    let bytes = 0;
+    for (const sample of samples) {
+      if (sample.toMs <= sinceMs || bytes > answerBytes) continue;
+      answer.push(sample);
+      bytes += sample.rows.byteLength;
+    }
+    return answer.map((sample) => encodeSample(sample).toString('base64'));
+  }
+
+  /** All nodes keep to the same rhythm, so that a copy is never much older than its original. */
+  #untilNextMs(offsetMs: number): number {
+    const leftMs = intervalMs - ((this.#ports.clock.wallMs() - offsetMs) % intervalMs);
+    // A timer can fire a little early.
+    return leftMs < delayMs / 2 ? leftMs + intervalMs : leftMs;
+  }
+}

@@ -1,0 +1,122 @@
+import { createHash } from 'node:crypto';
+import { crc32 } from 'node:zlib';
+
+/** A queue at the end of a sample, and its average rates during it. */
+export interface QueueFigures {
+  readonly depth: number;
+  readonly consumers: number;
+  readonly inPerSecond: number;
+  readonly outPerSecond: number;
+}
+
+/**
+ * The queues during a span of time. A queue without a row had no traffic, and its depth and consumers are those of the
+ * previous sample. Idle queues therefore cost nothing.
+ */
+export interface Sample {
+  /** Milliseconds since the epoch, by the master's clock. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The sample does not depend on earlier ones: a queue without a row is empty and has no consumer. */
+  readonly isComplete: boolean;
+  /** Ordered by key. Each has the key (f64), depth and consumers (u32), and both rates (f32); little-endian. */
+  readonly rows: DataView;
+}
+
+export const noFigures: QueueFigures = { depth: 0, consumers: 0, inPerSecond: 0, outPerSecond: 0 };
+
+const rowBytes = 24;
+
+/** 48 bits of a hash, so that rows have a fixed size and nobody can choose a name that shows another queue's history. */
+export function keyOf(name: string): number {
+  return createHash('sha256').update(name).digest().readUIntLE(0, 6);
+}
+
+export function encodeRows(queues: ReadonlyMap<number, QueueFigures>): DataView {
+  const rows = new DataView(new ArrayBuffer(queues.size * rowBytes));
+  const keys = Float64Array.from(queues.keys()).sort();
+  keys.forEach((key, i) => writeRow(rows, i * rowBytes, key, queues.get(key)!));
+  return rows;
+}
+
+export function findRow({ rows }: Sample, key: number): QueueFigures | null {
+  for (let low = 0, high = rows.byteLength / rowBytes; low < high;) {
+    const middle = (low + high) >>> 1;
+    const found = keyAt(rows, middle * rowBytes);
+    if (found === key) return readRow(rows, middle * rowBytes);
+    if (found < key) low = middle + 1;
+    else high = middle;
+  }
+  return null;
+}
+
+/**
+ * Combines two consecutive samples into one. `keepsRates` false: only the state at the end matters, and the result
+ * leaves out queues that are empty and unused.
+ */
+export function mergeSamples(older: Sample, newer: Sample, keepsRates: boolean): Sample {
+  const rows = new DataView(new ArrayBuffer(older.rows.byteLength + newer.rows.byteLength));
+  const olderMs = older.toMs - older.fromMs;
+  const weight = olderMs / (olderMs + newer.toMs - newer.fromMs);
+  let length = 0;
+  for (let i = 0, j = 0; i < older.rows.byteLength || j < newer.rows.byteLength;) {
+    const key = Math.min(keyAt(older.rows, i), keyAt(newer.rows, j));
+    const [isInOlder, isInNewer] = [keyAt(older.rows, i) === key, keyAt(newer.rows, j) === key];
+    const before = isInOlder ? readRow(older.rows, i) : noFigures;
+    const after = isInNewer ? readRow(newer.rows, j) : noFigures;
+    if (isInOlder) i += rowBytes;
+    if (isInNewer) j += rowBytes;
+    const { depth, consumers } = isInNewer || newer.isComplete ? after : before;
+    if (!keepsRates && depth + consumers === 0) continue;
+    const inPerSecond = before.inPerSecond * weight + after.inPerSecond * (1 - weight);
+    const outPerSecond = before.outPerSecond * weight + after.outPerSecond * (1 - weight);
+    writeRow(rows, length, key, { depth, consumers, inPerSecond, outPerSecond });
+    length += rowBytes;
+  }
+  const isComplete = older.isComplete || newer.isComplete;
+  return { fromMs: older.fromMs, toMs: newer.toMs, isComplete, rows: new DataView(rows.buffer.slice(0, length)) };
+}
+
+const version = 1;
+/** CRC-32 of all that follows, version, `isComplete`, two unused bytes, `fromMs` and `toMs` (f64). */
+const headerBytes = 24;
+
+/** The form in files and between nodes. */
+export function encodeSample({ fromMs, toMs, isComplete, rows }: Sample): Buffer {
+  const bytes = Buffer.alloc(headerBytes + rows.byteLength);
+  bytes.set([version, Number(isComplete)], 4);
+  bytes.writeDoubleLE(fromMs, 8);
+  bytes.writeDoubleLE(toMs, 16);
+  bytes.set(new Uint8Array(rows.buffer, rows.byteOffset, rows.byteLength), headerBytes);
+  bytes.writeUInt32LE(crc32(bytes.subarray(4)));
+  return bytes;
+}
+
+/** Returns null if the bytes are damaged or of another version. */
+export function decodeSample(bytes: Buffer): Sample | null {
+  if (bytes.length < headerBytes || bytes.readUInt32LE() !== crc32(bytes.subarray(4)) || bytes[4] !== version)
+    return null;
+  const rows = new DataView(new Uint8Array(bytes.subarray(headerBytes)).buffer);
+  return { fromMs: bytes.readDoubleLE(8), toMs: bytes.readDoubleLE(16), isComplete: bytes[5] === 1, rows };
+}
+
+function keyAt(rows: DataView, at: number): number {
+  return at < rows.byteLength ? rows.getFloat64(at, true) : Infinity;
+}
+
+function readRow(rows: DataView, at: number): QueueFigures {
+  return {
+    depth: rows.getUint32(at + 8, true),
+    consumers: rows.getUint32(at + 12, true),
+    inPerSecond: rows.getFloat32(at + 16, true),
+    outPerSecond: rows.getFloat32(at + 20, true),
+  };
+}
+
+function writeRow(rows: DataView, at: number, key: number, figures: QueueFigures): void {
+  rows.setFloat64(at, key, true);
+  rows.setUint32(at + 8, figures.depth, true);
+  rows.setUint32(at + 12, figures.consumers, true);
+  rows.setFloat32(at + 16, figures.inPerSecond, true);
+  rows.setFloat32(at + 20, figures.outPerSecond, true);
+}

@@ -1,0 +1,134 @@
+import type { QueueUsage } from '@lockstep/core';
+import type { NodeId } from '@lockstep/kernel';
+import type { AnswerQuestion } from '@lockstep/raft-log';
+import { SimWorld } from '@lockstep/testkit';
+import t from 'tap';
+
+import { BrokerHistory } from '../../src/history/broker-history.ts';
+import { SampleStore } from '../../src/history/sample-store.ts';
+import { encodeRows, noFigures } from '../../src/history/sample.ts';
+import type { FiguresEvent } from '../../src/watch/events.ts';
+
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+
+/** Nodes that have only their histories. */
+class Nodes {
+  readonly world = new SimWorld(1);
+  master = 'a';
+  /** Returns the queues at a time since the start. */
+  queues: (seconds: number) => readonly QueueUsage[] = () => [];
+  readonly #answers = new Map<string, AnswerQuestion>();
+
+  start(name: string): BrokerHistory {
+    const { clock, disk } = this.world.host(name).start();
+    const history = new BrokerHistory({
+      ...{ clock, disk, isMaster: () => this.master === name },
+      eachQueue: () => this.queues(this.world.simulation.nowMs / 1000),
+      readFigures: async () => ({ messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 }) as FiguresEvent,
+      questions: {
+        onQuestion: (answer) => void this.#answers.set(name, answer),
+        ask: async () => null,
+        askLeader: async (question) => {
+          const answer = await this.#answers.get(this.master)?.(question, true);
+          return answer === undefined ? null : { by: this.master as NodeId, answer };
+        },
+      },
+    });
+    history.start();
+    return history;
+  }
+
+  kill(name: string): void {
+    this.#answers.delete(name);
+    this.world.host(name).kill();
+  }
+
+  async pass(ms: number): Promise<void> {
+    await this.world.simulation.runUntil(this.world.simulation.nowMs + ms);
+  }
+}
+
+const busy = (seconds: number): QueueUsage => ({
+  ...{ name: 'busy', depth: Math.floor(seconds), consumers: 2 },
+  ...{ added: 3 * seconds, removed: 2 * seconds },
+});
+const idle = { name: 'idle', depth: 20_000, consumers: 0, added: 0, removed: 0 };
+
+t.test('the history has the last hour in detail, the last day in outline, and idle queues all along', async (t) => {
+  const nodes = new Nodes();
+  nodes.queues = (seconds) => [busy(seconds), idle, ...(seconds < 100 ? [{ ...idle, name: 'old' }] : [])];
+  const history = nodes.start('a');
+  await nodes.pass(26 * hourMs);
+  const samples = history.ofQueue('busy', dayMs);
+  const [outline, detail] = [samples.slice(1, 270), samples.slice(-359)];
+  t.same(new Set(detail.map(({ spanMs }) => Math.round(spanMs / 1000))), new Set([10]));
+  t.same(new Set(outline.map(({ spanMs }) => Math.round(spanMs / 60_000))), new Set([5]));
+  t.same(
+    new Set(samples.map((one) => `${one.consumers} ${one.inPerSecond.toFixed(1)} ${one.outPerSecond.toFixed(1)}`)),
+    new Set(['2 3.0 2.0']),
+  );
+  t.same(
+    history.ofQueue('idle', dayMs),
+    samples.map(({ atMs, spanMs }) => ({ atMs, spanMs, ...noFigures, depth: 20_000 })),
+  );
+  t.same(history.ofQueue('old', dayMs), [], 'a queue that ended more than a day ago is forgotten');
+  t.match(history.ofBroker(hourMs).at(-1), { messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 });
+  t.equal(history.ofBroker(hourMs).length, 360);
+});
+
+t.test('the history outlives its master and a restart, and a node that returns fetches what it lacks', async (t) => {
+  const nodes = new Nodes();
+  nodes.queues = (seconds) => [busy(seconds), ...(seconds < 605 ? [idle] : [])];
+  const [a, b] = [nodes.start('a'), nodes.start('b')];
+  await nodes.pass(605_000);
+  const before = a.ofQueue('busy', dayMs);
+  nodes.kill('a');
+  nodes.master = 'b';
+  await nodes.pass(300_000);
+  t.same(b.ofQueue('busy', dayMs).slice(0, before.length), before);
+  t.match(b.ofQueue('idle', dayMs).at(-1), { depth: 0 }, 'a queue that the new master never saw is empty');
+  const returned = nodes.start('a');
+  await nodes.pass(30_000);
+  const whole = b.ofQueue('busy', dayMs);
+  t.same(returned.ofQueue('busy', dayMs), whole);
+  for (const name of ['a', 'b']) nodes.kill(name);
+  const alone = nodes.start('a');
+  await nodes.pass(30_000);
+  t.same(alone.ofQueue('busy', dayMs), whole, 'without a master, a node has what is on its disk');
+});
+
+t.test('samples of a clock that was ahead give way to those of the corrected clock', async (t) => {
+  const nodes = new Nodes();
+  nodes.queues = (seconds) => [busy(seconds)];
+  const [a, b] = [nodes.start('a'), nodes.start('b')];
+  await nodes.pass(60_000);
+  nodes.world.host('a').clock.jump(hourMs);
+  await nodes.pass(60_000);
+  nodes.world.host('a').clock.jump(-hourMs);
+  await nodes.pass(65_000);
+  t.ok(a.ofQueue('busy', dayMs).at(-1)!.depth >= 170);
+  t.same(b.ofQueue('busy', dayMs), a.ofQueue('busy', dayMs));
+});
+
+t.test(
+  'when there are too many busy queues, samples become longer, and memory and files stay within the limit',
+  async (t) => {
+    const world = new SimWorld(1);
+    const { disk } = world.host('a').start();
+    const rows = encodeRows(new Map(Array.from({ length: 100 }, (_, i) => [i, { ...noFigures, inPerSecond: 4 }])));
+    const store = new SampleStore(disk, 20 * rows.byteLength);
+    let files: readonly string[] = [];
+    void (async () => {
+      for (let toMs = 10_000; toMs <= 2 * hourMs; toMs += 10_000) {
+        store.add({ fromMs: toMs - 10_000, toMs, isComplete: false, rows });
+        await store.save();
+      }
+      files = await disk.list('history');
+    })();
+    await world.simulation.runUntil(hourMs);
+    const samples = store.historyOf(5, 0);
+    t.same([samples.length, files.length], [15, 15]);
+    t.equal(Math.round(samples.reduce((sum, one) => sum + (one.inPerSecond * one.spanMs) / 1000, 0)), 4 * 7200);
+  },
+);
