@@ -46,7 +46,7 @@ export function clientFailure(error: unknown, uri: string): CommandError {
     case 'unreachable':
       return new CommandError(exitCodes.unreachable, `cannot connect to ${addressesOf(uri)}: ${hint(error)}`, error);
     case 'refused':
-      return new CommandError(exitCodes.failed, `the broker refused: ${message}`, error);
+      return new CommandError(exitCodes.failed, `the broker refused: ${message}\n${advice}`, error);
     case 'lost':
     case 'timeout':
       return new CommandError(

@@ -23,7 +23,7 @@ export function showLinks(
 ): string {
   const away = backlogs.map((backlog) => backlogLine(backlog, nowMs));
   if (links.length === 0)
-    return ['this broker has no links to other brokers (docs/operate/networks.md)', ...away].join('\n');
+    return ['this broker has no links to other brokers (`lockstep help networks` describes them)', ...away].join('\n');
   const rows = links.map((link) => {
     const { name, state, peer, bound, handedOver, taken, downSinceMs, lastError, configured, duplex } = link;
     const duration = downSinceMs === null ? '' : `for ${formatDuration(Math.max(0, nowMs - downSinceMs))}`;

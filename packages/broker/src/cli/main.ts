@@ -143,6 +143,7 @@ function addClientCommands(program: Command): void {
     .option('--header <name:value>', 'a header of each message, may be repeated', collectValues, [])
     .option('--count <n>', 'how often to send each body (default: 1)')
     .option('--file <file>', 'read the body from this file; - is standard input')
+    .option('--lines', 'send a message for each line of standard input or of --file, as the lines arrive')
     .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) => {
       const commands = await import('./send.ts');
       await commands.send(uri, destination, bodies, flags);
@@ -253,6 +254,10 @@ function makeProgram(startNode: StartNode | null): Command {
   addOfflineCommands(program);
   addOperatingCommands(program);
   addConfigCommands(program);
+  program
+    .command('help [topic...]')
+    .description('print the help of a command, or a page of the manual')
+    .action(async (words: readonly string[]) => (await import('./help.ts')).help(program, words));
   // commander passes inherited settings only to commands that are added later, so they are copied here.
   for (const command of program.commands) {
     command.copyInheritedSettings(program);

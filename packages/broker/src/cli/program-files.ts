@@ -60,3 +60,8 @@ export function consoleFolder(): string | null {
   found ??= findPackage();
   return found === null ? null : join(found.folder, 'build/console');
 }
+
+/** Returns the folder with the pages of the manual in Markdown. */
+export function manualFolder(): string {
+  return join(programPackage().folder, 'docs');
+}

@@ -1,0 +1,27 @@
+import t from 'tap';
+
+import { lockstep } from './lockstep.ts';
+import { started } from './program.ts';
+
+const node = started(['start', '--data', t.testdir(), '--stomp', '127.0.0.1:0']);
+t.teardown(() => node.child.kill('SIGKILL'));
+const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+
+t.test('send --lines sends each line when it arrives', async (t) => {
+  const { child, ended } = started(['send', '--lines', uri, '/queue/lines']);
+  child.stdin.write('one\r\n\ntw');
+  t.match(await lockstep(['receive', uri, '/queue/lines', '--count', '2']), { stdout: /^one\n\n$/ });
+  child.stdin.end('o');
+  t.match(await ended, { code: 0, stdout: '3 messages sent' });
+  t.match(await lockstep(['receive', uri, '/queue/lines']), { stdout: /^two\n$/ });
+});
+
+t.test('a refusal ends send --lines while its input stays open, and its hint is printed', async (t) => {
+  const { child, ended } = started(['send', '--lines', uri, '/queue/lines', '--header', 'priority:high']);
+  child.stdin.write('one\n');
+  t.match(await ended, { code: 1, stderr: /the broker refused: .*priority.*\n\S/ });
+});
+
+t.test('send --lines takes no other bodies', async (t) => {
+  t.match(await lockstep(['send', '--lines', uri, 'q', 'body']), { code: 2, stderr: /give no body and no --count/ });
+});
