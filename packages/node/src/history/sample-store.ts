@@ -10,7 +10,7 @@ export interface QueueSample extends QueueFigures {
   readonly spanMs: number;
 }
 
-const directory = 'history';
+const directory = 'samples';
 const detailMs = 3_600_000;
 const outlineStepMs = 300_000;
 const keptMs = 24 * 3_600_000;

@@ -124,7 +124,7 @@ t.test(
         store.add({ fromMs: toMs - 10_000, toMs, isComplete: false, rows });
         await store.save();
       }
-      files = await disk.list('history');
+      files = await disk.list('samples');
     })();
     await world.simulation.runUntil(hourMs);
     const samples = store.historyOf(5, 0);
