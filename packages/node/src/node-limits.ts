@@ -5,7 +5,7 @@ import type { ReplicatedLogSettings } from '@lockstep/raft-log';
 import { defaultFlowOptions } from '@lockstep/stomp-server';
 
 import type { ChannelLimits } from './channel/channel.ts';
-import type { JournalOptions, LimitOptions } from './node-options.ts';
+import type { LimitOptions } from './node-options.ts';
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
@@ -94,29 +94,21 @@ export interface DescriptorShares {
 }
 
 /**
- * Descriptors for everything except connections and the journal: Node.js, the lock file, listeners, snapshots, 64 files
- * of the record store, links.
+ * Descriptors for everything except incoming connections: Node.js, the lock file, listeners, snapshots, 24 for the
+ * journal, 64 for the record store, links.
  */
-const baseDescriptors = 112;
+const ownDescriptors = 136;
 const adminConnectionsMax = 256;
 const peerConnectionsMax = 1024;
 
-type JournalSizes = Pick<JournalOptions, 'segmentBytes' | 'snapshotBytes'>;
-
-/** Divides the process's file descriptors. The journal gets its share first, and clients get the rest. */
-export function descriptorShares(openFilesMax: number, journal: JournalSizes): DescriptorShares {
-  const own = baseDescriptors + Math.min(journalDescriptors(journal), Math.floor(openFilesMax / 4));
+/** Divides the process's file descriptors. The node's files get their share first, and clients get the rest. */
+export function descriptorShares(openFilesMax: number): DescriptorShares {
   const share = Math.max(8, Math.floor(openFilesMax / 16));
   const [admin, peers] = [Math.min(adminConnectionsMax, share), Math.min(peerConnectionsMax, share)];
-  return { admin, peers, clients: Math.max(1, openFilesMax - own - admin - peers) };
+  return { admin, peers, clients: Math.max(1, openFilesMax - ownDescriptors - admin - peers) };
 }
 
 /** The number of file descriptors that the process needs for this many clients. */
-export function openFilesWanted(connections: number, journal: JournalSizes): number {
-  return connections + baseDescriptors + journalDescriptors(journal) + adminConnectionsMax + peerConnectionsMax;
-}
-
-/** The journal's files stay open until a snapshot is taken and somewhat longer, hence twice their number. */
-function journalDescriptors({ segmentBytes, snapshotBytes }: JournalSizes): number {
-  return 8 + 2 * Math.ceil(snapshotBytes / segmentBytes);
+export function openFilesWanted(connections: number): number {
+  return connections + ownDescriptors + adminConnectionsMax + peerConnectionsMax;
 }

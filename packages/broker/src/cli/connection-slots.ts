@@ -18,8 +18,8 @@ export class ConnectionSlots {
   readonly peers: SocketSlots;
   readonly #openFilesMax: number;
 
-  private constructor(openFilesMax: number, journal: NodeSettings['journal']) {
-    const shares = descriptorShares(openFilesMax, journal);
+  private constructor(openFilesMax: number) {
+    const shares = descriptorShares(openFilesMax);
     this.#openFilesMax = openFilesMax;
     this.clients = new SocketSlots(shares.clients);
     this.admin = new SocketSlots(shares.admin);
@@ -27,12 +27,12 @@ export class ConnectionSlots {
   }
 
   /** Warns when the process cannot open enough files for `limits.connections`. */
-  static ofProcess({ limits, journal }: Pick<NodeSettings, 'limits' | 'journal'>, log: Logger): ConnectionSlots {
+  static ofProcess({ limits }: Pick<NodeSettings, 'limits'>, log: Logger): ConnectionSlots {
     const openFiles = openFilesMax();
-    const slots = new ConnectionSlots(openFiles, journal);
+    const slots = new ConnectionSlots(openFiles);
     const { max } = slots.clients;
     if (max < limits.connections) {
-      const wanted = openFilesWanted(limits.connections, journal);
+      const wanted = openFilesWanted(limits.connections);
       log.warn(
         `limits.connections allows ${limits.connections} clients, but this process can open files for only ${max}: let it open ${wanted} (${howToRaiseLimit}), or lower limits.connections`,
         { openFiles },

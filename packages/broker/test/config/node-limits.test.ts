@@ -46,13 +46,12 @@ t.test('a node accepts the messages of members with other limits', (t) => {
 });
 
 t.test('the limits for connections leave enough open files for the journal', (t) => {
-  const journal = { segmentBytes: 64 * mebibyte, snapshotBytes: 64 * mebibyte };
   for (const openFilesMax of [256, 1024, 20_000, 1_048_576]) {
-    const { clients, admin, peers } = descriptorShares(openFilesMax, journal);
+    const { clients, admin, peers } = descriptorShares(openFilesMax);
     t.ok(clients + admin + peers <= openFilesMax - 100, `${openFilesMax}: ${clients} clients`);
     t.ok(Math.min(clients, admin, peers) > 0);
   }
-  const wanted = openFilesWanted(10_000, journal);
-  t.ok(descriptorShares(wanted, journal).clients >= 10_000, 'the number that the warning recommends is enough');
+  const wanted = openFilesWanted(10_000);
+  t.ok(descriptorShares(wanted).clients >= 10_000, 'the number that the warning recommends is enough');
   t.end();
 });

@@ -124,7 +124,7 @@ export class Journal {
     const header = { sequence: sequence + 1, reset: false, previousIndex, previousTerm, previousBytes: end };
     const segment = await createSegment(this.#disk, header);
     await this.onNewSegment(segment.sequence);
-    this.index.segments.push(segment);
+    await this.index.addSegment(segment, this.#disk);
     return segment;
   }
 
@@ -163,6 +163,7 @@ export class Journal {
       const isLive = count > 0 && live.countBetween(firstIndex, firstIndex + count - 1) > 0;
       if (isLive && !segment.hasReplacedEntries) {
         const onMoved = (): void => this.index.removeOldest(segment);
+        await segment.holdFile(this.#disk);
         await records.adoptSegment(segment.id, segment.path, segment.table(), segment.end, onMoved);
         await segment.close();
         continue;

@@ -1,7 +1,12 @@
 import { assert } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import type { LogBeforeDamage } from './log-before-damage.ts';
+import { FilePool } from './records/file-pool.ts';
 import type { RecordPlace, Segment } from './segment.ts';
 import { TermRuns } from './term-runs.ts';
+
+/** The newest segments keep their files open. As many files of older ones stay open after they were read. */
+const openSegmentsMax = 8;
 
 /** Index, location and term of each entry in the journal. In memory only. */
 export class LogIndex {
@@ -9,6 +14,13 @@ export class LogIndex {
   readonly segments: Segment[] = [];
   readonly #terms = new TermRuns();
   #lastIndex = 0;
+  #pool: FilePool | null = null;
+
+  /** Makes the segment the active one, and closes the file of an older one, so that few files are open. */
+  async addSegment(segment: Segment, disk: Disk): Promise<void> {
+    this.segments.push(segment);
+    await this.segments.at(-1 - openSegmentsMax)?.releaseFile((this.#pool ??= new FilePool(disk, openSegmentsMax)));
+  }
 
   /** Restarts the log after this entry. The caller clears the segments. */
   restartAfter(previousIndex: number, previousTerm: number): void {

@@ -90,7 +90,7 @@ class JournalReading {
     const file = await this.#disk.open(path, isLast ? 'update' : 'read');
     const segment = new Segment(path, segmentSequence(name)!, file, segmentHeaderBytes);
     const previous = this.index.segments.at(-1) ?? null;
-    this.index.segments.push(segment);
+    await this.index.addSegment(segment, this.#disk);
     const size = await file.size();
     this.#reader.open(file);
     const header = decodeSegmentHeader(path, await this.#reader.read(0, segmentHeaderBytes));

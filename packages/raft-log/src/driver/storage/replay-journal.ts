@@ -23,7 +23,7 @@ interface SegmentFile {
 }
 
 export interface ReplayedJournal {
-  /** The files of its segments are open. */
+  /** The files of its newest segments are open. */
   readonly replayed: Pick<ReplayedLog, 'index' | 'configurations' | 'skippedDamages' | 'former'>;
   /** Files of segments before a reset, which are no longer part of the journal. */
   readonly remnants: readonly string[];
@@ -113,7 +113,7 @@ async function readSegment(
   }
   const opened = await disk.open(path, next === null ? 'update' : 'read');
   const segment = new Segment(path, sequence, opened, segmentHeaderBytes);
-  index.segments.push(segment);
+  await index.addSegment(segment, disk);
   let bytes: Buffer;
   try {
     bytes = await readFileSalvaging(opened);

@@ -1,6 +1,8 @@
-import type { DiskFile } from '@lockstep/kernel';
+import { DiskError } from '@lockstep/kernel';
+import type { Disk, DiskFile } from '@lockstep/kernel';
 import { nextSourceId } from './records/byte-source.ts';
 import type { ByteSource } from './records/byte-source.ts';
+import type { FilePool } from './records/file-pool.ts';
 import { SlotTable } from './records/slot-table.ts';
 import { SharedFile } from './shared-file.ts';
 
@@ -18,6 +20,7 @@ export class Segment implements ByteSource {
   readonly id: number = nextSourceId();
   readonly path: string;
   readonly sequence: number;
+  /** Open until `releaseFile` or `close`. */
   readonly file: DiskFile;
   /** Offset of the next write. */
   end: number;
@@ -30,7 +33,10 @@ export class Segment implements ByteSource {
   #count = 0;
   #offsets: Uint32Array = new Uint32Array(64);
   #lengths: Uint32Array = new Uint32Array(64);
-  readonly #readable: SharedFile;
+  #readable: SharedFile;
+  /** Reads the file while this segment does not keep it open. */
+  #pool: FilePool | null = null;
+  #isHeld = false;
 
   constructor(path: string, sequence: number, file: DiskFile, end: number) {
     this.path = path;
@@ -110,12 +116,38 @@ export class Segment implements ByteSource {
 
   /** Reads from the file, which stays open until the read ends even if the segment is closed meanwhile. */
   read(into: Uint8Array, position: number): Promise<number> {
-    return this.#readable.read(into, position);
+    if (this.#pool === null) return this.#readable.read(into, position);
+    return this.#pool.read(this.path, into, position).catch((error: unknown) => {
+      // A missing file counts as truncated.
+      if (error instanceof DiskError && error.code === 'ENOENT') return 0;
+      throw error;
+    });
+  }
+
+  /** Closes the file, which must be complete and on disk. `pool` opens it when it is read. */
+  async releaseFile(pool: FilePool): Promise<void> {
+    if (this.#isHeld) return;
+    this.#pool = pool;
+    await this.#readable.close();
+  }
+
+  /** Keeps the file open until `close`, so that it can be read while it is renamed. */
+  async holdFile(disk: Disk): Promise<void> {
+    this.#isHeld = true;
+    if (this.#pool === null) return;
+    this.#readable = new SharedFile(await disk.open(this.path, 'read'));
+    await this.#leavePool();
+  }
+
+  async #leavePool(): Promise<void> {
+    const pool = this.#pool;
+    this.#pool = null;
+    await pool?.closeFile(this.path);
   }
 
   /** Closes the file after all reads in progress have ended. */
   close(): Promise<void> {
-    return this.#readable.close();
+    return this.#pool === null ? this.#readable.close() : this.#leavePool();
   }
 }
 
