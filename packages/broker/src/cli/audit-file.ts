@@ -1,26 +1,29 @@
-import { closeSync, openSync } from 'node:fs';
+import { closeSync, constants, openSync, writeSync } from 'node:fs';
 
-import { pino } from 'pino';
+import type { LogFields } from '@lockstep/kernel';
 
 import { CommandError, exitCodes } from './exit-codes.ts';
 
-type Destination = ReturnType<typeof pino.destination>;
-
 /** The group can read the file, so that log collectors can. */
 const fileMode = 0o640;
+/** A pipe whose reader has stalled must not stall the node. */
+const openFlags = constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_NONBLOCK;
+/** Lines that wait until the file takes them; further ones are dropped. */
+const waitingLinesMax = 10_000;
 
 /**
  * The separate file of the audit trail, if one is configured. `logrotate` may move the file: `reopen` creates a new
- * one.
+ * one. Lines are rare, so each is written at once. After a failure they wait for the next line, or for `flush`.
  */
 export class AuditFile {
-  readonly #onError: (error: Error) => void;
-  #path: string | null = null;
-  #output: Destination | null = null;
+  readonly #logError: (message: string, fields: LogFields) => void;
+  #file: { readonly path: string; readonly fd: number } | null = null;
+  /** The first line may have been written in part. */
+  #waiting: Buffer[] = [];
+  #droppedLines = 0;
 
-  /** `onError` is called when a line cannot be written. */
-  constructor(onError: (error: Error) => void) {
-    this.#onError = onError;
+  constructor(logError: (message: string, fields: LogFields) => void) {
+    this.#logError = logError;
   }
 
   /**
@@ -28,36 +31,62 @@ export class AuditFile {
    * @throws CommandError when the file is not writable
    */
   open(path: string | null): void {
-    if (path === this.#path) return;
-    if (path !== null) requireWritable(path);
-    this.#output?.end();
-    this.#path = path;
-    this.#output = path === null ? null : pino.destination({ dest: path, append: true, sync: false, mode: fileMode });
-    this.#output?.on('error', this.#onError);
+    if (path === (this.#file?.path ?? null)) return;
+    try {
+      this.#switchTo(path);
+    } catch (error) {
+      throw new CommandError(exitCodes.usage, `log.auditFile: ${(error as Error).message}`, error);
+    }
   }
 
   reopen(): void {
-    this.#output?.reopen();
+    const path = this.#file?.path ?? null;
+    try {
+      this.#switchTo(path);
+    } catch (error) {
+      this.#logError('cannot write the audit file', { path, reason: (error as Error).message });
+    }
   }
 
   write(line: string): void {
-    this.#output?.write(line);
+    if (this.#file === null) return;
+    if (this.#waiting.length < waitingLinesMax) this.#waiting.push(Buffer.from(line));
+    else this.#droppedLines++;
+    const reason = this.#writeWaiting();
+    if (reason !== null) this.#logError('cannot write the audit file', { path: this.#file.path, reason });
   }
 
-  /** Writes the buffered lines synchronously, just before the process exits. */
+  /** Makes a last attempt to write the waiting lines, and logs how many are missing from the file. */
   flush(): void {
-    try {
-      this.#output?.flushSync();
-    } catch {
-      // The file is not open yet.
-    }
+    const reason = this.#writeWaiting();
+    const lines = this.#waiting.length + this.#droppedLines;
+    this.#waiting = [];
+    this.#droppedLines = 0;
+    if (lines === 0) return;
+    const message = 'the audit file lacks lines that could not be written: this log has them, with "msg":"audit"';
+    this.#logError(message, { path: this.#file?.path ?? null, lines, reason });
   }
-}
 
-function requireWritable(path: string): void {
-  try {
-    closeSync(openSync(path, 'a', fileMode));
-  } catch (error) {
-    throw new CommandError(exitCodes.usage, `log.auditFile: ${(error as Error).message}`, error);
+  #switchTo(path: string | null): void {
+    const next = path === null ? null : { path, fd: openSync(path, openFlags, fileMode) };
+    if (next === null) this.flush();
+    if (this.#file !== null) closeSync(this.#file.fd);
+    this.#file = next;
+    this.#writeWaiting();
+  }
+
+  /** Returns the reason of a failure, or null. */
+  #writeWaiting(): string | null {
+    try {
+      for (let line = this.#waiting[0]; line !== undefined && this.#file !== null; line = this.#waiting[0]) {
+        const written = writeSync(this.#file.fd, line);
+        if (written === 0) return 'nothing was written';
+        if (written === line.length) this.#waiting.shift();
+        else this.#waiting[0] = line.subarray(written);
+      }
+      return null;
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 }

@@ -30,7 +30,7 @@ export function openLogs(
 ): OpenLogs {
   const lastLines = new RecentLogLines(stream);
   const log = programLog({ level, broker, node, clock, output: lastLines });
-  const auditFile = new AuditFile(({ message }) => log.error('cannot write the audit file', { reason: message }));
+  const auditFile = new AuditFile((message, fields) => log.error(message, fields));
   auditFile.open(path);
   const auditLog = programLog({ level: 'info', broker, node, clock, output: auditFile });
   const audit = new AuditTrail({
@@ -50,6 +50,7 @@ export function openLogs(
     flush() {
       audit.finish();
       auditFile.flush();
+      log.finish();
       flush();
     },
   };

@@ -88,3 +88,22 @@ users: [{ name: ann, password: '${hash}' }]
   t.match(linesOf(stdout), [refusal, purge, { action: 'reload' }], 'the log, regardless of its level');
   t.notMatch(stdout, /my-wrong-one/);
 });
+
+t.test('a node whose audit file is on a full disk stops, and says what it could not write', async (t) => {
+  const config = `
+listeners: [{ stomp: 127.0.0.1:0 }]
+admin: 127.0.0.1:0
+log: { auditFile: /dev/full }
+users: [{ name: ann, password: '${hash}' }]
+`;
+  const directory = t.testdir({ 'lockstep.yaml': config });
+  const node = started(['start', '--config', join(directory, 'lockstep.yaml'), '--data', join(directory, 'data')]);
+  t.teardown(() => node.child.kill('SIGKILL'));
+  const { stomp } = await node.line('ready');
+  for (const user of ['eve', 'joe']) await lockstep(['send', `tcp://${user}:x@${String(stomp)}`, '/queue/a', 'x']);
+  t.match(await node.line('cannot write the audit file'), { path: '/dev/full', reason: /ENOSPC/ });
+  node.child.kill('SIGTERM');
+  const { code, stdout } = await node.ended;
+  t.equal(code, 0);
+  t.match(stdout, /"lines":2,"reason":"ENOSPC.*the audit file lacks lines/);
+});
