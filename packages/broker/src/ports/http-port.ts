@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import { createServer } from 'node:net';
-import type { AddressInfo, Server as SocketServer } from 'node:net';
+import type { AddressInfo, Server as SocketServer, Socket } from 'node:net';
 
 import type { Address } from '@lockstep/kernel';
 
@@ -30,13 +30,19 @@ export class HttpPort {
   readonly #server: Server;
   /** Accept connections at the other addresses of `localhost`. */
   readonly #others: SocketServer[] = [];
+  /** `closeAllConnections` of an HTTPS server knows only those that have finished their handshake. */
+  readonly #sockets = new Set<Socket>();
   #loading: Promise<HttpApplication> | null = null;
   #application: HttpApplication | null = null;
 
   private constructor(options: HttpPortOptions) {
     this.#options = options;
     this.#server = options.createServer((request, response) => this.#answer(request, response));
-    this.#server.on('connection', (socket) => options.keepAlive.watch(socket));
+    this.#server.on('connection', (socket) => {
+      options.keepAlive.watch(socket);
+      this.#sockets.add(socket);
+      socket.once('close', () => this.#sockets.delete(socket));
+    });
     this.#limit(this.#server);
   }
 
@@ -63,6 +69,7 @@ export class HttpPort {
     const application = await this.#loading?.catch(() => null);
     await application?.close();
     this.#server.closeAllConnections();
+    for (const socket of this.#sockets) socket.destroy();
     await Promise.all(closed);
   }
 

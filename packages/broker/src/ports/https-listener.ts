@@ -31,7 +31,8 @@ export class HttpsListener {
 
   /** May be called only once. */
   readonly create = (handler: RequestListener): Server => {
-    this.#server = createServer({ ...toSecureContext(this.#certificate), ...httpTimeouts }, handler);
+    const limits = { ...httpTimeouts, handshakeTimeout: httpTimeouts.headersTimeout };
+    this.#server = createServer({ ...toSecureContext(this.#certificate), ...limits }, handler);
     return this.#server;
   };
 

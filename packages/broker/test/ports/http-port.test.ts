@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { RequestListener } from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
 import { connect } from 'node:net';
 
 import t from 'tap';
@@ -9,6 +10,7 @@ import { HttpPort } from '../../src/ports/http-port.ts';
 import type { HttpPortOptions } from '../../src/ports/http-port.ts';
 import { KeepAlive } from '../../src/ports/keep-alive.ts';
 import { SocketSlots } from '../../src/ports/socket-slots.ts';
+import { makeAuthority, makeCertificate } from '../certificates.ts';
 
 const answer: RequestListener = (request, response) => void response.end(`answer to ${request.url}`);
 
@@ -93,4 +95,26 @@ t.test('a port of `localhost` is open at all its addresses', async (t) => {
   t.teardown(() => port.close());
   t.same(await ask(port, '/a', 'localhost'), [200, 'answer to /a']);
   t.same(await ask(port, '/a', '127.0.0.1'), [200, 'answer to /a']);
+});
+
+t.test('an HTTPS port closes although a connection has not begun its handshake', async (t) => {
+  const certificate = await makeCertificate(await makeAuthority('ours'), { name: 'a' });
+  let accepted: Promise<unknown> = Promise.resolve();
+  const port = await open({
+    createServer: (listener) => {
+      // No limit ends the connection instead.
+      const { cert, key } = certificate;
+      const server = createHttpsServer(
+        { cert: Buffer.from(cert), key: Buffer.from(key), handshakeTimeout: 2 ** 30 },
+        listener,
+      );
+      accepted = once(server, 'connection');
+      return server;
+    },
+  });
+  const idle = connect(port.port, '127.0.0.1').resume();
+  const ended = once(idle, 'close');
+  await accepted;
+  await port.close();
+  await t.resolves(ended);
 });
