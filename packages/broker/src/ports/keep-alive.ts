@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net';
 
+import { LONGEST_DELAY_MS } from './node-clock.ts';
 import { connectionKey, readTcpTable } from './tcp-table.ts';
 import type { UnacknowledgedData, TcpTable } from './tcp-table.ts';
 
 const DEFAULT_MS = 60_000;
+/** Linux refuses a longer time before the first probe, and keeps the previous one. */
+const SYSTEM_IDLE_MS_MAX = 32_767_000;
 /** Number of checks within the keep-alive time. */
 const CHECKS_PER_PERIOD = 4;
 /** Unanswered retransmissions that prove a dead peer. A connection with occasional packet loss is answered earlier. */
@@ -59,10 +62,11 @@ export class KeepAlive {
   /** Watches a connected socket; call it once. The socket ends with ETIMEDOUT when its peer no longer responds. */
   watch(socket: Socket): void {
     if (socket.destroyed) return;
-    socket.setKeepAlive(true, this.afterMs);
+    socket.setKeepAlive(true, Math.min(this.afterMs, SYSTEM_IDLE_MS_MAX));
     this.#watched.set(socket, { bytesRead: socket.bytesRead, acknowledgedBytes: 0, silentSinceMs: null });
     socket.once('close', () => this.#watched.delete(socket));
-    this.#timer ??= setInterval(() => void this.#check(), this.afterMs / CHECKS_PER_PERIOD).unref();
+    const checkMs = Math.min(this.afterMs / CHECKS_PER_PERIOD, LONGEST_DELAY_MS);
+    this.#timer ??= setInterval(() => void this.#check(), checkMs).unref();
   }
 
   /** Probes the peer's machine. Also returns true when the system cannot tell. */
@@ -78,7 +82,7 @@ export class KeepAlive {
         socket.bytesRead > bytesRead ||
         assessAnswer(table.get(connectionKey(socket)), performance.now() - beganMs);
       if (isAnswering === null) continue;
-      socket.setKeepAlive(true, this.afterMs);
+      socket.setKeepAlive(true, Math.min(this.afterMs, SYSTEM_IDLE_MS_MAX));
       return isAnswering;
     }
   }

@@ -2,8 +2,8 @@ import { performance } from 'node:perf_hooks';
 
 import type { Clock, Timer } from '@lockstep/kernel';
 
-// Node.js runs a timer with a longer delay immediately.
-const LONGEST_DELAY_MS = 0x7fffffff;
+/** Node.js runs a timer with a longer delay immediately. */
+export const LONGEST_DELAY_MS = 0x7fffffff;
 /** Maximum number of chained turn-end callbacks before input is read again. */
 const CHAINED_STEPS_MAX = 3;
 const NOT_AT_TURN_END = -1;

@@ -87,3 +87,22 @@ t.test('a command does not fail if its output is closed', async (t) => {
   const { code, stderr } = await program.ended;
   t.same([code, stderr], [0, '']);
 });
+
+t.test('a node whose limits are longer than the timers of Node.js serves clients', async (t) => {
+  const config = `
+listeners: [{ stomp: 127.0.0.1:0 }, { ws: 127.0.0.1:0 }]
+admin: 127.0.0.1:0
+keepAlive: 365d
+limits: { connectMs: 30d, sendWait: 30d, transactionAge: 30d }
+cluster: { lease: 30d, masterWait: 30d }
+destinations: [{ match: '>', timeToLive: 30d, deleteIdle: 30d }]
+`;
+  const directory = t.testdir({ 'lockstep.yaml': config });
+  const node = started(['start', '--config', `${directory}/lockstep.yaml`, '--data', `${directory}/data`]);
+  t.teardown(() => node.child.kill('SIGKILL'));
+  const { stomp, ws } = await node.line('ready');
+  t.match(await lockstep(['send', `ws://${String(ws)}`, '/queue/a', 'x']), { code: 0 });
+  t.match(await lockstep(['receive', `tcp://${String(stomp)}`, '/queue/a']), { code: 0, stdout: 'x\n' });
+  node.child.kill('SIGTERM');
+  t.strictSame(await node.ended.then(({ code, stderr }) => ({ code, stderr })), { code: 0, stderr: '' });
+});

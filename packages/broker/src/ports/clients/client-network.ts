@@ -9,6 +9,7 @@ import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
+import { LONGEST_DELAY_MS } from '../node-clock.ts';
 import { NodeConnection, remoteOf } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
@@ -157,10 +158,11 @@ class ClientListener {
 
   #startHandshake(socket: Socket): void {
     const key = keyOf(socket);
+    const delayMs = Math.min(this.#options.handshakeMs, LONGEST_DELAY_MS);
     const timer = setTimeout(() => {
       this.#options.onRefused(handshake.remote, `no handshake within ${this.#options.handshakeMs} ms`);
       socket.destroy();
-    }, this.#options.handshakeMs);
+    }, delayMs);
     const handshake: Handshake = { socket, timer, remote: remoteOf(socket) };
     this.#handshakes.set(key, handshake);
     socket.on('error', () => {});
@@ -209,6 +211,8 @@ class ClientListener {
     const options: TlsOptions = {
       ...toSecureContext(tls),
       ...SOCKET,
+      // `handshakeMs` is the only limit.
+      handshakeTimeout: LONGEST_DELAY_MS,
       requestCert: clientCertificates !== 'none',
       // Otherwise Node.js would close untrusted connections without a reason for the log.
       rejectUnauthorized: false,

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 
 import type { KeepAlive } from '../keep-alive.ts';
+import { LONGEST_DELAY_MS } from '../node-clock.ts';
 
 /** Maximum time for the answer to a ping. */
 const PONG_MS = 4000;
@@ -23,7 +24,7 @@ export class WebSocketPings {
     this.#socket = socket;
     this.#keepAlive = keepAlive;
     keepAlive.watch(socket);
-    this.#timer = setInterval(() => this.#check(), keepAlive.afterMs).unref();
+    this.#timer = setInterval(() => this.#check(), Math.min(keepAlive.afterMs, LONGEST_DELAY_MS)).unref();
     webSocket.once('close', () => clearInterval(this.#timer));
   }
 
