@@ -258,7 +258,8 @@ function makeProgram(startNode: StartNode | null): Command {
     command.copyInheritedSettings(program);
     for (const inner of command.commands) inner.copyInheritedSettings(program);
   }
-  return program;
+  // Otherwise the program would take `-V…` from among the arguments of a command. The commands do not inherit this.
+  return program.enablePositionalOptions();
 }
 
 /**

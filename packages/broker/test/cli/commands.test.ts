@@ -220,3 +220,11 @@ t.test('members, transfer and recover report invalid arguments and unreachable n
     t.match(ended.stderr, pattern);
   }
 });
+
+t.test('the value of an option is never taken for an option of the program', async (t) => {
+  for (const password of ['-Very-secret', '--version', '-h', '--help']) {
+    t.match(await lockstep(['passwd', 'ann', '--password', password]), { code: 0, stdout: /^scrypt\$/ }, password);
+  }
+  t.match(await lockstep(['send', 'tcp://127.0.0.1:1', '/queue/a', '-Very']), { code: 2, stderr: /unknown option/ });
+  t.match(await lockstep(['--version']), { code: 0, stdout: /^\d+\.\d+\.\d+/ });
+});
