@@ -20,5 +20,5 @@ export const licenses: Plugin = {
 
 /** Returns the folder of the library that the module belongs to; null for modules of this repository. */
 function libraryFolder(module: string): string | null {
-  return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(module)?.[0] ?? null;
+  return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(module.replaceAll('\\', '/'))?.[0] ?? null;
 }

@@ -26,7 +26,7 @@ export interface Disk {
 
 /** Bytes. */
 export interface DiskSpace {
-  /** Capacity available to this process's user; Infinity if there is no limit. */
+  /** Capacity available to this process's user; Infinity if there is no limit, or it is unknown. */
   readonly totalBytes: number;
   readonly freeBytes: number;
 }

@@ -6,6 +6,7 @@ import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 
 import { DataLockedError, lockDataDirectory } from '../ports/data-lock.ts';
 import type { DataLock } from '../ports/data-lock.ts';
+import { NodeDisk } from '../ports/node-disk.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import type { SettingNames } from './failures.ts';
 
@@ -68,9 +69,7 @@ async function writeOwner(directory: string, owner: DataOwner): Promise<void> {
   await file.sync();
   await file.close();
   await rename(`${path}.new`, path);
-  const parent = await open(directory, 'r');
-  await parent.sync();
-  await parent.close();
+  await new NodeDisk(directory).syncDirectory('.');
 }
 
 /**

@@ -5,7 +5,7 @@ import { clusterUri, nodeArguments } from './cluster-layout.ts';
 import type { NodeLayout } from './cluster-layout.ts';
 import { ClusterView } from './cluster-view.ts';
 import { parseNodeLogLine, formatNodeLogLine } from './log-lines.ts';
-import { NodeProcess } from './node-process.ts';
+import { hasSignals, NodeProcess } from './node-process.ts';
 
 /** Interval at which each node is asked for its role, in addition to the changes in its log. */
 const POLL_MS = 500;
@@ -79,6 +79,7 @@ export class LocalCluster {
 
   /** Pauses the master with SIGSTOP. */
   pauseMaster(): void {
+    if (!hasSignals()) return this.#say('this system cannot pause a process');
     const member = this.#findMaster('pause');
     if (member === null) return;
     member.process.pause();

@@ -15,6 +15,11 @@ export interface NodeProcessOptions {
   readonly onExit: (how: string) => void;
 }
 
+/** Windows can only end a process at once. */
+export function hasSignals(): boolean {
+  return process.platform !== 'win32';
+}
+
 /** Returns the environment of a node, without variables that could override its flags. */
 function nodeEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_'));
@@ -36,6 +41,7 @@ export class NodeProcess {
     this.#child = spawn(program, [...before, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
       detached: true,
+      windowsHide: true,
       env: nodeEnvironment(),
     });
     this.#exited = once(this.#child, 'close');
@@ -80,13 +86,14 @@ export class NodeProcess {
 
   resume(): void {
     this.#dismissGuard();
-    if (this.#isRunning) this.#child.kill('SIGCONT');
+    if (this.#isRunning && hasSignals()) this.#child.kill('SIGCONT');
   }
 
   /** Stops the process cleanly, or with SIGKILL after `timeoutMs`. */
   async stop(timeoutMs: number): Promise<void> {
     if (!this.#isRunning) return;
-    this.#child.kill('SIGTERM');
+    if (hasSignals()) this.#child.kill('SIGTERM');
+    else this.#child.stdin?.end();
     this.resume();
     const killTimer = setTimeout(() => this.#child.kill('SIGKILL'), timeoutMs);
     await this.#exited;

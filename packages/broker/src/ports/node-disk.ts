@@ -1,4 +1,6 @@
+import { execFile } from 'node:child_process';
 import { constants, fdatasyncSync, writevSync } from 'node:fs';
+import type { StatsFs } from 'node:fs';
 import { mkdir, open, readdir, rename, statfs, unlink } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,6 +15,11 @@ import { writeFully } from './write-fully.ts';
 import type { WriteSome } from './write-fully.ts';
 
 const FLAGS = { read: 'r', update: 'r+', create: 'wx+' } as const;
+/** Windows, and some shared folders and network file systems, can't sync a directory. */
+const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
+const NO_STATFS: ReadonlySet<string> = new Set(['ENOSYS', 'ENOTSUP']);
+const UNKNOWN_SPACE: DiskSpace = { totalBytes: Infinity, freeBytes: Infinity };
+const USUAL_BLOCK_BYTES = 4096;
 
 function codeOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException | null)?.code;
@@ -27,6 +34,17 @@ async function withDiskErrors<T>(operation: string, path: string, work: () => Pr
   }
 }
 
+/**
+ * Linux counts blocks in `frsize`, which not every version of Node.js reports. `bsize` is the best size of a transfer,
+ * and is much larger in the shared folders of virtual machines.
+ */
+function findBlockBytes(directory: string, bsize: number): Promise<number> {
+  if (process.platform !== 'linux' || bsize <= USUAL_BLOCK_BYTES) return Promise.resolve(bsize);
+  return new Promise<number>((resolve) => {
+    execFile('stat', ['-f', '-c', '%S', '--', directory], (_, output) => resolve(Number(output) || bsize));
+  }).catch(() => bsize);
+}
+
 /** Called after each sync with its duration. */
 export type OnSynced = (tookMs: number) => void;
 
@@ -35,6 +53,7 @@ export class NodeDisk implements Disk {
   readonly #root: string;
   readonly #onSynced: OnSynced;
   readonly #shortWork = new InlineIoPolicy();
+  #blockBytes: Promise<number> | null = null;
 
   /** `root` must exist. */
   constructor(root: string, onSynced: OnSynced = () => {}) {
@@ -90,20 +109,32 @@ export class NodeDisk implements Disk {
 
   syncDirectory(directory: string): Promise<void> {
     return withDiskErrors('syncDirectory', directory, async () => {
-      const handle = await open(this.#resolve(directory), 'r');
+      let handle: FileHandle | null = null;
       try {
+        handle = await open(this.#resolve(directory), 'r');
         await handle.sync();
+      } catch (error) {
+        if (error instanceof DiskError || !NO_DIRECTORY_SYNC.has(codeOf(error))) throw error;
       } finally {
-        await handle.close();
+        await handle?.close();
       }
     });
   }
 
   space(): Promise<DiskSpace> {
     return withDiskErrors('space', '.', async () => {
-      const { bsize, blocks, bfree, bavail } = await statfs(this.#root);
+      const found: (StatsFs & { readonly frsize?: number }) | null = await statfs(this.#root).catch(
+        (error: unknown) => {
+          if (NO_STATFS.has(codeOf(error))) return null;
+          throw error;
+        },
+      );
+      if (found === null || found.blocks === 0) return UNKNOWN_SPACE;
+      const { bsize, frsize, blocks, bfree, bavail } = found;
+      const blockBytes = frsize || (await (this.#blockBytes ??= findBlockBytes(this.#root, bsize)));
       // Blocks reserved for the superuser do not count.
-      return { totalBytes: (blocks - bfree + bavail) * bsize, freeBytes: bavail * bsize };
+      const totalBytes = (blocks - bfree + bavail) * blockBytes;
+      return totalBytes > 0 ? { totalBytes, freeBytes: bavail * blockBytes } : UNKNOWN_SPACE;
     });
   }
 
@@ -114,6 +145,7 @@ export class NodeDisk implements Disk {
 }
 
 class NodeFile implements DiskFile {
+  declare readonly writeSynced?: NonNullable<DiskFile['writeSynced']>;
   readonly #handle: FileHandle;
   readonly #path: string;
   readonly #reopen: () => Promise<FileHandle>;
@@ -135,6 +167,8 @@ class NodeFile implements DiskFile {
     shortWork: InlineIoPolicy,
     onSynced: OnSynced,
   ) {
+    // On macOS, `O_DSYNC` does not flush the drive's cache, which `sync` does. Windows has no such flag.
+    if (process.platform === 'linux') this.writeSynced = (chunks, position) => this.#writeSynced(chunks, position);
     this.#reopen = reopen;
     this.#onSynced = onSynced;
     this.#shortWork = shortWork;
@@ -167,7 +201,7 @@ class NodeFile implements DiskFile {
     return withDiskErrors('write', this.#path, () => writeFully(this.#writev, chunks, position));
   }
 
-  async writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
+  async #writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
     let bytes = this.#writtenBytes;
     for (const chunk of chunks) bytes += chunk.length;
     // Short work is done on the event loop, and unsynced bytes of earlier writes need a sync of their own.

@@ -21,6 +21,12 @@ function readLinuxLimit(): number | 'unlimited' | undefined {
 
 /** Takes a few milliseconds. Windows has no such limit. */
 function readReportedLimit(): unknown {
-  const report = process.report.getReport() as { readonly userLimits?: { readonly open_files?: { soft?: unknown } } };
+  if (process.platform === 'win32') return undefined;
+  const settings = process.report as typeof process.report & { excludeNetwork: boolean };
+  const { excludeNetwork } = settings;
+  // Otherwise the report looks up the name of every socket's address, and blocks the process meanwhile.
+  settings.excludeNetwork = true;
+  const report = settings.getReport() as { readonly userLimits?: { readonly open_files?: { soft?: unknown } } };
+  settings.excludeNetwork = excludeNetwork;
   return report.userLimits?.open_files?.soft;
 }

@@ -62,7 +62,7 @@ export class DiskLimits {
   readonly #options: DiskLimitsOptions;
   readonly #ports: DiskLimitsPorts;
   #state: DiskState = none;
-  /** Result of the latest check; null before the first one. */
+  /** Result of the latest check; null before the first one, and if the size of the disk is unknown. */
   usage: DiskUsage | null = null;
   readonly #throttle: Throttle;
   readonly #listeners: ((state: DiskState) => void)[] = [];
@@ -107,7 +107,7 @@ export class DiskLimits {
     const { disk, failed } = this.#ports;
     try {
       const { totalBytes, freeBytes } = await disk.space();
-      this.usage = { ownBytes: this.#ports.ownBytes(), freeBytes, totalBytes };
+      this.usage = totalBytes === Infinity ? null : { ownBytes: this.#ports.ownBytes(), freeBytes, totalBytes };
       if (this.#stopped) return;
       const isScarce = freeBytes < disk.reserveBytes * ampleFactor;
       if (isScarce && !disk.isAllocated && freeBytes >= disk.reserveBytes * allocateFactor)
