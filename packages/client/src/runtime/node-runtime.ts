@@ -5,6 +5,7 @@ import { connect as connectTls } from 'node:tls';
 import { WebSocket } from 'ws';
 
 import type { ClientTlsOptions } from '../api.ts';
+import { hasWrongDate, nameCertificateDates } from './certificate-dates.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { HostLookups } from '../connection/host-lookups.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
@@ -66,6 +67,7 @@ async function openTls(
   const serverName = isIP(address.host) === 0 ? { servername: address.host } : {};
   try {
     const socket = connectTls({ ...address, ...resolved, ...serverName, ...trustOf(tls) });
+    nameCertificateDates(socket);
     return await untilOpen(socket, 'secureConnect', timeoutMs);
   } catch (error) {
     throw explainHandshakeError(error as Error, broker);
@@ -105,6 +107,7 @@ function openWebSocket(
       handshakeTimeout: timeoutMs,
       maxPayload: MESSAGE_BYTES_MAX,
       perMessageDeflate: false,
+      finishRequest: (request) => request.once('socket', nameCertificateDates).end(),
     });
     const onError = (error: Error): void => reject(explainHandshakeError(error, broker));
     webSocket.once('error', onError);
@@ -143,5 +146,6 @@ function explainHandshakeError(error: Error, { address, transport, path }: Broke
   }
   if (message.includes(NO_TLS)) return new WrongPortError('untrusted', `${where} does not use TLS`, error);
   if (transport === 'ws' || code === '' || NETWORK_ERROR.test(code)) return error;
-  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error);
+  const advice = hasWrongDate(error) ? 'Renew the certificate, or correct the clock of this machine.' : undefined;
+  return new StompClientError('untrusted', `${where} is not trusted: ${message}`, error, advice);
 }
