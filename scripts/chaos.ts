@@ -30,6 +30,12 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
   .option('--parallel <n>', 'number of runs at the same time', positiveNumber, 1)
   .option('--seed <n>', 'first seed (default: random)', wholeNumber)
   .option('--nemesis <names>', 'only these faults, separated by commas', list)
+  .addOption(
+    new Option(
+      '--setup <name>',
+      'secured: host names, TLS, users and permissions; the fault `lookups` needs it (default: secured for odd seeds)',
+    ).choices(['plain', 'secured'] as const),
+  )
   .option('--pace <ms>', 'time between two messages of a producer, in milliseconds', positiveNumber, 50)
   .option(
     '--peers',
@@ -54,6 +60,8 @@ if (names.includes('clock') && !hasFakeTime())
   program.error(
     'error: the fault `clock` needs Debian’s `faketime`; install it, or select other faults with --nemesis',
   );
+const needsNames = options.nemesis?.includes('lookups') === true;
+if (needsNames && options.setup === 'plain') program.error('error: the fault `lookups` needs --setup secured');
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
 // The first build takes some time.
 if (names.includes('upgrade')) await buildReleased();
@@ -102,7 +110,7 @@ function jobOf<S extends System>(
       print(`${name}, seed ${seed}: ${summary.isClean ? 'passed' : 'FAILED'}; ${listCounts(summary.counts)}`);
       if (!summary.isClean) print(`  violations: ${listCounts(summary.broken)}`);
       if (broken !== null) print(`  the checker has ${isFine ? '' : 'NOT '}detected the bug`);
-      if (!isFine && name === 'Lockstep') process.exitCode = 1;
+      if (!isFine && name.startsWith('Lockstep')) process.exitCode = 1;
     } finally {
       running.delete(system);
       await system.stop(mustKeep);
@@ -112,13 +120,18 @@ function jobOf<S extends System>(
   return { name, seed, run };
 }
 
-const startTested = async (): ReturnType<typeof startLockstep> =>
-  startLockstep({ hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [] });
+function lockstepJob(seed: number): Job {
+  const secured = options.setup === undefined ? needsNames || seed % 2 === 1 : options.setup === 'secured';
+  const start = async (): ReturnType<typeof startLockstep> =>
+    startLockstep({ hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured });
+  const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => secured || kind !== 'lookups'));
+  return jobOf(secured ? 'Lockstep, secured' : 'Lockstep', seed, start, possible);
+}
 
 const firstSeed = options.seed ?? Date.now() % 1_000_000;
 const jobs = Array.from({ length: options.runs }, (_, i) => firstSeed + i)
   .flatMap((seed) => [
-    jobOf('Lockstep', seed, startTested, nemeses),
+    lockstepJob(seed),
     ...(options.peers
       ? [
           jobOf('RabbitMQ, quorum queues', seed, startRabbitMq, processNemeses),

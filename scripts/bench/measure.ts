@@ -80,7 +80,15 @@ function plansOf(
   at: Placement,
 ): readonly WorkerPlan[] {
   const { bodyBytes, window, rate, producers, batch = 0, backlogMax = 0 } = scenario;
-  const both = { connect: dialect.connect, bodyBytes, window, batch, messages: 0, subscribesLate: false };
+  const both = {
+    connect: dialect.connect,
+    ca: dialect.ca,
+    bodyBytes,
+    window,
+    batch,
+    messages: 0,
+    subscribesLate: false,
+  };
   const consuming = { ...both, acknowledges: acknowledges(scenario), rate: 0, backlogMax: 0, targets: subscriptions };
   return [
     ...split(scenario.consumers, at.consumers).map((share) => ({ ...consuming, ...share, role: 'consumers' as const })),

@@ -5,6 +5,8 @@ export interface WorkerPlan {
   readonly connections: number;
   /** Header lines of CONNECT, each with its line end. */
   readonly connect: string;
+  /** See `Dialect.ca`. */
+  readonly ca?: string | undefined;
   /**
    * Header lines of each SEND, or SUBSCRIBE, `destination` among them. Every producer goes through them in turn; every consumer has a subscription
    * for each.

@@ -19,10 +19,10 @@ type Target = Measured & { readonly dialect?: Dialect };
 const farMs = 24 * 3_600_000;
 
 function planOf(cluster: Target, { bodyBytes }: QueueLoad): Omit<WorkerPlan, 'role' | 'targets'> {
-  const { connect } = cluster.dialect ?? lockstepDialect;
+  const { connect, ca } = cluster.dialect ?? lockstepDialect;
   const ports = cluster.nodes.map(({ stompPort }) => stompPort);
   const flow = { window: 500, batch: 0, rate: 0, backlogMax: 0, messages: 0 };
-  return { ...flow, ports, bodyBytes, connections: 4, connect, acknowledges: true, subscribesLate: true };
+  return { ...flow, ports, bodyBytes, connections: 4, connect, ca, acknowledges: true, subscribesLate: true };
 }
 
 /** Sends `messages` to the queue, each with a receipt. Returns messages a second. */

@@ -77,7 +77,11 @@ async function inTurns(systems: readonly System[], scenario: Scenario, options: 
   const figures = systems.map((): Figures[] => []);
   const disk: number[] = [];
   const run = async (system: System, name: string, warmUp: number, seconds: number): Promise<readonly Figures[]> =>
-    attempt(`${system.name}, ${scenario.name}`, async () => measure(system, scenario, name, warmUp, seconds));
+    attempt(`${system.name}, ${scenario.name}`, async () => {
+      const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
+      const at = slave === undefined ? system.nodes : [slave];
+      return measure(system, scenario, name, warmUp, seconds, { producers: at, consumers: at });
+    });
   for (const system of systems) await run(system, 'warm-up', 0, Math.min(shortSeconds, options.seconds));
   for (let i = 0; i < options.runs; i++) {
     for (const [at, system] of systems.entries()) {

@@ -19,6 +19,8 @@ export interface Scenario {
   readonly backlogMax?: number;
   /** Messages in a transaction. */
   readonly batch?: number;
+  /** All clients are at one slave, if the broker has any. */
+  readonly atSlave?: boolean;
   /** Many queues, wildcards or selectors, of which each message matches one. */
   readonly many?: Many;
 }
@@ -31,6 +33,8 @@ export interface Many {
 /** Header lines that a broker needs in addition to STOMP's own, each with its line end. */
 export interface Dialect {
   readonly connect: string;
+  /** The authority that clients trust, as PEM. Absent: they use no TLS. */
+  readonly ca?: string | undefined;
   /** Of SEND and SUBSCRIBE, for queues. */
   readonly queue: string;
   /** Of SUBSCRIBE where messages are acknowledged: at most 100 at a time. */

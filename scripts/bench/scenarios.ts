@@ -29,6 +29,15 @@ export const flows: readonly Scenario[] = [
     ...workQueue,
   },
   {
+    name: 'one-at-a-time',
+    what: '1 producer that waits for each receipt, 1 consumer client-individual, 256 bytes, both at a slave',
+    ...workQueue,
+    producers: 1,
+    consumers: 1,
+    window: 1,
+    atSlave: true,
+  },
+  {
     name: 'fan-out',
     what: '1 publisher without receipts, 50 subscribers of its topic, 256 bytes; each delivery counts',
     ...oneToOne,

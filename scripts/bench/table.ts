@@ -5,7 +5,7 @@ import type { BacklogResult, CurveResult, DiskResult, FlowResult, IdleResult, Re
 
 const flowColumns = new Table(
   [
-    ['system', 22],
+    ['system', 27],
     ['scenario', 19],
     ['msg/s', 8],
     ['MB/s', 7],
@@ -18,7 +18,7 @@ const flowColumns = new Table(
 );
 const backlogColumns = new Table(
   [
-    ['system', 22],
+    ['system', 27],
     ['waiting', 19],
     ['filled msg/s', 0],
     ['drained msg/s', 0],
@@ -30,7 +30,7 @@ const backlogColumns = new Table(
 );
 const idleColumns = new Table(
   [
-    ['system', 22],
+    ['system', 27],
     ['idle connections', 19],
     ['KB each', 8],
     ['% of a core', 0],
@@ -98,7 +98,7 @@ function idleCells({ system, connections, kilobytesEach, cpuPercent }: IdleResul
   return [system, connections.toLocaleString('en'), kilobytesEach.toFixed(1), cpuPercent.toFixed(1)];
 }
 
-/** Compares each system with what the machine allows: the bare relay and the disk, which took turns with it. */
+/** Compares each system with those that took turns with it: the bare relay, the disk, and its own plain set-up. */
 export function compareWithMachine({ results }: Report): readonly string[] {
   return results.flatMap((flow, i) => {
     if (flow.kind !== 'flow' || flow.system === relayName) return [];
@@ -106,7 +106,11 @@ export function compareWithMachine({ results }: Report): readonly string[] {
     const beside = results.slice(i).filter((one) => 'scenario' in one && one.scenario === scenario);
     const relay = beside.find((one) => one.kind === 'flow' && one.system === relayName);
     const disk = beside.find((one) => one.kind === 'disk');
+    const plain = results.find(
+      (one) => one.kind === 'flow' && one.scenario === scenario && system.startsWith(`${one.system}, `),
+    );
     const lines: string[] = [];
+    if (plain?.kind === 'flow') lines.push(`${percent(rateOf(flow) / rateOf(plain))} of the plain set-up`);
     if (relay?.kind === 'flow') lines.push(`${percent(rateOf(flow) / rateOf(relay))} of the bare relay`);
     if (disk?.kind === 'disk') {
       const speed = median(disk.megabytesPerSecond);

@@ -58,8 +58,8 @@ export async function measureIdle(system: System, connections: number, seconds: 
 async function connected(system: System, connections: number, target: string): Promise<Load> {
   const ports = system.nodes.map(({ stompPort }) => stompPort);
   const nothing = { bodyBytes: 0, window: 0, batch: 0, rate: 0, backlogMax: 0, messages: 0, subscribesLate: false };
-  const { connect } = system.dialect;
-  const plan = { ports, connections, connect, targets: [target], acknowledges: false, ...nothing };
+  const { connect, ca } = system.dialect;
+  const plan = { ports, connections, connect, ca, targets: [target], acknowledges: false, ...nothing };
   const load = new Load([{ ...plan, role: 'consumers' }]);
   await load.ready;
   return load;

@@ -22,11 +22,12 @@ interface GateRun {
   readonly seconds: number;
   readonly faults: readonly string[];
   readonly build?: BrokenBuild;
+  readonly secured?: boolean;
 }
 
 /** Returns how often each rule was broken. */
-async function run(t: Test, { name, seconds, faults, build }: GateRun): Promise<Counts> {
-  const system = await startLockstep({ edits: build?.edits ?? [] });
+async function run(t: Test, { name, seconds, faults, build, secured = false }: GateRun): Promise<Counts> {
+  const system = await startLockstep({ edits: build?.edits ?? [], secured });
   t.teardown(async () => system.stop(!t.passing()));
   t.comment(`logs in ${system.directory} if this fails`);
   const { history, verdict } = await conduct(system, {
@@ -48,9 +49,21 @@ t.test('the client libraries of other languages are installed', (t) => {
   t.end();
 });
 
-t.test('a broker under faults breaks no delivery rule', async (t) => {
-  const faults = ['kill', 'stop', 'restart', 'partition', 'slow', 'all', 'power', 'transfer', 'disk', 'full'];
-  const broken = await run(t, { name: 'gate', seconds: 60, faults });
+t.test('a secured broker under faults breaks no delivery rule', async (t) => {
+  const faults = [
+    'kill',
+    'stop',
+    'restart',
+    'partition',
+    'slow',
+    'all',
+    'power',
+    'transfer',
+    'disk',
+    'full',
+    'lookups',
+  ];
+  const broken = await run(t, { name: 'gate', seconds: 60, faults, secured: true });
   t.same(
     Object.entries(broken).filter(([, count]) => count > 0),
     [],

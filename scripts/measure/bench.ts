@@ -6,7 +6,8 @@ import { machine } from '../bench/results.ts';
 import type { Report, Result } from '../bench/results.ts';
 import { runOn } from '../bench/run.ts';
 import { curves, flows } from '../bench/scenarios.ts';
-import { lockstep } from '../bench/systems/lockstep.ts';
+import { lockstep, setups } from '../bench/systems/lockstep.ts';
+import type { Setup } from '../bench/systems/lockstep.ts';
 import { activeMq, missingPeers, rabbitMq } from '../bench/systems/peers.ts';
 import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
 import { measurement } from '../measurements.ts';
@@ -14,11 +15,17 @@ import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
 
 const program = measurement(
   'bench',
-  'Nodes are real processes on a real disk, which sync before every receipt. The load comes from processes of its own, spread over the nodes; "load cores" is what they used. All of it takes ten minutes.',
+  'Nodes are real processes on a real disk, which sync before every receipt. The load comes from processes of its own, spread over the nodes; "load cores" is what they used. All of it takes a quarter of an hour.',
 )
   .option('--only <names>', 'only these scenarios, with commas between them', list, [])
   .addOption(
     new Option('--nodes <n>', 'nodes of the broker').choices(['1', '3', 'both'] as const).default('both' as const),
+  )
+  .option(
+    '--setups <names>',
+    'set-ups of three nodes, which take turns: plain; node-tls (host names and TLS between nodes); secured (also TLS for clients, users and permissions)',
+    list,
+    ['plain', 'secured'],
   )
   .option('--runs <n>', 'runs of each scenario, of which the median counts', wholeNumber, 3)
   .option('--seconds <n>', 'length of a run', wholeNumber, 4)
@@ -51,6 +58,8 @@ const unknown = only.filter((name) => !descriptions.has(name));
 if (unknown.length > 0) {
   program.error(`error: no scenario is called ${unknown.join(', ')}; there are ${[...descriptions.keys()].join(', ')}`);
 }
+if (!options.setups.every((name) => name in setups))
+  program.error(`error: the set-ups are ${Object.keys(setups).join(', ')}`);
 const missing = options.peers ? missingPeers() : [];
 if (missing.length > 0) {
   program.error(
@@ -76,7 +85,8 @@ const onResult = (result: Result): void => {
 };
 for (const nodes of options.nodes === 'both' ? [1, 3] : [Number(options.nodes)]) {
   const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
-  await runOn([lockstep(nodes), ...peers], { runs, seconds, messages, connections, wants, onResult });
+  const own = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
+  await runOn([...own, ...peers], { runs, seconds, messages, connections, wants, onResult });
 }
 if (options.json) print(JSON.stringify(report));
 else for (const line of ['', ...compareWithMachine(report), ...ratios(report)]) print(line);

@@ -1,4 +1,4 @@
-/** Tests `@lockstep/client` during fail-overs. */
+/** Tests `@lockstep/client` during fail-overs, in the secured set-up. */
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
@@ -6,18 +6,23 @@ import type { StompClient } from '@lockstep/client';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
+import { clientLogin } from '../harness/secured-setup.ts';
 
 const count = 10_000;
 const last = 'last';
 
-const cluster = await ProcessCluster.start();
+const cluster = await ProcessCluster.start({ secured: true });
 t.teardown(async () => cluster.stop(!t.passing()));
 
 /** Connects to `node`, and to the others when it is down. */
 async function connectTo(node: ProcessNode, onDisconnected: () => void = () => {}): Promise<StompClient> {
   const nodes = [node, ...cluster.nodes.filter((other) => other !== node)];
-  const addresses = nodes.map(({ stompPort }) => `tcp://127.0.0.1:${stompPort}`);
-  return connect(`failover:(${addresses.join(',')})?randomize=false`, { onDisconnected });
+  const addresses = nodes.map((one) => cluster.uriOf(one));
+  return connect(`failover:(${addresses.join(',')})?randomize=false`, {
+    ...clientLogin,
+    tls: { ca: cluster.ca! },
+    onDisconnected,
+  });
 }
 
 /**

@@ -5,8 +5,8 @@ import type { LinkView } from '@lockstep/broker';
 
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
-import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
+import { linkLogin } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
 
 /** A link with the settings of docs/operate/configuration.md. By default, it is duplex, and has the name of the remote broker. */
@@ -25,6 +25,8 @@ export interface BrokerPlan {
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Adds proxies that can cut the connections between its nodes. */
   readonly wired?: boolean;
+  /** Uses the secured set-up. So must the brokers that link to it. */
+  readonly secured?: boolean;
   /** How its nodes are first started. */
   readonly launch?: Launch | ((id: string) => Launch);
 }
@@ -99,9 +101,13 @@ export class Network {
 
   /** Resolves with the answer of the first node that succeeds, or null. */
   async ask(name: string, path: string): Promise<unknown> {
-    for (const node of this.broker(name).nodes) {
+    const broker = this.broker(name);
+    for (const node of broker.nodes) {
       if (node.process === null) continue;
-      const answer = await askNode(node, path);
+      const answer: unknown = await broker
+        .ask(node, path, { waitMs: 5000 })
+        .then(async (response) => (response.ok ? response.json() : null))
+        .catch(() => null);
       if (answer !== null) return answer;
     }
     return null;
@@ -113,17 +119,22 @@ export class Network {
   }
 
   async #add(plan: BrokerPlan): Promise<void> {
-    const { name, nodes = 1, wired = false, launch = {} } = plan;
+    const { name, nodes = 1, wired = false, secured = false, launch = {} } = plan;
     this.#plans.set(name, plan);
     const config = await this.#configOf(plan);
-    this.#brokers.set(name, await ProcessCluster.start({ nodes, config, flags: ['--broker', name], wired, launch }));
+    this.#brokers.set(
+      name,
+      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], wired, secured, launch }),
+    );
   }
 
   async #configOf({ name, links = [], settings = {} }: BrokerPlan): Promise<string> {
     const made = await Promise.all(
       links.map(async (link) => {
         const { to, ...given } = typeof link === 'string' ? { to: link } : link;
-        return { name: to, uri: given['uri'] ?? (await this.#uriTo(name, to)), duplex: true, ...given };
+        const ca = this.#brokers.get(to)?.secured?.caFile;
+        const trust = ca === undefined ? {} : { ...linkLogin, tls: { ca } };
+        return { name: to, uri: given['uri'] ?? (await this.#uriTo(name, to)), duplex: true, ...trust, ...given };
       }),
     );
     return JSON.stringify({ ...settings, links: made });
@@ -134,15 +145,7 @@ export class Network {
     const line =
       this.#lines.get(key) ?? (await LinkProxy.open(this.broker(to).nodes.map(({ stompPort }) => stompPort)));
     this.#lines.set(key, line);
-    return `failover:(${line.ports.map((port) => `tcp://127.0.0.1:${port}`).join(',')})`;
-  }
-}
-
-async function askNode(node: ProcessNode, path: string): Promise<unknown> {
-  try {
-    const response = await fetch(`http://127.0.0.1:${node.adminPort}${path}`, { signal: AbortSignal.timeout(5000) });
-    return response.ok ? await response.json() : null;
-  } catch {
-    return null;
+    const far = this.broker(to);
+    return `failover:(${line.ports.map((stompPort, i) => far.uriOf({ ...far.nodes[i]!, stompPort })).join(',')})`;
   }
 }

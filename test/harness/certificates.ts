@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { generate } from 'selfsigned';
 
-type AlternativeName = { readonly type: 6; readonly value: string } | { readonly type: 7; readonly ip: string };
+type AlternativeName = { readonly type: 2 | 6; readonly value: string } | { readonly type: 7; readonly ip: string };
 
 /** A certification authority for one test. */
 export class Authority {
@@ -29,20 +29,21 @@ export class Authority {
 
   /** Writes a certificate, its key, this authority's certificate and a configuration that names them. Returns the path of the configuration. */
   async configure(directory: string, id: string, name: string = id): Promise<string> {
-    await this.#write(directory, id, name, { type: 6, value: `lockstep://test/${name}` });
+    await this.#write(directory, id, name, [{ type: 6, value: `lockstep://test/${name}` }]);
     const config = join(directory, `${id}.yaml`);
     await writeFile(config, `cluster: { tls: { cert: ${id}.crt, key: ${id}.key, ca: ${id}.ca } }\n`);
     return config;
   }
 
-  /** Writes the files of a listener on loopback, or of a client of that name, and returns their paths. */
-  async certify(directory: string, name: string): Promise<{ cert: string; key: string; ca: string }> {
-    await this.#write(directory, name, name, { type: 7, ip: '127.0.0.1' });
+  /** Writes the files of a listener on loopback (also under the name `host`), or of a client of that name, and returns their paths. */
+  async certify(directory: string, name: string, host?: string): Promise<{ cert: string; key: string; ca: string }> {
+    const names = host === undefined ? [] : [{ type: 2, value: host } as const];
+    await this.#write(directory, name, name, [{ type: 7, ip: '127.0.0.1' }, ...names]);
     const file = (kind: string): string => join(directory, `${name}.${kind}`);
     return { cert: file('crt'), key: file('key'), ca: file('ca') };
   }
 
-  async #write(directory: string, id: string, name: string, alternative: AlternativeName): Promise<void> {
+  async #write(directory: string, id: string, name: string, altNames: AlternativeName[]): Promise<void> {
     const made = await generate([{ name: 'commonName', value: name }], {
       keyType: 'ec',
       algorithm: 'sha256',
@@ -50,7 +51,7 @@ export class Authority {
       extensions: [
         { name: 'basicConstraints', cA: false },
         { name: 'keyUsage', digitalSignature: true, critical: true },
-        { name: 'subjectAltName', altNames: [alternative] },
+        { name: 'subjectAltName', altNames },
       ],
     });
     await writeFile(join(directory, `${id}.crt`), made.cert);

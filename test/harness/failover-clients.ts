@@ -2,22 +2,33 @@ import stompit from 'stompit';
 import type { Client, ConnectFunction, FailoverOptions, IncomingMessage } from 'stompit';
 
 import type { DeliveryChecker } from './delivery-checker.ts';
+import { clientLogin } from './secured-setup.ts';
 
-const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': '1000,1000' };
+const connectHeaders = { host: 'test', ...clientLogin, 'heart-beat': '1000,1000' };
 
 /** The kernel accepts connections for a stopped process, and stompit has no time-out for them. */
 const connectedWithinMs = 1000;
 
-const connectFunction: ConnectFunction = (options, callback) => {
-  const client = stompit.connect(options, (error, connected) => {
-    clearTimeout(patience);
-    callback(error, connected);
-  });
-  const patience = setTimeout(() => client.destroy(new Error('no CONNECTED frame in time')), connectedWithinMs);
-  return client;
-};
+/** With `ca`, the certificate of an authority, connections use TLS. */
+function failoverOptions(ca: string | undefined): FailoverOptions {
+  const connectFunction: ConnectFunction = (options, callback) => {
+    const client = stompit.connect({ ...options, ssl: ca !== undefined, ca }, (error, connected) => {
+      clearTimeout(patience);
+      callback(error, connected);
+    });
+    const patience = setTimeout(() => client.destroy(new Error('no CONNECTED frame in time')), connectedWithinMs);
+    return client;
+  };
+  return { maxReconnectDelay: 100, connect: { connectHeaders }, connectFunction };
+}
 
-const failoverOptions: FailoverOptions = { maxReconnectDelay: 100, connect: { connectHeaders }, connectFunction };
+interface ClientOptions {
+  readonly uri: string;
+  readonly ca?: string | undefined;
+  readonly name: string;
+  readonly destination: string;
+  readonly checker: DeliveryChecker;
+}
 
 /** Sends numbered messages with receipts through stompit's failover. After a reconnect it repeats, in order, those without a receipt. */
 export class FailoverProducer {
@@ -32,12 +43,12 @@ export class FailoverProducer {
   #stopAt = Infinity;
   #onStopped: (() => void) | null = null;
 
-  constructor(options: { uri: string; name: string; destination: string; checker: DeliveryChecker; window: number }) {
+  constructor(options: ClientOptions & { window: number }) {
     this.#name = options.name;
     this.#destination = options.destination;
     this.#checker = options.checker;
     this.#windowMax = options.window;
-    const failover = new stompit.ConnectFailover(options.uri, failoverOptions);
+    const failover = new stompit.ConnectFailover(options.uri, failoverOptions(options.ca));
     this.#connecting = failover.connect((error, client, reconnect) => {
       if (error !== null) throw error;
       this.#client = client;
@@ -101,10 +112,10 @@ export class FailoverConsumer {
   #connections = 0;
   #stopped = false;
 
-  constructor(options: { uri: string; name: string; destination: string; checker: DeliveryChecker; prefetch: number }) {
+  constructor(options: ClientOptions & { prefetch: number }) {
     this.#name = options.name;
     this.#checker = options.checker;
-    const failover = new stompit.ConnectFailover(options.uri, failoverOptions);
+    const failover = new stompit.ConnectFailover(options.uri, failoverOptions(options.ca));
     this.#connecting = failover.connect((error, client, reconnect) => {
       if (error !== null) throw error;
       this.#client = client;

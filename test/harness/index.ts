@@ -23,3 +23,4 @@ export { disruptions } from './surviving/rounds.ts';
 export type { Disruption } from './surviving/rounds.ts';
 export { libraries } from './surviving/surviving-clients.ts';
 export type { Library } from './surviving/surviving-clients.ts';
+export { clientLogin } from './secured-setup.ts';

@@ -6,7 +6,7 @@ import { DelayLine } from './delay-line.ts';
 /** Begins every hello (`driver/peers/hello.ts` of raft-log); two bytes of its layout version follow. */
 const helloMark = Buffer.from('LKSP');
 
-/** Returns the name of the dialling node from its hello, or null until enough bytes have arrived. Works only without TLS. */
+/** Returns the name of the dialling node from its hello, or null until enough bytes have arrived. With TLS, its address tells it. */
 function dialler(bytes: Buffer): string | null {
   const mark = bytes.indexOf(helloMark);
   if (mark < 0) return null;
@@ -115,9 +115,15 @@ export class PeerWires {
 
   /** The proxy's port of each node, by the node's id. */
   readonly ports: Map<string, number> = new Map();
+  /** With TLS, the loopback address from which each node must connect, by its id. */
+  readonly addresses: Map<string, string> = new Map();
 
-  static async open(nodes: readonly { readonly id: string; readonly peerPort: number }[]): Promise<PeerWires> {
+  static async open(
+    nodes: readonly { readonly id: string; readonly peerPort: number }[],
+    hasTls: boolean,
+  ): Promise<PeerWires> {
     const wires = new PeerWires();
+    if (hasTls) for (const [i, { id }] of nodes.entries()) wires.addresses.set(id, `127.0.0.${i + 2}`);
     for (const { id, peerPort } of nodes) await wires.#serve(id, peerPort);
     return wires;
   }
@@ -156,6 +162,8 @@ export class PeerWires {
       };
       const wire = new Wire(socket, id, peerPort, ways, () => this.#wires.delete(wire));
       this.#wires.add(wire);
+      if (this.addresses.size === 0) return;
+      wire.from = [...this.addresses].find(([, address]) => address === socket.remoteAddress)?.[0] ?? 'a later member';
     });
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);

@@ -11,6 +11,7 @@ import { freePorts } from './free-ports.ts';
 import { PeerWires } from './peer-wires.ts';
 import { spawnProgram } from './program-runs.ts';
 import type { Launch } from './program-runs.ts';
+import { adminLogin, SecuredSetup } from './secured-setup.ts';
 import { until } from './until.ts';
 
 /** A node as a process of its own. It can be killed, and revived with the same data and ports. */
@@ -44,6 +45,11 @@ export interface ProcessClusterOptions {
   readonly dataBytes?: number;
   /** Puts proxies between the nodes (`wires`), which can cut their connections. They accept connections for a dead node, too. */
   readonly wired?: boolean;
+  /**
+   * The set-up that the manual recommends: host names, TLS on all ports, users and permissions. `nodes`: only the host names and TLS between
+   * the nodes.
+   */
+  readonly secured?: boolean | 'nodes';
 }
 
 type FourPorts = [number, number, number, number];
@@ -73,72 +79,25 @@ function unmount(directory: string): void {
 /** Real nodes as real processes on loopback, on a real disk. */
 export class ProcessCluster {
   /** All nodes, including those that joined later. */
-  readonly nodes: ProcessNode[];
+  readonly nodes: ProcessNode[] = [];
   readonly directory: string;
-  readonly #flags: readonly string[];
-  readonly #mounted: boolean;
-  readonly #login: string;
-  readonly #launchOf: (id: string) => Launch;
+  readonly #options: ProcessClusterOptions;
   /** The first members, as `--members` takes them. */
-  readonly #founders: string;
-  /** The proxies between the nodes, with the option `wired`. */
-  readonly wires: PeerWires | null;
+  #founders = '';
+  #wires: PeerWires | null = null;
+  /** Null without the option `secured`. */
+  readonly secured: SecuredSetup | null;
 
-  private constructor(
-    directory: string,
-    nodes: ProcessNode[],
-    flags: readonly string[],
-    mounted: boolean,
-    wires: PeerWires | null,
-    login: string,
-    launchOf: (id: string) => Launch,
-  ) {
-    this.#mounted = mounted;
-    this.#login = login;
-    this.#launchOf = launchOf;
-    this.wires = wires;
+  private constructor(directory: string, options: ProcessClusterOptions, secured: SecuredSetup | null) {
     this.directory = directory;
-    this.nodes = nodes;
-    this.#flags = flags;
-    this.#founders = nodes.map(({ id, peerPort }) => `${id}=127.0.0.1:${wires?.ports.get(id) ?? peerPort}`).join(',');
+    this.#options = options;
+    this.secured = secured;
   }
 
   /** Resolves when a master serves clients. */
   static async start(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
-    const count = options.nodes ?? 3;
-    const directory = await mkdtemp(join(tmpdir(), 'lockstep-cluster-'));
-    const ports = await freePorts(count * 4);
-    const nodes: ProcessNode[] = [];
-    const { launch = {} } = options;
-    const launchOf = typeof launch === 'function' ? launch : (): Launch => launch;
-    for (let i = 0; i < count; i++) {
-      const id = String.fromCodePoint('a'.codePointAt(0)! + i);
-      const [stompPort, wsPort, adminPort, peerPort] = ports.slice(i * 4, i * 4 + 4) as FourPorts;
-      const flags = (await options.flagsOf?.(id, directory)) ?? [];
-      const data = join(directory, id);
-      if (options.dataBytes !== undefined) {
-        await mkdir(data);
-        mountMemory(data, options.dataBytes);
-      }
-      nodes.push({ id, stompPort, wsPort, adminPort, peerPort, data, flags, launch: launchOf(id), process: null });
-    }
-    const flags = [...(options.flags ?? [])];
-    if (options.config !== undefined) {
-      const file = join(directory, 'lockstep.yaml');
-      await writeFile(file, options.config);
-      flags.push('--config', file);
-    }
-    const wires = options.wired === true ? await PeerWires.open(nodes) : null;
-    const cluster = new ProcessCluster(
-      directory,
-      nodes,
-      flags,
-      options.dataBytes !== undefined,
-      wires,
-      options.login ?? '',
-      launchOf,
-    );
-    for (const node of nodes) cluster.revive(node);
+    const cluster = await ProcessCluster.prepare(options);
+    for (const node of cluster.nodes) cluster.revive(node);
     try {
       await cluster.master();
     } catch (error) {
@@ -149,30 +108,73 @@ export class ProcessCluster {
     return cluster;
   }
 
+  /** Like `start`, but all nodes are down. */
+  static async prepare(options: ProcessClusterOptions = {}): Promise<ProcessCluster> {
+    const { nodes: count = 3, secured = false, config, dataBytes } = options;
+    const directory = await mkdtemp(join(tmpdir(), 'lockstep-cluster-'));
+    const setup = secured === false ? null : await SecuredSetup.create(directory, secured === true);
+    const cluster = new ProcessCluster(directory, options, setup);
+    if (config !== undefined) await writeFile(join(directory, 'lockstep.yaml'), config);
+    const ports = await freePorts(count * 4);
+    for (let i = 0; i < count; i++) {
+      const id = String.fromCodePoint('a'.codePointAt(0)! + i);
+      const flags = (await options.flagsOf?.(id, directory)) ?? [];
+      const { data } = await cluster.#add(id, ports.slice(i * 4, i * 4 + 4) as FourPorts, flags);
+      if (dataBytes === undefined) continue;
+      await mkdir(data);
+      mountMemory(data, dataBytes);
+    }
+    const wires = options.wired === true ? await PeerWires.open(cluster.nodes, setup !== null) : null;
+    cluster.#wires = wires;
+    cluster.#founders = cluster.nodes
+      .map(({ id, peerPort }) => `${id}=${cluster.hostOf(id)}:${wires?.ports.get(id) ?? peerPort}`)
+      .join(',');
+    return cluster;
+  }
+
+  /** The proxies between the nodes, with the option `wired`. */
+  get wires(): PeerWires | null {
+    return this.#wires;
+  }
+
+  /** The certificate that clients must trust; undefined if they use no TLS. */
+  get ca(): string | undefined {
+    return this.secured?.coversClients === true ? this.secured.ca : undefined;
+  }
+
   get failoverUri(): string {
-    return `failover:(${this.nodes.map((node) => `tcp://127.0.0.1:${node.stompPort}`).join(',')})`;
+    return `failover:(${this.nodes.map((node) => this.uriOf(node)).join(',')})`;
+  }
+
+  uriOf({ id, stompPort }: ProcessNode): string {
+    return this.ca === undefined ? `tcp://127.0.0.1:${stompPort}` : `ssl://${this.hostOf(id)}:${stompPort}`;
+  }
+
+  /** The host at which other nodes reach this one. */
+  hostOf(id: string): string {
+    return this.secured === null ? '127.0.0.1' : SecuredSetup.hostOf(id);
   }
 
   /** Starts a node that is not a member yet. It knows the address of one running node. */
   async join(id: string, flags: readonly string[] = []): Promise<ProcessNode> {
-    const [stompPort, wsPort, adminPort, peerPort] = (await freePorts(4)) as FourPorts;
+    const ports = (await freePorts(4)) as FourPorts;
     const known = this.nodes.find((node) => node.process !== null) ?? this.nodes[0]!;
-    const members = `${id}=127.0.0.1:${peerPort},${known.id}=127.0.0.1:${known.peerPort}`;
-    const own = ['--members', members, ...flags];
-    const data = join(this.directory, id);
-    const node = {
-      id,
-      stompPort,
-      wsPort,
-      adminPort,
-      peerPort,
-      data,
-      flags: own,
-      launch: this.#launchOf(id),
-      process: null,
-    };
-    this.nodes.push(node);
+    const members = `${id}=${this.hostOf(id)}:${ports[3]},${known.id}=${this.hostOf(known.id)}:${known.peerPort}`;
+    const node = await this.#add(id, ports, ['--members', members, ...flags]);
     this.revive(node);
+    return node;
+  }
+
+  async #add(
+    id: string,
+    [stompPort, wsPort, adminPort, peerPort]: FourPorts,
+    own: readonly string[],
+  ): Promise<ProcessNode> {
+    const { launch = {}, config = '' } = this.#options;
+    const place = { id, stompPort, wsPort, adminPort, peerPort, data: join(this.directory, id) };
+    const flags = [...((await this.secured?.configure(place, config)) ?? []), ...own];
+    const node = { ...place, flags, launch: typeof launch === 'function' ? launch(id) : launch, process: null };
+    this.nodes.push(node);
     return node;
   }
 
@@ -180,16 +182,15 @@ export class ProcessCluster {
   revive(node: ProcessNode, more: readonly string[] = []): void {
     if (node.process !== null) throw new Error(`node ${node.id} is running`);
     const args = ['start', '--data', node.data, '--node', node.id, '--broker', 'test'];
-    args.push(
-      '--stomp',
-      `127.0.0.1:${node.stompPort}`,
-      '--ws',
-      `127.0.0.1:${node.wsPort}`,
-      '--admin',
-      `127.0.0.1:${node.adminPort}`,
-    );
+    if (this.ca === undefined) {
+      args.push('--stomp', `127.0.0.1:${node.stompPort}`, '--ws', `127.0.0.1:${node.wsPort}`);
+      args.push('--admin', `127.0.0.1:${node.adminPort}`);
+    }
     if (this.nodes.length > 1) args.push('--peer-listen', `127.0.0.1:${node.peerPort}`, '--members', this.#founders);
-    const child = spawnProgram([...args, ...this.#flags, ...node.flags, ...more], node.launch);
+    args.push(...(this.#options.flags ?? []));
+    if (this.#options.config !== undefined) args.push('--config', join(this.directory, 'lockstep.yaml'));
+    const launch = this.secured?.launch(node.launch, this.#wires?.addresses.get(node.id)) ?? node.launch;
+    const child = spawnProgram([...args, ...node.flags, ...more], launch);
     const output = createWriteStream(`${node.data}.log`, { flags: 'a' });
     child.stdout.pipe(output, { end: false });
     child.stderr.pipe(output, { end: false });
@@ -217,14 +218,32 @@ export class ProcessCluster {
     node.process.kill(signal);
   }
 
+  /** Sends a request to the node's admin port, with the harness's login. `body` is sent as JSON. Rejects like `fetch`. */
+  async ask(
+    { adminPort }: ProcessNode,
+    path: string,
+    {
+      method = 'GET',
+      body,
+      waitMs = 60_000,
+    }: { readonly method?: string; readonly body?: object; readonly waitMs?: number } = {},
+  ): Promise<Response> {
+    const { login = this.ca === undefined ? '' : adminLogin } = this.#options;
+    const headers = {
+      ...(login === '' ? {} : { authorization: `Basic ${btoa(login)}` }),
+      ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+    };
+    const content = body === undefined ? {} : { body: JSON.stringify(body) };
+    const request = { method, headers, ...content, signal: AbortSignal.timeout(waitMs) };
+    const url = `//127.0.0.1:${adminPort}${path}`;
+    return this.ca === undefined ? fetch(`http:${url}`, request) : this.secured!.fetch(`https:${url}`, request);
+  }
+
   /** Null if the node does not answer within `waitMs`. The default is for callers that retry. */
   async status(node: ProcessNode, waitMs: number = 2000): Promise<NodeStatus | null> {
     if (node.process === null) return null;
     try {
-      const response = await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/status`, {
-        headers: this.#login === '' ? {} : { authorization: `Basic ${btoa(this.#login)}` },
-        signal: AbortSignal.timeout(waitMs),
-      });
+      const response = await this.ask(node, '/api/v1/status', { waitMs });
       return response.ok ? ((await response.json()) as NodeStatus) : null;
     } catch {
       return null;
@@ -233,12 +252,7 @@ export class ProcessCluster {
 
   async #ready(node: ProcessNode): Promise<boolean> {
     if (node.process === null) return false;
-    try {
-      const url = `http://127.0.0.1:${node.adminPort}/readyz`;
-      return (await fetch(url, { signal: AbortSignal.timeout(2000) })).ok;
-    } catch {
-      return false;
-    }
+    return (await this.ask(node, '/readyz', { waitMs: 2000 }).catch(() => null))?.ok ?? false;
   }
 
   /** Resolves with the master as soon as one serves clients; `except` is ignored. */
@@ -272,7 +286,7 @@ export class ProcessCluster {
     for (const node of this.nodes) if (node.process !== null) node.process.kill('SIGCONT');
     await Promise.all(this.nodes.map(async (node) => this.kill(node)));
     await this.wires?.close();
-    if (this.#mounted) for (const { data } of this.nodes) unmount(data);
+    if (this.#options.dataBytes !== undefined) for (const { data } of this.nodes) unmount(data);
     if (!keep) await rm(this.directory, { recursive: true, force: true });
   }
 }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 
 import { until } from './until.ts';
 
@@ -32,9 +33,11 @@ export class RawClient {
     socket.on('error', () => (this.ended = true));
   }
 
-  static async open(port: number): Promise<RawClient> {
+  /** With `ca`, the certificate of an authority, it uses TLS. */
+  static async open(port: number, ca?: string): Promise<RawClient> {
     return new Promise((resolve, reject) => {
-      const socket = connect({ host: '127.0.0.1', port, allowHalfOpen: true });
+      const to = { host: '127.0.0.1', port, allowHalfOpen: true };
+      const socket = ca === undefined ? connect(to) : connectTls({ ...to, ca });
       socket.once('error', reject);
       socket.once('connect', () => {
         socket.off('error', reject);

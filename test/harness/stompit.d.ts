@@ -50,6 +50,8 @@ declare module 'stompit' {
     host: string;
     port: number;
     connectHeaders?: Headers;
+    ssl?: boolean;
+    ca?: string | undefined;
   }
   export interface ConnectFailover extends EventEmitter {
     /** Calls back again for each connection that `reconnect` makes, until `abort` is called. */

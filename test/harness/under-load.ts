@@ -21,7 +21,7 @@ export async function underLoad(
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
   const checker = new DeliveryChecker();
-  const shared = { uri: cluster.failoverUri, destination: '/queue/nothing-lost', checker };
+  const shared = { uri: cluster.failoverUri, ca: cluster.ca, destination: '/queue/nothing-lost', checker };
   const producers = ['p1', 'p2', 'p3'].map((name) => new FailoverProducer({ ...shared, name, window: 20 }));
   const consumers = ['c1', 'c2', 'c3'].map((name) => new FailoverConsumer({ ...shared, name, prefetch: 50 }));
   const progress = async (more: number): Promise<void> => {

@@ -42,8 +42,8 @@ async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, laun
   );
 }
 
-async function upgradeFrom(t: Test, released: Launch): Promise<void> {
-  const cluster = await ProcessCluster.start({ launch: released, config: JSON.stringify(patientSettings) });
+async function upgradeFrom(t: Test, released: Launch, secured: boolean): Promise<void> {
+  const cluster = await ProcessCluster.start({ launch: released, secured, config: JSON.stringify(patientSettings) });
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
   const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
@@ -73,6 +73,7 @@ async function upgradeFrom(t: Test, released: Launch): Promise<void> {
 for (const version of releasedVersions) {
   const build = await buildReleased(version);
   t.test(`nodes of ${version} can be upgraded one by one, and downgraded until the last one is upgraded`, async (t) =>
-    upgradeFrom(t, { build }),
+    // The newest release runs in the secured set-up, the others in the plain one.
+    upgradeFrom(t, { build }, version === releasedVersions.at(-1)),
   );
 }

@@ -1,8 +1,11 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 
 import { FrameParser } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
+
+import type { WorkerPlan } from '../plan.ts';
 
 const limits = { headerBytesMax: 65_536, headersMax: 100, bodyBytesMax: 64 * 1024 * 1024 };
 
@@ -13,8 +16,13 @@ export interface Listener {
 }
 
 /** Connects with STOMP 1.2. An ERROR or an unexpected end of the connection ends the process. */
-export function open(port: number, connectHeaders: string, listener: Listener): void {
-  const socket = connect({ host: '127.0.0.1', port, noDelay: true });
+export function open(
+  port: number,
+  { connect: connectHeaders, ca }: Pick<WorkerPlan, 'connect' | 'ca'>,
+  listener: Listener,
+): void {
+  const to = { host: '127.0.0.1', port };
+  const socket: Socket = (ca === undefined ? connect(to) : connectTls({ ...to, ca })).setNoDelay(true);
   const parser = new FrameParser(limits);
   socket.write(`CONNECT\naccept-version:1.2\n${connectHeaders}\n\0`);
   socket.on('data', (chunk) => {

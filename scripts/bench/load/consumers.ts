@@ -50,10 +50,10 @@ export class Consumers implements Role {
   }
 
   #openNext(): void {
-    const { ports, connections, connect } = this.#plan;
+    const { ports, connections } = this.#plan;
     if (this.#opened === connections) return;
     let socket: Socket | null = null;
-    open(ports[this.#opened++ % ports.length]!, connect, {
+    open(ports[this.#opened++ % ports.length]!, this.#plan, {
       onConnected: (connected) => {
         socket = connected;
         this.#sockets.push(connected);

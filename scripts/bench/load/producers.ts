@@ -85,7 +85,7 @@ class Producer {
     this.#index = index;
     this.#sends = new Sends(plan);
     this.#atOnce = Math.max(1, Math.floor(writeBytesMax / ((plan.bodyBytes + 100) * Math.max(1, plan.batch))));
-    open(plan.ports[index % plan.ports.length]!, plan.connect, {
+    open(plan.ports[index % plan.ports.length]!, plan, {
       onConnected: (socket) => {
         this.#socket = socket;
         all.ready();

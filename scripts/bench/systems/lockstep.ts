@@ -1,4 +1,4 @@
-import { ProcessCluster } from '@lockstep/test/harness';
+import { clientLogin, ProcessCluster } from '@lockstep/test/harness';
 
 import { lockstepDialect } from '../scenario.ts';
 import type { SystemPlan } from './system.ts';
@@ -9,15 +9,30 @@ journal: { hardLimitBytes: 64GiB }
 cluster: { electionMs: 10s }
 `;
 
-export function lockstep(nodes: number): SystemPlan {
-  const name = `Lockstep, ${nodes === 1 ? 'one node' : `${nodes} nodes`}`;
+/** The value of `ProcessClusterOptions.secured` for each set-up. */
+export const setups = { plain: false, 'node-tls': 'nodes', secured: true } as const;
+export type Setup = keyof typeof setups;
+
+export function lockstep(nodes: number, setup: Setup = 'plain'): SystemPlan {
+  const name = `Lockstep, ${nodes === 1 ? 'one node' : `${nodes} nodes`}${setup === 'plain' ? '' : `, ${setup}`}`;
   return {
     name,
     nodes,
     start: async () => {
-      const cluster = await ProcessCluster.start({ nodes, config });
+      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup] });
       await cluster.settled();
-      return { name, dialect: lockstepDialect, nodes: cluster.nodes, stop: async () => cluster.stop() };
+      const { ca } = cluster;
+      const login = ca === undefined ? '' : `login:${clientLogin.login}\npasscode:${clientLogin.passcode}\n`;
+      return {
+        name,
+        dialect: { ...lockstepDialect, connect: `${lockstepDialect.connect}${login}`, ca },
+        nodes: cluster.nodes,
+        slave: async () => {
+          const master = await cluster.settled();
+          return cluster.nodes.find((node) => node !== master);
+        },
+        stop: async () => cluster.stop(),
+      };
     },
   };
 }

@@ -64,11 +64,11 @@ export class Connection {
   }
 
   async #connect(): Promise<void> {
-    const { places } = this.#context;
+    const { places, dialect } = this.#context;
     while (!this.#isOver) {
       const place = places[this.#next++ % places.length]!;
       try {
-        this.#follow(await RawClient.open(place.port), place);
+        this.#follow(await RawClient.open(place.port, dialect.tls?.ca), place);
         return;
       } catch {
         await new Promise((resolve) => setTimeout(resolve, againMs));

@@ -70,6 +70,7 @@ export class ProgramClient {
       [fileURLToPath(new URL(source, sources)), name, destination, String(paceMs), ...headers, ...found],
       {
         stdio: ['pipe', 'pipe', 'inherit'],
+        env: { ...process.env, CHAOS_CA: dialect.tls?.caFile ?? '' },
       },
     );
     createInterface({ input: this.#child.stdout }).on('line', (line) => {

@@ -11,6 +11,8 @@ PACE = ARGV[2].to_f / 1000
 CONNECT = JSON.parse(ARGV[3])
 QUEUE = JSON.parse(ARGV[4])
 PLACES = ARGV[5..].map { |place| place.split(':') }
+# The file of the authority for TLS; empty: no TLS.
+CA = ENV.fetch('CHAOS_CA', '')
 WINDOW = 20
 OUTPUT = Mutex.new
 
@@ -57,6 +59,7 @@ class Client
 
   def open(port)
     host = { host: '127.0.0.1', port: port, login: CONNECT['login'].to_s, passcode: CONNECT['passcode'].to_s }
+    host[:ssl] = Stomp::SSLParams.new(ts_files: CA, use_ruby_ciphers: true) unless CA.empty?
     headers = { 'accept-version' => '1.2', 'host' => CONNECT['host'] }
     Stomp::Connection.new(hosts: [host], reliable: false, connect_headers: headers)
   end

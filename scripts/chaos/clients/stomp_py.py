@@ -8,6 +8,7 @@ import json
 import logging
 import os
 import signal
+import ssl
 import sys
 import threading
 import time
@@ -17,6 +18,8 @@ import stomp
 CHANNEL, DESTINATION, PACE = sys.argv[1], sys.argv[2], float(sys.argv[3]) / 1000
 CONNECT, QUEUE = json.loads(sys.argv[4]), json.loads(sys.argv[5])
 PLACES = [place.split(":") for place in sys.argv[6:]]
+# The file of the authority for TLS; empty: no TLS.
+CA = os.environ.get("CHAOS_CA", "")
 WINDOW, PATIENCE = 20, 10 * float(os.environ.get("TEST_PATIENCE", 1))
 
 output = threading.Lock()
@@ -44,6 +47,8 @@ class Client(stomp.ConnectionListener):
             connection = stomp.Connection12(
                 [("127.0.0.1", int(port))], heartbeats=(0, 2000), reconnect_attempts_max=1, timeout=PATIENCE,
                 heart_beat_receive_scale=4, vhost=CONNECT["host"])
+            if CA:
+                connection.set_ssl([("127.0.0.1", int(port))], ca_certs=CA, ssl_version=ssl.PROTOCOL_TLS)
             connection.set_listener("", self)
             try:
                 self.count += 1

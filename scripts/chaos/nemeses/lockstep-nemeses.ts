@@ -26,15 +26,19 @@ async function limited(node: ProcessNode, flag: string, limit: number, during: (
   if (node.process === child) execFileSync('prlimit', [...pid, `--${flag}=${before.trim()}:`]);
 }
 
-async function ask(node: ProcessNode, method: string, path: string, body: object = {}): Promise<boolean> {
-  const headers = { 'content-type': 'application/json' };
-  const url = `http://127.0.0.1:${node.adminPort}/api/v1/${path}`;
-  const init = method === 'DELETE' ? { method } : { method, headers, body: JSON.stringify(body) };
-  return (await fetch(url, { ...init, signal: AbortSignal.timeout(10_000) }).catch(() => null))?.ok ?? false;
+async function ask(
+  cluster: ProcessCluster,
+  node: ProcessNode,
+  method: string,
+  path: string,
+  body: object = {},
+): Promise<boolean> {
+  const request = { method, waitMs: 10_000, ...(method === 'DELETE' ? {} : { body }) };
+  return (await cluster.ask(node, `/api/v1/${path}`, request).catch(() => null))?.ok ?? false;
 }
 
-async function isMember(node: ProcessNode, id: string): Promise<boolean> {
-  const answer = await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/members`);
+async function isMember(cluster: ProcessCluster, node: ProcessNode, id: string): Promise<boolean> {
+  const answer = await cluster.ask(node, '/api/v1/members');
   return ((await answer.json()) as readonly { readonly id: string }[]).some((member) => member.id === id);
 }
 
@@ -44,15 +48,15 @@ async function changeMembers(cluster: ProcessCluster, id: string, peerPort: numb
   await until(`${id} to be ${isWanted ? 'added' : 'removed'}`, async () => {
     const master = await cluster.master();
     const change = isWanted
-      ? ask(master, 'POST', 'members', { id, address: `127.0.0.1:${peerPort}` })
-      : ask(master, 'DELETE', `members/${id}`);
-    return (await change) || (await isMember(master, id).catch(() => !isWanted)) === isWanted;
+      ? ask(cluster, master, 'POST', 'members', { id, address: `${cluster.hostOf(id)}:${peerPort}` })
+      : ask(cluster, master, 'DELETE', `members/${id}`);
+    return (await change) || (await isMember(cluster, master, id).catch(() => !isWanted)) === isWanted;
   });
 }
 
 /** Returns whether the master has accepted it. */
 export async function transferMastership(cluster: ProcessCluster): Promise<boolean> {
-  return ask(await cluster.master(), 'POST', 'transfer');
+  return ask(cluster, await cluster.master(), 'POST', 'transfer');
 }
 
 /** What a node's `CHAOS_DISK` is. */
@@ -143,6 +147,23 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
     await pauseBetween(arena.random, 2000, 6000);
     writeFileSync(file, '+0\n');
     return `clock of ${node.id} set by ${seconds} s`;
+  },
+  lookups: async (arena) => {
+    const { random } = arena;
+    const { cluster } = arena.system;
+    const host = random.chance(0.5) ? '*' : cluster.hostOf(random.pick(cluster.nodes).id);
+    const fails = random.chance(0.5);
+    const delayMs = fails && random.chance(0.5) ? 0 : 1200 + random.below(9000);
+    cluster.secured!.setLookups({ [host]: { delayMs, fails } });
+    // Only new connections need lookups: the others have the node's last address, and the node has none of theirs.
+    const node = await pickProcess(arena);
+    await cluster.kill(node);
+    await pauseBetween(random, 500, 3000);
+    cluster.revive(node);
+    await pauseBetween(random, 3000, 8000);
+    cluster.secured!.setLookups({});
+    const names = host === '*' ? 'all names' : host;
+    return `${fails ? 'failing' : 'slow'} lookups of ${names}: ${delayMs} ms, and a restart of ${node.id}`;
   },
   members: async ({ system: { cluster }, random }) => {
     const id = `m${random.below(1_000_000)}`;

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { Network, nodeOptionsFor, patientSettings } from '@lockstep/test/harness';
+import { clientLogin, Network, nodeOptionsFor, patientSettings } from '@lockstep/test/harness';
 import type { Launch, ProcessCluster, ProcessNode, SourceEdit } from '@lockstep/test/harness';
 
 import { findExpiredLeases, NodeLog } from './node-log.ts';
@@ -32,6 +32,12 @@ export interface LockstepSystem extends System {
   readonly cluster: ProcessCluster;
 }
 
+function dialectOf({ secured }: ProcessCluster): Dialect {
+  if (secured === null) return lockstepDialect;
+  const connect = `${lockstepDialect.connect}login:${clientLogin.login}\npasscode:${clientLogin.passcode}\n`;
+  return { ...lockstepDialect, connect, tls: secured };
+}
+
 const placesOf = ({ nodes }: ProcessCluster): readonly Place[] =>
   nodes.map(({ id, stompPort }) => ({ node: id, port: stompPort }));
 
@@ -47,9 +53,8 @@ function nodesOf(cluster: ProcessCluster): readonly SystemNode[] {
 }
 
 /** Does a node hold no messages? */
-async function hasNone({ adminPort }: ProcessNode): Promise<boolean> {
-  const metrics = fetch(`http://127.0.0.1:${adminPort}/metrics`, { signal: AbortSignal.timeout(5000) });
-  return metrics.then(
+async function hasNone(cluster: ProcessCluster, node: ProcessNode): Promise<boolean> {
+  return cluster.ask(node, '/metrics', { waitMs: 5000 }).then(
     async (answer) => /^lockstep_messages 0$/m.test(await answer.text()),
     () => false,
   );
@@ -60,6 +65,8 @@ export interface LockstepOptions {
   readonly edits?: readonly SourceEdit[];
   /** Each node's clock can be set. */
   readonly hasFakeClocks?: boolean;
+  /** Both brokers have host names, TLS, users and permissions. */
+  readonly secured?: boolean;
 }
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
@@ -68,7 +75,7 @@ const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
 
 /** Three nodes, and one of another broker behind a link. */
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
-  const { edits = [], hasFakeClocks = false } = options;
+  const { edits = [], hasFakeClocks = false, secured = false } = options;
   const faults = await mkdtemp(join(tmpdir(), 'chaos-faults-'));
   const launch = (id: string): Launch => {
     const directory = join(faults, id);
@@ -85,8 +92,8 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     };
   };
   const network = await Network.start([
-    { name: 'far', settings },
-    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, launch },
+    { name: 'far', settings, secured },
+    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, secured, launch },
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
@@ -96,7 +103,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     cluster,
     places: placesOf(cluster),
     linked: placesOf(far),
-    dialect: lockstepDialect,
+    dialect: dialectOf(cluster),
     exemptRules: new Set(),
     nodes: nodesOf(cluster),
     master: async () => {
@@ -111,7 +118,8 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     },
     // A message in flight over the link is stored at one end or both.
     isEmpty: async () => {
-      for (const node of [...cluster.nodes, ...far.nodes]) if (!(await hasNone(node))) return false;
+      for (const broker of [cluster, far])
+        for (const node of broker.nodes) if (!(await hasNone(broker, node))) return false;
       return true;
     },
     directory: cluster.directory,

@@ -10,6 +10,8 @@ export interface Place {
 export interface Dialect {
   /** Of CONNECT. */
   readonly connect: string;
+  /** The authority that clients trust, as PEM and as a file. Absent: they use no TLS. */
+  readonly tls?: { readonly ca: string; readonly caFile: string };
   /** Of SEND and SUBSCRIBE: what makes a queue as safe as the broker can. */
   readonly queue: string;
   /** Of SUBSCRIBE. */

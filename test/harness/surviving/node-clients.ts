@@ -2,6 +2,8 @@
 export interface NodeClientsOptions {
   readonly node: string;
   readonly port: number;
+  /** The authority for TLS, which only stompit's clients can use. */
+  readonly ca?: string | undefined;
   /** Queues are called `/queue/<name>-<mode>`. */
   readonly name: string;
   /** Time between two SENDs of one producer, milliseconds. */

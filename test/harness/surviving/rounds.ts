@@ -31,15 +31,9 @@ export async function lead(cluster: ProcessCluster, node: ProcessNode): Promise<
   await until(`node ${node.id} to be the master`, async () => {
     const master = await cluster.settled();
     if (master === node) return true;
-    await transferTo(master, node);
+    await cluster.ask(master, '/api/v1/transfer', { method: 'POST', body: { to: node.id } });
     return false;
   });
-}
-
-async function transferTo(master: ProcessNode, to: ProcessNode): Promise<boolean> {
-  const headers = { 'content-type': 'application/json' };
-  const url = `http://127.0.0.1:${master.adminPort}/api/v1/transfer`;
-  return (await fetch(url, { method: 'POST', headers, body: JSON.stringify({ to: to.id }) })).ok;
 }
 
 /** Returns the longest pause of a producer on the undisturbed nodes, in milliseconds. */

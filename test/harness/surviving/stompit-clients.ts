@@ -1,6 +1,7 @@
 import stompit from 'stompit';
 import type { Client, IncomingMessage, Transaction } from 'stompit';
 
+import { clientLogin } from '../secured-setup.ts';
 import type { ClientEvents } from './connected-client-checker.ts';
 import { queueOf } from './node-clients.ts';
 import type { NodeClients, NodeClientsOptions } from './node-clients.ts';
@@ -26,11 +27,11 @@ class Line {
   readonly client: Promise<Client>;
   mayEnd = false;
 
-  constructor(name: string, port: number, events: ClientEvents) {
+  constructor(name: string, { port, ca }: NodeClientsOptions, events: ClientEvents) {
     this.name = name;
-    const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': heartBeat };
+    const connectHeaders = { host: 'test', ...clientLogin, 'heart-beat': heartBeat };
     this.client = new Promise((resolve, reject) => {
-      stompit.connect({ host: '127.0.0.1', port, connectHeaders }, (error, client) => {
+      stompit.connect({ host: '127.0.0.1', port, connectHeaders, ssl: ca !== undefined, ca }, (error, client) => {
         if (error !== null) {
           reject(error);
           return;
@@ -252,7 +253,7 @@ export class StompitClients implements NodeClients {
   constructor(options: NodeClientsOptions, events: ClientEvents) {
     const shared = { ...options, events };
     const line = (kind: string): Line => {
-      const made = new Line(`${kind}.${options.node}`, options.port, events);
+      const made = new Line(`${kind}.${options.node}`, options, events);
       this.#lines.push(made);
       return made;
     };

@@ -36,7 +36,7 @@ export class SurvivingClients {
     this.nodes = at.map(({ id }) => id);
     this.#queues = modes.map((mode) => queueOf(name, mode));
     this.#clients = at.map(({ id, stompPort }) => {
-      const place = { node: id, port: stompPort, name, paceMs };
+      const place = { node: id, port: stompPort, ca: cluster.ca, name, paceMs };
       return library === 'stompit'
         ? new StompitClients(place, this.checker)
         : new ProgramClients(library satisfies ProgramLibrary, place, this.checker);
@@ -115,7 +115,7 @@ export class SurvivingClients {
     const running = this.#cluster.nodes.filter((node) => node.process !== null);
     const left: string[] = [];
     for (const node of running) {
-      const answer = await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/queues`);
+      const answer = await this.#cluster.ask(node, '/api/v1/queues');
       for (const { name, depth } of (await answer.json()) as readonly { name: string; depth: number }[])
         if (depth > 0 && this.#queues.includes(name)) left.push(`${depth} in ${name} at ${node.id}`);
     }
