@@ -64,7 +64,7 @@ const needsNames = options.nemesis?.includes('lookups') === true;
 if (needsNames && options.setup === 'plain') program.error('error: the fault `lookups` needs --setup secured');
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
 // The first build takes some time.
-if (names.includes('upgrade')) await buildReleased();
+const released = names.includes('upgrade') ? await buildReleased() : null;
 
 /** Fails now rather than after the first run. */
 function openResults(): ResultsFile {
@@ -122,9 +122,12 @@ function jobOf<S extends System>(
 
 function lockstepJob(seed: number): Job {
   const secured = options.setup === undefined ? needsNames || seed % 2 === 1 : options.setup === 'secured';
-  const start = async (): ReturnType<typeof startLockstep> =>
-    startLockstep({ hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured });
-  const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => secured || kind !== 'lookups'));
+  // A broker that has used the current feature level can't run the released version, so these runs begin with that.
+  const upgrades = released !== null && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
+  const setup = { hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured };
+  const start = async (): ReturnType<typeof startLockstep> => startLockstep(upgrades ? { ...setup, released } : setup);
+  const isPossible = (kind: string): boolean => (kind !== 'lookups' || secured) && (kind !== 'upgrade' || upgrades);
+  const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => isPossible(kind)));
   return jobOf(secured ? 'Lockstep, secured' : 'Lockstep', seed, start, possible);
 }
 

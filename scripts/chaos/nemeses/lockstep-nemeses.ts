@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { buildReleased, until } from '@lockstep/test/harness';
+import { until } from '@lockstep/test/harness';
 import type { ProcessCluster, ProcessNode } from '@lockstep/test/harness';
 
 import type { LockstepSystem } from '../systems/lockstep.ts';
@@ -91,18 +91,15 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
   },
   upgrade: async (arena) => {
     const { cluster } = arena.system;
-    const build = await buildReleased();
     const node = await pickProcess(arena);
-    const { launch } = node;
+    const { build, ...today } = node.launch;
+    // There is a way back only while another node holds the feature level down.
+    const released = cluster.nodes.find((other) => other !== node && other.launch.build !== undefined)?.launch.build;
+    const goesBack = build === undefined && released !== undefined && arena.random.chance(0.3);
     await cluster.kill(node, 'SIGTERM');
-    node.launch = { ...launch, build };
+    node.launch = goesBack ? { ...today, build: released } : today;
     cluster.revive(node);
-    await cluster.settled();
-    await pauseBetween(arena.random, 1000, 3000);
-    await cluster.kill(node, 'SIGTERM');
-    node.launch = launch;
-    cluster.revive(node);
-    return `${node.id} ran the released build`;
+    return `${node.id} starts with ${goesBack ? 'the released' : 'the current'} version`;
   },
   disk: async (arena) => {
     const node = await pickProcess(arena);

@@ -67,6 +67,8 @@ export interface LockstepOptions {
   readonly hasFakeClocks?: boolean;
   /** Both brokers have host names, TLS, users and permissions. */
   readonly secured?: boolean;
+  /** The program of a released version, with which the three nodes begin. */
+  readonly released?: string;
 }
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
@@ -75,7 +77,7 @@ const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
 
 /** Three nodes, and one of another broker behind a link. */
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
-  const { edits = [], hasFakeClocks = false, secured = false } = options;
+  const { edits = [], hasFakeClocks = false, secured = false, released } = options;
   const faults = await mkdtemp(join(tmpdir(), 'chaos-faults-'));
   const launch = (id: string): Launch => {
     const directory = join(faults, id);
@@ -87,6 +89,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
       ...{ FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1' },
     };
     return {
+      ...(released === undefined || !['a', 'b', 'c'].includes(id) ? {} : { build: released }),
       nodeOptions: ['--import', diskWorker, ...(edits.length > 0 ? nodeOptionsFor(edits) : [])],
       variables: { CHAOS_DISK: directory, ...(hasFakeClocks ? variables : {}) },
     };
@@ -104,7 +107,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     places: placesOf(cluster),
     linked: placesOf(far),
     dialect: dialectOf(cluster),
-    exemptRules: new Set(),
+    exemptRules: new Set(released === undefined ? [] : (['missed'] as const)),
     nodes: nodesOf(cluster),
     master: async () => {
       const statuses = await Promise.all(cluster.nodes.map(async (node) => cluster.status(node, 1000)));
