@@ -100,14 +100,16 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
+  // Released versions promise nothing to plain topic subscribers.
+  const features = new Set([...lockstepDialect.has].filter((one) => released === undefined || one !== 'topics'));
   const logs = cluster.nodes.map(({ data }) => new NodeLog(`${data}.log`));
   return {
     name: 'Lockstep',
     cluster,
     places: placesOf(cluster),
     linked: placesOf(far),
-    dialect: dialectOf(cluster),
-    exemptRules: new Set(released === undefined ? [] : (['missed'] as const)),
+    dialect: { ...dialectOf(cluster), has: features },
+    exemptRules: new Set(),
     nodes: nodesOf(cluster),
     master: async () => {
       const statuses = await Promise.all(cluster.nodes.map(async (node) => cluster.status(node, 1000)));
