@@ -15,6 +15,8 @@ import { WebSocketPings } from './web-socket-pings.ts';
 
 /** Twice the size of a socket read. Incomplete messages up to this size are not counted in the budget. */
 const UNCOUNTED_BYTES = 128 * 1024;
+/** The clients of small devices can't read fragmented messages. Larger messages are not copied to avoid fragments. */
+const UNFRAGMENTED_BYTES_MAX = 1024 * 1024;
 /** RFC 6455, §7.4.1. */
 const NORMAL = 1000;
 /** Close code "Try Again Later", registered with IANA. */
@@ -99,8 +101,11 @@ export class WebSocketConnection implements Connection {
     return this.writeMessage([chunk]);
   }
 
-  writeMessage(chunks: readonly Uint8Array[]): boolean {
+  writeMessage(parts: readonly Uint8Array[]): boolean {
     if (!this.#isOpen) return true;
+    let bytes = 0;
+    for (const part of parts) bytes += part.length;
+    const chunks = parts.length > 1 && bytes <= UNFRAGMENTED_BYTES_MAX ? [Buffer.concat(parts, bytes)] : parts;
     const binary = !this.#usesText || !chunks.every((chunk) => isUtf8(chunk));
     const last = chunks.length - 1;
     for (const [index, chunk] of chunks.entries()) this.#webSocket.send(chunk, { binary, fin: index === last });

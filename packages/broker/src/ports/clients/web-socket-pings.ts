@@ -5,6 +5,11 @@ import type { KeepAlive } from '../keep-alive.ts';
 
 /** Maximum time for the answer to a ping. */
 const PONG_MS = 4000;
+/**
+ * A silent peer is pinged after one to two intervals. Both must be well below the 60 s after which nginx and cloud load
+ * balancers close an idle connection.
+ */
+const INTERVAL_MS_MAX = 20_000;
 
 /**
  * Checks whether the peer of a WebSocket still responds. TCP probes only reach the next proxy, so WebSocket pings are
@@ -16,14 +21,18 @@ export class WebSocketPings {
   readonly #keepAlive: KeepAlive;
   readonly #timer: NodeJS.Timeout;
   #bytesRead = 0;
-  #isPinged = false;
+  #bytesWritten = 0;
+  /** Checks that must find the peer silent after a ping, so that it has `keepAlive` to answer. */
+  readonly #checksToAnswer: number;
+  #silentChecks = 0;
 
   constructor(webSocket: WebSocket, socket: Socket, keepAlive: KeepAlive) {
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#keepAlive = keepAlive;
     keepAlive.watch(socket);
-    this.#timer = setInterval(() => this.#check(), keepAlive.afterMs).unref();
+    this.#checksToAnswer = Math.ceil(keepAlive.afterMs / INTERVAL_MS_MAX);
+    this.#timer = setInterval(() => this.#check(), keepAlive.afterMs / this.#checksToAnswer).unref();
     webSocket.once('close', () => clearInterval(this.#timer));
   }
 
@@ -39,15 +48,17 @@ export class WebSocketPings {
   }
 
   /**
-   * Sends a ping after one silent interval, and closes the connection after two. A paused socket is not read, so its
-   * silence means nothing.
+   * Sends a ping after each interval in which either side was silent: nginx waits for bytes from the node. Closes the
+   * connection if the peer stays silent. A paused socket is not read, so its silence proves nothing.
    */
   #check(): void {
-    const { bytesRead } = this.#socket;
-    const isSilent = bytesRead === this.#bytesRead && !this.#webSocket.isPaused;
+    const { bytesRead, bytesWritten } = this.#socket;
+    const isSilent = bytesRead === this.#bytesRead;
+    const isIdle = bytesWritten === this.#bytesWritten;
     this.#bytesRead = bytesRead;
-    if (isSilent && this.#isPinged) return this.#webSocket.terminate();
-    this.#isPinged = isSilent;
-    if (isSilent && this.#webSocket.readyState === this.#webSocket.OPEN) this.#webSocket.ping();
+    this.#bytesWritten = bytesWritten;
+    this.#silentChecks = isSilent && !this.#webSocket.isPaused ? this.#silentChecks + 1 : 0;
+    if (this.#silentChecks > this.#checksToAnswer) return this.#webSocket.terminate();
+    if ((isSilent || isIdle) && this.#webSocket.readyState === this.#webSocket.OPEN) this.#webSocket.ping();
   }
 }

@@ -1,7 +1,9 @@
 import { once } from 'node:events';
+import { mock } from 'node:test';
 
 import t from 'tap';
 
+import { WebSocketPings } from '../../../src/ports/clients/web-socket-pings.ts';
 import { KeepAlive } from '../../../src/ports/keep-alive.ts';
 import { anyOrigin, openListener, webSocket } from './support.ts';
 
@@ -26,5 +28,26 @@ t.test('isAnswering is false for a client that does not answer pings', async (t)
     await once(client, 'open');
     const { connection } = await made.next();
     t.equal(await connection.isAnswering?.(), autoPong);
+  }
+});
+
+t.test('by default, a WebSocket gets pings well within the 60 s of proxies, also while it sends', async (t) => {
+  mock.timers.enable({ apis: ['setInterval'] });
+  t.teardown(() => mock.timers.reset());
+  for (const isSending of [false, true]) {
+    const socket = { bytesRead: 100, bytesWritten: 100 };
+    const events: string[] = [];
+    let seconds = 0;
+    const peer = {
+      ...{ once: () => {}, readyState: 1, OPEN: 1, isPaused: false },
+      ping: () => void events.push(`ping ${seconds}`),
+      terminate: () => void events.push(`closed ${seconds}`),
+    };
+    void new WebSocketPings(peer as never, socket as never, { afterMs: 60_000, watch: () => {} } as never);
+    while (seconds++ < 100) {
+      if (isSending) socket.bytesRead++;
+      mock.timers.tick(1000);
+    }
+    t.same(events, ['ping 40', 'ping 60', 'ping 80', isSending ? 'ping 100' : 'closed 100']);
   }
 });

@@ -44,6 +44,17 @@ t.test('STOMP frames can be split and joined in text messages, binary messages a
   t.equal(accepted.received, 'CONNECT\n\n\0SEND\n\n\0\n');
 });
 
+t.test('a small frame is sent in one piece', async (t) => {
+  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+  const client = webSocket(t, address);
+  const upgraded = once(client, 'upgrade') as Promise<[{ readonly socket: Socket }]>;
+  await once(client, 'open');
+  const [{ socket }] = await upgraded;
+  const data = once(socket, 'data') as Promise<[Buffer]>;
+  (await next()).connection.writeMessage!([Buffer.from('MESSAGE\n'), Buffer.from('\nx\0')]);
+  t.same([...(await data)[0].subarray(0, 2)], [0x81, 11], 'final text fragment of 11 bytes (RFC 6455, §5.2)');
+});
+
 t.test('a frame is sent as text if it is valid UTF-8, and otherwise as binary', async (t) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);
