@@ -371,3 +371,13 @@ t.test('a new master proposes nothing before the command that starts its masters
   t.same(replies(bench.do(send('p', '/queue/q', '2'))), ['p', 'p']);
   t.equal(bench.log.commands[before]!.bytes[1], 1);
 });
+
+t.test('an UNSUBSCRIBE is answered when its messages are ready again', async (t) => {
+  for (const destination of ['/queue/q', '/queue/q,/queue/other']) {
+    const bench = new Bench();
+    bench.do(subscribe('c', 1, destination), send('p', '/queue/q', '1'));
+    t.same(replies(bench.ask(unsubscribe('c', 1))), []);
+    t.same(replies(bench.rest()), ['c']);
+    t.match(bench.broker.status.queues(), [{ name: '/queue/q', depth: 1, unsettled: 0 }]);
+  }
+});

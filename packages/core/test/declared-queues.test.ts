@@ -1,6 +1,6 @@
 // Queues that a SUBSCRIBE declares, as RabbitMQ's clients do: exclusive, and auto-delete.
 import t from 'tap';
-import type { QueueDeclaration } from '../src/index.ts';
+import type { BrokerEffect, QueueDeclaration } from '../src/index.ts';
 import {
   Bench,
   deliveries,
@@ -11,6 +11,7 @@ import {
   settle,
   subscribe,
   tags,
+  turn,
   unsubscribe,
 } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
@@ -186,4 +187,45 @@ t.test('a node declares its clients’ exclusive queues again after its lease ha
   bench.do(end('a', 'lost'), end('b', 'lost'));
   t.same([depths(bench), bench.records.positions.size], [[], 0]);
   t.same(deliveries(bench.do(subscribe('c', 2, '/queue/m'), send('p', '/queue/m', '3'))), ['c/2 3']);
+});
+
+t.test('an exclusive queue goes to a waiting consumer when the lease of its owner’s node expires', async (t) => {
+  for (const isWanted of [true, false]) {
+    const bench = new Bench();
+    const { master, edge } = bench.broker;
+    bench.do(own('a'), declare('a', 1, '/queue/n', exclusive), send('p', '/queue/n', '1'));
+    edge.detach([]);
+    master.handleNodeDetached('local');
+    /** Applies the log, and returns the types of the master's messages to the other node. */
+    const toOther = (): string[] => {
+      const types: string[] = [];
+      for (let round = 0; round < 5; round++) {
+        for (const { position, bytes } of bench.log.commands.slice(bench.applied))
+          bench.broker.apply(position as never, bytes, bench.records, []);
+        bench.applied = bench.log.commands.length;
+        bench.broker.flush([], true);
+        types.push(...(master.takeMessages().get('other') ?? []).map(({ type }) => type));
+      }
+      return types;
+    };
+    master.handleNodeMessage('other', { type: 'open', run: 'r' });
+    toOther();
+    const { epoch } = bench.broker.replica.state.streams.get('other')!;
+    master.handleNodeMessage('other', { type: 'attach', epoch, attachedAt: 0, consumers: [], topics: [] });
+    const request = { consumer: 1, destination: '/queue/n', prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+    if (isWanted) master.handleNodeMessage('other', { type: 'subscribe', ...request, attributes: null, binding: null });
+    t.notOk(toOther().includes('subscribed'));
+    master.expireLease('local', false);
+    t.equal(toOther().includes('subscribed'), isWanted);
+    t.same(depths(bench), isWanted ? [] : ['/queue/n 1']);
+    // The owner's node returns.
+    master.handleNodeMessage('other', { type: 'unsubscribe', consumer: 1 });
+    const effects: BrokerEffect[] = [];
+    edge.attach(effects);
+    turn(bench.broker, 'local', effects, true);
+    t.equal(
+      effects.some(({ type }) => type === 'abandonSession'),
+      isWanted,
+    );
+  }
 });

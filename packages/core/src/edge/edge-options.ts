@@ -1,6 +1,8 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
+import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
+import type { TemporaryQueues } from '../state/temporary-queues.ts';
 import type { ProposalStream } from './proposal-stream.ts';
 import type { QueueCapacityOptions, QueueUsage } from './queue-capacity.ts';
 import type { QueueLookup, QueueSubscriptions } from './queue-subscriptions.ts';
@@ -20,7 +22,7 @@ export interface EdgeSessionsParts {
   readonly stream: ProposalStream;
   readonly consumers: QueueSubscriptions;
   readonly subscriptions: SessionSubscriptions;
-  readonly state: () => QueueLookup;
+  readonly state: () => EdgeState;
   /** True if the queue has a limit. Its messages go through the log, where the limit is enforced. */
   readonly isLimited: (queue: string) => boolean;
   /** Called when a session has ended. */
@@ -31,7 +33,8 @@ export interface EdgeSessionsParts {
 export interface EdgeState extends QueueLookup, QueueUsage {
   readonly queues: QueueLookup['queues'] & QueueUsage['queues'];
   /** Each node's proposal stream: its epoch, the process that opened it, and its last completed number. */
-  readonly streams: ReadonlyMap<string, { readonly epoch: number; readonly run: string; readonly number: number }>;
+  readonly streams: ReadonlyMap<string, Pick<ProposalStreamView, 'epoch' | 'run' | 'number' | 'leaseExpiredAt'>>;
+  readonly temporaryQueues: Pick<TemporaryQueues, 'hasOwner'>;
 }
 
 type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead'>;

@@ -1,8 +1,9 @@
 import type { SessionId } from '@lockstep/kernel';
+import { isExclusive } from '../model/destinations/declared-queue.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions, Bindings } from '../state/bindings.ts';
 import type { SessionKey } from '../stream/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
@@ -98,6 +99,14 @@ export class EdgeSession {
   setOwner(owner: string): void {
     this.owner = owner;
     this.#ownedAt = ++this.issued;
+  }
+
+  /** True if the session has declared an exclusive queue that has not been its own ever since that log position. */
+  hasLostExclusiveQueue(bindings: Pick<Bindings, 'get'>, since: number): boolean {
+    return [...(this.declared ?? [])].some(([queue, declared]) => {
+      const binding = bindings.get(queue);
+      return isExclusive(declared) && (binding?.notFrom !== this.owner || binding.position > since);
+    });
   }
 
   /** Size in bytes of the messages that wait for their turn. */

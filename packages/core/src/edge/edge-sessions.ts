@@ -109,7 +109,7 @@ export class EdgeSessions {
     while (outstanding.number <= through) {
       const { number, unit, session, token } = outstanding;
       outstanding.shift();
-      if (unit !== null) this.#completeUnit(number, unit, refusal === null, parts);
+      if (unit !== null) this.#completeUnit(number, unit, refusal === null, parts, effects);
       if (session === null) continue;
       session.applied++;
       if (refusal !== null) session.isRefused = true;
@@ -126,7 +126,7 @@ export class EdgeSessions {
     while (outstanding.number <= through) {
       const { number, unit, session } = outstanding;
       outstanding.shift();
-      if (unit !== null) this.#completeUnit(number, unit, false, []);
+      if (unit !== null) this.#completeUnit(number, unit, false, [], effects);
       if (session === null) continue;
       session.applied++;
       asked.add(session);
@@ -149,9 +149,17 @@ export class EdgeSessions {
     }
   }
 
-  /** Registers the owners of temporary queues again. Other nodes may have considered this node's clients gone. */
-  registerOwnersAgain(): void {
-    for (const { owner } of this.#sessions.values()) if (owner !== '') this.#stream.proposeOwner(null, 0, owner, true);
+  /**
+   * Other nodes may have considered this node's clients gone since that log position. Abandons the sessions that have
+   * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
+   */
+  handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
+    const { bindings, temporaryQueues } = this.#parts.state();
+    for (const session of this.#sessions.values()) {
+      if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(bindings, position))
+        this.#abandon(session, effects);
+      else if (session.owner !== '') this.#stream.proposeOwner(null, 0, session.owner, true);
+    }
   }
 
   /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
@@ -365,10 +373,17 @@ export class EdgeSessions {
     this.#closed.add(session.id);
   }
 
-  #completeUnit(number: number, unit: InFlightCommand, accepted: boolean, parts: readonly TransactionPart[]): void {
+  #completeUnit(
+    number: number,
+    unit: InFlightCommand,
+    accepted: boolean,
+    parts: readonly TransactionPart[],
+    effects: BrokerEffect[],
+  ): void {
     this.#stream.release(unit);
     if (unit instanceof InFlightSettlements || unit instanceof InFlightTransaction) {
-      this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state());
+      const onEnded = (consumer: QueueSubscription): void => this.answer(consumer, null, effects);
+      this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
     }
     if (!(unit instanceof InFlightTransaction)) return;
     if (!accepted) return returnToConsumers(unit.inMemory, this.#consumers);

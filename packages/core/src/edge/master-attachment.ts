@@ -222,7 +222,7 @@ export class MasterAttachment {
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
     if (leaseExpired) {
       consumers.expireLease();
-      sessions.registerOwnersAgain();
+      sessions.handleLeaseExpiry(this.#parts.state.streams.get(this.#options.node)?.leaseExpiredAt ?? 0, effects);
     }
     consumers.handleAttached(number);
     for (const request of this.#answeredByAttachment.splice(0)) answer(request, null, effects);
@@ -237,7 +237,8 @@ export class MasterAttachment {
     const consumer = consumers.get(message.consumer);
     if (consumer === undefined) return;
     if (message.type === 'unsubscribed') {
-      sessions.answer(consumer, null, effects);
+      // The receipt waits until the log has returned the client's messages.
+      if (consumer.outstanding.length === 0) sessions.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
       const isLost = message.refusal !== null && consumer.token === null;

@@ -193,13 +193,14 @@ export class QueueSubscriptions {
 
   /**
    * Completes the settlements of that number. `accepted` false: they were refused, and the client holds the messages as
-   * before.
+   * before. `onEnded` is called for subscriptions that have only waited for them.
    */
   completeSettlements(
     number: number,
     groups: readonly InFlightSettlementGroup[],
     accepted: boolean,
     queues: QueueLookup,
+    onEnded: (consumer: QueueSubscription) => void,
   ): void {
     for (const group of groups) {
       const consumer = this.#byKey.get(group.consumer);
@@ -210,7 +211,7 @@ export class QueueSubscriptions {
         this.#settledSinceAttach?.push({ number, consumer: group.consumer, positions: group.positions });
       if (!accepted) consumer.restore(group.positions, group.late);
       if (consumer.pendingEnd !== null) this.end(consumer, consumer.pendingEnd, queues);
-      this.#removeIfDone(consumer);
+      if (this.#removeIfDone(consumer)) onEnded(consumer);
     }
   }
 
@@ -357,7 +358,7 @@ export class QueueSubscriptions {
     this.#withSettlements.push(consumer);
   }
 
-  #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding, hasGatheredSettlements }: QueueSubscription): void {
-    if (hasLeft && isEndConfirmed && outstanding.length === 0 && !hasGatheredSettlements) this.#byKey.delete(key);
+  #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding, hasGatheredSettlements }: QueueSubscription): boolean {
+    return hasLeft && isEndConfirmed && outstanding.length === 0 && !hasGatheredSettlements && this.#byKey.delete(key);
   }
 }

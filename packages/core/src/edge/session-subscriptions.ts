@@ -295,7 +295,9 @@ export class SessionSubscriptions {
     const begun = consumers.find((consumer) => consumer.token !== null);
     const answered = consumers.length === 0 ? token : (begun?.token ?? null);
     if (begun !== undefined) begun.token = null;
-    if (consumers.length > 0) consumers.at(-1)!.token = token;
+    // The answer waits for the messages that this consumer returns.
+    const answering = consumers.findLast(({ unacknowledged }) => unacknowledged.length > 0) ?? consumers.at(-1);
+    if (answering !== undefined) answering.token = token;
     if (subscription.topic !== null) this.#leaveTopics(subscription.topic, null);
     this.#parts.multiQueue.end(subscription, how);
     this.#sendPatternInterest(subscription, null);

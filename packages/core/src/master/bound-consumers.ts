@@ -176,6 +176,10 @@ export class BoundConsumers {
     if (binding !== null && !declared.isDeclared(queue, binding))
       return this.#isBound(pending, { ...consumerRequest, binding });
     const answer = declared.isDeclared(queue, binding) ? declared.decide(queue, binding, pending.isReattached) : 'take';
+    if (answer === 'evict') {
+      declared.evict(queue);
+      return false;
+    }
     // The owner's node is back. It may be about to report that the owner has left, usually to make this very request.
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';

@@ -12,6 +12,7 @@ export interface DeclaredQueuesPorts {
   readonly isUsed: (queue: string) => boolean;
   /** The node is attached, and reports the disconnections of its clients. */
   readonly isAttached: (node: string) => boolean;
+  readonly hasLeaseExpired: (node: string) => boolean;
 }
 
 /** Queues deleted in one turn. */
@@ -40,11 +41,16 @@ export class DeclaredQueues {
 
   /**
    * Decides about a consumer. `bind`: the queue must be declared first. `wait`: the owner is changing, or its node is
-   * detached and its client may be the one that reconnects here. A refusal may be outdated soon, while a consumer
-   * leaves. `isAgain`: the consumer's node attached with it, and reports its owners afterwards.
+   * detached and its client may be the one that reconnects here. `evict`: the lease of that node has expired, so the
+   * owner must lose the queue first. A refusal may be outdated soon, while a consumer leaves. `isAgain`: the consumer's
+   * node attached with it, and reports its owners afterwards.
    */
-  decide(queue: string, request: BindingOptions | null, isAgain: boolean): 'take' | 'bind' | 'wait' | Refusal {
-    const { state, isAttached } = this.#ports;
+  decide(
+    queue: string,
+    request: BindingOptions | null,
+    isAgain: boolean,
+  ): 'take' | 'bind' | 'wait' | 'evict' | Refusal {
+    const { state, isAttached, hasLeaseExpired } = this.#ports;
     const { bindings, temporaryQueues: temporary } = state;
     const existing = bindings.get(queue);
     const wantsExclusive = request !== null && isExclusive(request);
@@ -55,7 +61,23 @@ export class DeclaredQueues {
     }
     if (!isExclusive(existing)) return wantsExclusive ? queueExists(queue) : 'take';
     if (wantsExclusive && existing.notFrom === request.notFrom) return 'take';
-    return isAttached(temporary.nodeOf(existing.notFrom)) ? queueLocked(queue) : 'wait';
+    const node = temporary.nodeOf(existing.notFrom);
+    if (isAttached(node)) return queueLocked(queue);
+    return hasLeaseExpired(node) ? 'evict' : 'wait';
+  }
+
+  /** Deletes an exclusive queue with its messages. The owner's node closes the connection when it returns. */
+  evict(queue: string): void {
+    const { state, changes } = this.#ports;
+    changes.unbind(state.bindings.get(queue)!);
+  }
+
+  /** True while an exclusive queue of one of the node's clients is being deleted. */
+  isDeletingAt(node: string): boolean {
+    const { state, changes } = this.#ports;
+    for (const { queue, notFrom } of state.bindings.exclusive)
+      if (changes.isInFlight(queue) && state.temporaryQueues.nodeOf(notFrom) === node) return true;
+    return false;
   }
 
   /** Ends a turn: deletes exclusive queues whose connections are gone. */

@@ -11,6 +11,8 @@ export class LeaseExpiry {
   readonly #requested = new Map<string, boolean>();
   /** Epochs of the streams whose lease expiry is in flight. */
   readonly #inFlight = new Set<number>();
+  /** Epochs of the streams whose lease has expired, and whose nodes have not attached since. */
+  readonly #expired = new Set<number>();
 
   constructor(state: ReplicatedState, proposer: Proposer) {
     this.#state = state;
@@ -24,6 +26,15 @@ export class LeaseExpiry {
   /** The node is attached again. */
   cancel(node: string): void {
     this.#requested.delete(node);
+    this.#expired.delete(this.#epochOf(node));
+  }
+
+  hasExpired(node: string): boolean {
+    return this.#expired.has(this.#epochOf(node));
+  }
+
+  #epochOf(node: string): number {
+    return this.#state.streams.get(node)?.epoch ?? 0;
   }
 
   isInFlight(epoch: number): boolean {
@@ -32,7 +43,7 @@ export class LeaseExpiry {
 
   /** The expiry was applied. */
   handleApplied(epoch: number): void {
-    this.#inFlight.delete(epoch);
+    if (this.#inFlight.delete(epoch)) this.#expired.add(epoch);
   }
 
   propose(): void {

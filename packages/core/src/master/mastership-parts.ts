@@ -94,10 +94,12 @@ export function createMastershipParts(
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
     ...{ topicDispatcher, connections, advisories },
   };
+  const leaseExpiry = new LeaseExpiry(state, proposer);
   const topicBacklogs = new TopicBacklogs({
     ...shared,
     awaitedFor: (queue) => attachments.findAwaitedFor(queue),
     isAttached: (name) => (byNode.get(name)?.attachedNode ?? null) !== null,
+    hasLeaseExpired: (name) => leaseExpiry.hasExpired(name),
     subscribe: (attachedNode, request) => attachments.subscribe(attachedNode, request),
     idleFromMs: () => timekeeping.idleFromMs,
   });
@@ -115,7 +117,7 @@ export function createMastershipParts(
       consumersOf: (destination) => dispatcher.consumersOf(destination),
       removeClaim: ({ receiver, key }) => attachments.unsubscribe(receiver as AttachedNode, key),
     }),
-    leaseExpiry: new LeaseExpiry(state, proposer),
+    leaseExpiry,
     sendLimits: new SendLimits(options, connections),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
     queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, memory, topicBacklogs.changes, starts),

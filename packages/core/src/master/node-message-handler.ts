@@ -134,6 +134,8 @@ export class NodeMessageHandler {
     const { epoch, topics } = message;
     // The node has applied more than its master, or its lease expiry is in flight, which decides what it holds.
     if (epoch > this.#parts.state.applied || this.#parts.leaseExpiry.isInFlight(epoch)) return 'later';
+    // The node learns from the applied log which exclusive queues its clients have lost.
+    if (this.#parts.topicBacklogs.declared.isDeletingAt(connection.node)) return 'later';
     this.#parts.topicDispatcher.removeNode(connection);
     this.#parts.topicBacklogs.consumers.dropRequests(connection);
     connection.lastAttachedNode?.detach();

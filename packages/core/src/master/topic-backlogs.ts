@@ -38,6 +38,7 @@ export interface TopicBacklogsParts {
   /** Nodes that may have consumers of the queue and have yet to attach. */
   readonly awaitedFor: (queue: string) => readonly string[];
   readonly isAttached: (node: string) => boolean;
+  readonly hasLeaseExpired: (node: string) => boolean;
   /** See `BoundConsumersParts`. */
   readonly subscribe: (attachedNode: AttachedNode, consumerRequest: ConsumerRequest) => void;
 }
@@ -48,9 +49,9 @@ export class TopicBacklogs {
   readonly router: TopicRouter;
   readonly receiver: TopicReceiver;
   readonly consumers: BoundConsumers;
+  readonly declared: DeclaredQueues;
   readonly #retention: TopicRetention;
   readonly #idle: IdleBindingExpiry;
-  readonly #declared: DeclaredQueues;
 
   constructor(parts: TopicBacklogsParts) {
     const { state, names, options, proposer, timers, now, dispatcher, settlements, limits, topicDispatcher, memory } =
@@ -76,9 +77,10 @@ export class TopicBacklogs {
     );
     const isUsed = (queue: string): boolean =>
       dispatcher.countConsumers(queue).consumers > 0 || parts.awaitedFor(queue).length > 0;
-    this.#declared = new DeclaredQueues({ state, changes, isUsed, isAttached: parts.isAttached });
+    const { isAttached, hasLeaseExpired } = parts;
+    this.declared = new DeclaredQueues({ state, changes, isUsed, isAttached, hasLeaseExpired });
     this.consumers = new BoundConsumers({
-      declared: this.#declared,
+      declared: this.declared,
       findBinding: (queue) => state.bindings.get(queue),
       changes,
       countConsumers: (queue) => dispatcher.countConsumers(queue).consumers,
@@ -95,7 +97,7 @@ export class TopicBacklogs {
     this.receiver.flush();
     this.#retention.flush();
     this.changes.flush();
-    this.#declared.flush();
+    this.declared.flush();
     this.consumers.flush();
     this.#idle.scheduleCheck();
   }
