@@ -66,7 +66,7 @@ export const faults: readonly {
   { name: 'a header block that is too large', bytes: `SEND\nx:${'y'.repeat(100_000)}\n\n\0`, error: /65536 bytes/ },
   { name: 'too many headers', bytes: `SEND\n${'a:b\n'.repeat(2000)}\n\0`, error: /1000/ },
   { name: 'a command line without an end', bytes: 'A'.repeat(1_000_000), error: /unknown command A/ },
-  { name: 'UNSUBSCRIBE without a subscription', bytes: 'UNSUBSCRIBE\nid:5\n\n\0', error: /no subscription/ },
+  { name: 'UNSUBSCRIBE without an id', bytes: 'UNSUBSCRIBE\n\n\0', error: /missing header id/ },
   {
     name: 'a repeated subscription id',
     bytes: 'SUBSCRIBE\nid:1\ndestination:/queue/s\n\n\0SUBSCRIBE\nid:1\ndestination:/queue/s\n\n\0',

@@ -239,6 +239,17 @@ t.test('a policy can drop messages of a slow topic subscriber, which is reported
   }
 });
 
+t.test('a topic subscriber with a limit of pending messages gets the newest ones, and stays', async (t) => {
+  for (const topicBacklogBytesMax of [1e6, 14]) {
+    const bench = new Bench({ topicBacklogBytesMax });
+    const options = { browser: false, noLocal: false, retroactive: false, durableName: null, pendingMessagesMax: 2 };
+    bench.do({ ...subscribe('slow', 1, '/topic/t', 1), options } as UnsentRequest);
+    const effects = bench.do(...['1', '2', '3', '4', '5', '6'].map((body) => send('p', '/topic/t', body)));
+    for (let tag = 1; tag < 4; tag++) effects.push(...bench.do(settle('slow', 1, 'ack', [tag])));
+    t.same(deliveries(effects), ['slow/1 1', 'slow/1 5', 'slow/1 6']);
+  }
+});
+
 t.test('a requeued topic message is redelivered before waiting ones', async (t) => {
   const bench = new Bench(everywhere({ maxDeliveries: 3 }));
   bench.do(subscribe('a', 1, '/topic/t', 1), subscribe('b', 1, '/topic/t'));

@@ -1,4 +1,6 @@
 // Each alias of a header has the same effect as its first name, and the effect can be seen. A new header or alias needs a sample here.
+import { crc32 } from 'node:zlib';
+
 import t from 'tap';
 import { clientFrames } from '../src/headers/reference.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from '../src/headers/send-headers.ts';
@@ -27,6 +29,7 @@ const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   isExclusiveQueue: ['true'],
   isNoLocal: ['true', topic],
   isRetroactive: ['true', topic],
+  pendingMessagesMax: ['5', topic],
   ackTimeoutMs: ['5'],
   maxDeliveries: ['5'],
   redeliveryDelayMs: ['5'],
@@ -56,6 +59,7 @@ const send: Samples<typeof sendHeaders & typeof groupHeaders & typeof routingHea
   group: ['g'],
   groupSequence: ['-1', { JMSXGroupID: 'g' }],
   duplicateId: ['d'],
+  copyOf: [`1-q-${crc32('d').toString(36)}`, { 'duplicate-id': 'd' }],
   routing: ['MULTICAST', { destination: 'a' }],
 };
 

@@ -116,6 +116,62 @@ const behaviours: readonly Behaviour[] = [
     'ActiveMQ does not know the headers.',
   ),
   durableWith(
+    'topic-queue-name-kept',
+    '`x-queue-name` and `auto-delete:false`',
+    { 'x-queue-name': 'kept', 'auto-delete': 'false' },
+    'ActiveMQ does not know the headers.',
+  ),
+  {
+    id: 'pending-message-limit',
+    description:
+      'Topic messages that arrive with `activemq.maximumPendingMessageLimit:2` and a prefetch window of 1, if the client acknowledges only after `1` to `6` were sent',
+    observe: async (context) => {
+      const [client, sender] = [await context.client(), await context.client()];
+      const window = { 'activemq.prefetchSize': 1, 'prefetch-count': 1, ack: 'client-individual' };
+      await client.subscribe(context.topic(), { ...window, 'activemq.maximumPendingMessageLimit': 2 });
+      for (const body of ['1', '2', '3', '4', '5', '6']) await sender.send(context.topic(), body);
+      const bodies: string[] = [];
+      while (bodies.at(-1) !== '6') {
+        const { body, headers } = await client.message();
+        bodies.push(body.toString());
+        client.say('ACK', { id: headers['ack']! });
+      }
+      return bodies.join(', ');
+    },
+    note: `${activeMqHeader} ActiveMQ needs a policy for the topic.`,
+  },
+  {
+    id: 'duplicate-id-sent-back',
+    description:
+      'Messages that arrive if the first one has a `duplicate-id`, and the consumer twice sends it back with all its headers',
+    observe: async (context) => {
+      const client = await context.client();
+      await client.subscribe(context.queue());
+      await client.send(context.queue(), '1', { 'duplicate-id': context.name('d') });
+      for (let round = 0; round < 2; round++) {
+        // RabbitMQ refuses a SEND with a message-id.
+        const { 'message-id': _, ...headers } = (await client.message()).headers;
+        await client.send(context.queue(), '1', headers);
+      }
+      await client.message();
+      return String(client.raw.count('MESSAGE'));
+    },
+  },
+  {
+    id: 'direct-exchange-wildcard',
+    description:
+      'Messages for a subscriber of `/exchange/amq.direct/K.*` after SENDs of `1` to `…/K.a` and of `2` to `…/K.*`',
+    observe: async (context) => {
+      const client = await context.client();
+      const prefix = `/exchange/amq.direct/${context.name('k')}`;
+      await client.subscribe(`${prefix}.*`);
+      await client.send(`${prefix}.a`, '1');
+      await client.send(`${prefix}.*`, '2');
+      return listBodies(await client.messages(2));
+    },
+    note: 'ActiveMQ has no exchanges, and reads the name as a pattern of queues.',
+  },
+  durableWith(
     'durable-letter-case',
     '`durable:True` and `auto-delete:False`',
     { durable: 'True', 'auto-delete': 'False' },

@@ -71,7 +71,9 @@ export const errorSection: Section = {
       },
       { note: 'ACK and UNSUBSCRIBE could not distinguish two subscriptions with the same `id`.' },
     ),
-    invalidFrame('unsubscribe-unknown', 'UNSUBSCRIBE with an unknown `id`', 'UNSUBSCRIBE', () => ({ id: 'none' })),
+    invalidFrame('unsubscribe-unknown', 'UNSUBSCRIBE with an unknown `id`', 'UNSUBSCRIBE', () => ({ id: 'none' }), {
+      note: "Spring's relay sends such frames, and an ERROR would close the connection.",
+    }),
     invalidFrame('ack-unknown', 'ACK with an unknown `id`', 'ACK', () => ({ id: 'none' })),
     invalidFrame('ack-without-id', 'ACK 1.2 without `id`', 'ACK', () => ({})),
     invalidFrame('nack-unknown', 'NACK with an unknown `id`', 'NACK', () => ({ id: 'none' })),

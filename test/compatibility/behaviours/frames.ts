@@ -122,7 +122,6 @@ export const headerSection: Section = {
       id: 'header-bare-colon',
       description: 'Header line in MESSAGE 1.2 after a SEND 1.2 with `k:a:b`',
       observe: async (context) => receivedLines(context, 'k', { k: 'a:b' }),
-      note: 'The sender should have escaped the colon. Lockstep forwards the line unchanged.',
     },
     {
       id: 'header-without-colon',

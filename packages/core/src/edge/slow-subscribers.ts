@@ -21,9 +21,12 @@ export class SlowSubscribers {
     if (behind.length === 0) return behind;
     const { policyOf, topicBacklogBytesMax: bytesMax } = this.#options;
     return behind.filter((consumer) => {
-      if (consumer.isGone || consumer.backlogBytes <= bytesMax) return false;
+      const { pendingMessagesMax: messagesMax } = consumer;
+      if (consumer.isGone || (consumer.backlogBytes <= bytesMax && consumer.backlogMessages <= messagesMax))
+        return false;
       const { session, subscription, destination, droppedMessages: before, backlogBytes: waitingBytes } = consumer;
-      const { whenSlow } = policyOf(destination);
+      // A subscriber with a limit of its own has asked for the newest messages.
+      const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';
       if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
       const { droppedMessages } = consumer;
       // Reports the first drop, and then each doubling of the number of dropped messages.

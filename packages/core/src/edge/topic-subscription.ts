@@ -74,6 +74,8 @@ export class TopicSubscription {
   /** The number of this node's last topic message before the subscription began. It receives only later ones. */
   readonly after: number;
   readonly filter: TopicFilter | null;
+  /** See `SubscriptionOptions.pendingMessagesMax`; Infinity: no limit. */
+  readonly pendingMessagesMax: number;
   /** Session whose messages the subscription excludes; 0: none. */
   readonly #notFrom: SessionKey;
   readonly #window: PrefetchWindow;
@@ -107,6 +109,7 @@ export class TopicSubscription {
     this.subscription = consumerOptions.subscription;
     this.destination = consumerOptions.destination;
     this.after = after;
+    this.pendingMessagesMax = consumerOptions.options?.pendingMessagesMax ?? Infinity;
     this.#deliveriesMax = consumerOptions.attributes?.maxDeliveries ?? null;
     this.#window = new PrefetchWindow(consumerOptions.prefetchMessages, consumerOptions.prefetchBytes);
   }
@@ -159,9 +162,9 @@ export class TopicSubscription {
     return this.filter === null || this.filter.matches(message, round);
   }
 
-  /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes remain. */
+  /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes and `pendingMessagesMax` remain. */
   drop(which: 'oldest' | 'newest', bytesMax: number): void {
-    while (this.#backlogBytes > bytesMax) {
+    while (this.#backlogBytes > bytesMax || this.#backlog.size > this.pendingMessagesMax) {
       this.#backlogBytes -= messageBytes((which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!);
       this.#dropped++;
     }

@@ -17,6 +17,8 @@ export interface Message {
   readonly volatileId: string | null;
   /** The destination to which it was sent; for a dead letter the queue that contains it. */
   readonly destination: string;
+  /** The queue that contains it; absent: it is not in the log, or goes to a topic's plain subscribers. */
+  readonly queue?: string;
   /** When the master accepted the message, wall clock, milliseconds since the epoch. */
   readonly timestampMs: number;
   readonly envelope: number;

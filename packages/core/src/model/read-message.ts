@@ -17,6 +17,7 @@ const letterT = 't'.charCodeAt(0);
 class StoredMessage implements Message {
   readonly position: LogPosition;
   readonly destination: string;
+  readonly queue: string;
   readonly deadLetter: DeadLetter | null;
   readonly timestampMs: number;
   readonly envelope: number;
@@ -28,6 +29,7 @@ class StoredMessage implements Message {
 
   constructor({ position, destination, deadLetter }: MessageReference, record: Uint8Array) {
     this.position = position;
+    this.queue = destination;
     input.start(record);
     assert(input.byte() === commandVersion, `the record at ${position} is of an unknown version`);
     const type = innerType(input.byte(), input);

@@ -36,6 +36,8 @@ export interface SubscriptionOptions {
   readonly retroactive: boolean;
   /** Topics: name of the durable subscription, unique in the logical broker; null: the subscription is not durable. */
   readonly durableName: string | null;
+  /** Topics: older messages are dropped if more than this number wait behind the window. Absent: no such limit. */
+  readonly pendingMessagesMax?: number;
   /**
    * Declares the queue. For an exclusive queue, the session must have sent `own` before. Absent: the queue is not
    * declared.

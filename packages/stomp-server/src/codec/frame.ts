@@ -16,6 +16,8 @@ export interface FrameHead {
   readonly end: number;
   readonly hasBackslash: boolean;
   readonly hasCarriageReturn: boolean;
+  /** An unescaped one. */
+  readonly hasColonInValue: boolean;
 }
 
 /**

@@ -22,6 +22,7 @@ export class HeadScanner {
   lines: number[] = [];
   hasBackslash = false;
   hasCarriageReturn = false;
+  hasColonInValue = false;
   /** Valid after a complete scan: the body starts at `bodyStart`, the header lines end at `end`. */
   end = 0;
   bodyStart = 0;
@@ -43,6 +44,7 @@ export class HeadScanner {
     this.lines = [];
     this.hasBackslash = false;
     this.hasCarriageReturn = false;
+    this.hasColonInValue = false;
     this.error = null;
     this.#at = at;
     this.#lineStart = at;
@@ -66,6 +68,7 @@ export class HeadScanner {
       if (byte > BACKSLASH || (byte > CR && byte < COLON)) continue;
       if (byte === COLON) {
         if (colon < 0) colon = at - base;
+        else this.hasColonInValue = true;
       } else if (byte === LF) {
         const lineEnd = at > lineStart && bytes[at - 1] === CR ? at - 1 : at;
         if (lineEnd === lineStart) {

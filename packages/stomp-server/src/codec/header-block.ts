@@ -36,6 +36,19 @@ export class HeaderNameSet {
  * view of the frame's bytes where possible: copy it if it outlives the turn.
  */
 export function stripHeaders(frame: Frame, dropped: HeaderNameSet): Uint8Array {
+  const block = keptLines(frame, dropped);
+  return frame.head.hasColonInValue && frame.version !== '1.0' ? escapeColons(block) : block;
+}
+
+/** Escapes the colons that a sender has left in values, because strict receivers cut a value there. */
+function escapeColons(block: Uint8Array): Uint8Array {
+  // Latin-1 keeps every octet, also of invalid UTF-8.
+  const text = asBuffer(block).toString('latin1');
+  const escaped = text.replace(/:([^\n]*)/g, (_, value: string) => `:${value.replaceAll(':', '\\c')}`);
+  return escaped.length === text.length ? block : Buffer.from(escaped, 'latin1');
+}
+
+function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
   const { bytes, base, lines, start, end, hasCarriageReturn } = frame.head;
   let kept: number[] | null = hasCarriageReturn ? [] : null;
   for (let i = 0; i < lines.length; i += 3) {

@@ -57,7 +57,7 @@ export const subscribeFrame: readonly HeaderRule<unknown>[] = [
 ];
 
 export const unsubscribeFrame: readonly HeaderRule<unknown>[] = [
-  documented('id', 'text', 'The subscription that ends.'),
+  documented('id', 'text', 'The subscription that ends. An unknown `id` has no effect.'),
   documented('destination', 'a name', 'STOMP 1.0: identifies the subscription instead of `id`.'),
   receipt,
 ];
@@ -98,6 +98,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['dead-letter-reason', 'Dead letters only: why the message became one.'],
       ['original-destination', "Dead letters and messages in a virtual topic's queue: where the message was sent."],
       ['scheduledJobId', 'Repeated messages only: identifies the job for `AMQ_SCHEDULER_ACTION:REMOVE`.'],
+      [
+        'lockstep-copy-of',
+        'Messages with a `duplicate-id` only: lets a client send the message again with the same headers.',
+      ],
       ['browser', '`end`: there are no more messages to browse.'],
     ],
   ],

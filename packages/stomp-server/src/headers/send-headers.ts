@@ -27,6 +27,7 @@ export interface SendHeaders {
   readonly cron: string;
   readonly group: string;
   readonly duplicateId: string;
+  readonly copyOf: string;
 }
 
 /** The headers of a SEND that the broker interprets. */
@@ -84,6 +85,12 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     textType(255),
     '',
     'Of several messages with the same value to the same destination, only the first is accepted. A majority of the nodes stores a message with this header, also to a topic and with `persistent:false`.',
+  ),
+  copyOf: headerRule(
+    'lockstep-copy-of',
+    textType(255),
+    '',
+    'Copied from a MESSAGE together with its `duplicate-id`: the SEND is a [new message](../clients/queues.md#send-a-received-message-again), and no duplicate of the received one. Not forwarded.',
   ),
 };
 

@@ -41,7 +41,7 @@ export const durableHeaders: HeaderTable<DurableHeaders> = {
   queueName: optionalHeader(
     'x-queue-name',
     textType(),
-    "RabbitMQ: for a topic, the name of a queue that receives the topic's messages. All consumers that name it share them. Without `durable:true` and `auto-delete:false` it is deleted with its last consumer.",
+    "RabbitMQ: for a topic, the name of a queue that receives the topic's messages. All consumers that name it share them. Without `auto-delete:false` it is deleted with its last consumer.",
   ),
   isDurable: headerRule(
     'durable',
@@ -58,7 +58,7 @@ export const durableHeaders: HeaderTable<DurableHeaders> = {
   isDeletedWhenUnused: optionalHeader(
     'auto-delete',
     booleanType,
-    'For a topic, `false` with `durable:true`: a durable subscription. RabbitMQ: `true` for `/queue/NAME` deletes the queue with its last consumer: see [exclusive and auto-delete queues](../clients/queues.md#exclusive-and-auto-delete-queues).',
+    'For a topic, `false` with `durable:true` or `x-queue-name`: a durable subscription. RabbitMQ: `true` for `/queue/NAME` deletes the queue with its last consumer: see [exclusive and auto-delete queues](../clients/queues.md#exclusive-and-auto-delete-queues).',
   ),
 };
 
@@ -72,6 +72,7 @@ export interface SubscribeHeaders {
   readonly isExclusiveQueue: boolean;
   readonly isNoLocal: boolean;
   readonly isRetroactive: boolean;
+  readonly pendingMessagesMax: number;
   readonly ackTimeoutMs: number;
   readonly maxDeliveries: number | null;
   readonly redeliveryDelayMs: number | null;
@@ -133,6 +134,12 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     booleanType,
     false,
     'For a topic that retains messages: receive the retained messages first.',
+  ),
+  pendingMessagesMax: headerRule(
+    'activemq.maximumPendingMessageLimit',
+    integerType(-INT_MAX, INT_MAX),
+    0,
+    'For a topic subscription that is not durable: only the newest messages, up to this number, wait behind the unacknowledged ones; older ones are dropped. 0 or less: the policy `slowSubscriber` of the topic applies.',
   ),
   ackTimeoutMs: headerRule(
     'ack-timeout',

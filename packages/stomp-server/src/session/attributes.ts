@@ -1,6 +1,7 @@
 import { noAttributes, persistentAttributes } from '@lockstep/core';
 import { readHeaders } from '../headers/header-rule.ts';
 import { groupHeaders, sendHeaders } from '../headers/send-headers.ts';
+import { duplicateKeyOf } from './duplicate-id.ts';
 import { toSchedule } from './schedule.ts';
 import type { MessageAttributes } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
@@ -12,7 +13,8 @@ export function readSendAttributes(frame: Frame): MessageAttributes | null | Fra
   if ('message' in headers) return headers;
   const schedule = toSchedule(headers);
   if (schedule !== null && 'message' in schedule) return schedule;
-  const { isPersistent, priority, expiresAtMs, group, duplicateId } = headers;
+  const { isPersistent, priority, expiresAtMs, group } = headers;
+  const duplicateId = duplicateKeyOf(headers, frame);
   // Without a group, the sequence number is an ordinary header.
   const groupValues = group === '' ? { groupSequence: 0 } : readHeaders(frame, groupHeaders);
   if ('message' in groupValues) return groupValues;

@@ -65,7 +65,9 @@ export function resolveDestination(
 function convertExchange(text: string): string {
   const [, exchange, key = ''] = /^\/exchange\/amq\.(direct|fanout)(?:\/(.*))?$/s.exec(text) ?? [];
   if (exchange === undefined) return text;
-  return exchange === 'fanout' || key === '' ? `/topic/amq.${exchange}` : `/topic/amq.direct.${key}`;
+  if (exchange === 'fanout' || key === '') return `/topic/amq.${exchange}`;
+  // A direct exchange has no wildcards. Levels that already have the escaped form get one more `_`, to stay distinct.
+  return `/topic/amq.direct.${key.replace(/(?<=^|\.)_*[*#>](?=\.|$)/g, '_$&')}`;
 }
 
 function checkName(command: string, written: string, name: string): FrameError | null {

@@ -22,11 +22,12 @@ const NAME_LENGTH_MAX = 255;
  */
 export function toDurableName(
   source: HeaderSource,
-  { subscriptionName, queueName, isDurable, isPersistent, isDeletedWhenUnused }: DurableHeaders,
+  asked: DurableHeaders & { readonly isExclusiveQueue?: boolean },
   clientId: string | null,
   topic: string | undefined,
 ): string | null | FrameError {
   const { command } = source;
+  const { subscriptionName, queueName, isDurable, isPersistent, isDeletedWhenUnused } = asked;
   if (subscriptionName !== null) {
     if (clientId !== null) return durableName(clientId, subscriptionName);
     return {
@@ -39,7 +40,9 @@ export function toDurableName(
     (isDurable || isPersistent) && (command === 'UNSUBSCRIBE' || isDeletedWhenUnused === false);
   if (topic === undefined) return null;
   if (queueName !== null && (isDurableRequested || command === 'SUBSCRIBE')) {
-    const kind = isDurableRequested ? NAMED_QUEUE : AUTO_DELETE_QUEUE;
+    // Without `durable`, an exclusive queue must not outlive its connection.
+    const isKept = isDurableRequested || (isDeletedWhenUnused === false && asked.isExclusiveQueue !== true);
+    const kind = isKept ? NAMED_QUEUE : AUTO_DELETE_QUEUE;
     return joinName(kind, `${queueName}.${nameOfTopic(topic)}`);
   }
   if (!isDurableRequested) return null;

@@ -1,5 +1,6 @@
 import { defaultPriority } from '@lockstep/core';
 import { transcodeHeaderBlock } from '../codec/index.ts';
+import { copyOfHeader } from './duplicate-id.ts';
 import type { Effect } from '@lockstep/core';
 import type { Frame, FrameWriter, StompVersion } from '../codec/index.ts';
 import type { Subscription } from './subscription.ts';
@@ -77,7 +78,10 @@ export function writeMessageFrame(
     writer.header('dead-letter-reason', message.deadLetter.reason);
     writer.header('original-destination', message.deadLetter.originalDestination);
   } else if (message.topic) writer.header('original-destination', message.topic);
-  writer.headerBlock(transcodeHeaderBlock(message.headerBlock, versionOf(message.envelope), version));
+  const sentVersion = versionOf(message.envelope);
+  const copyOf = message.attributes === null && job === 0 ? null : copyOfHeader(message, messageId, sentVersion);
+  if (copyOf !== null) writer.header('lockstep-copy-of', copyOf);
+  writer.headerBlock(transcodeHeaderBlock(message.headerBlock, sentVersion, version));
   writer.end(message.body);
 }
 

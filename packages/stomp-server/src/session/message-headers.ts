@@ -17,7 +17,8 @@ export function messageHeaders(
   deliveryCount: number,
 ): readonly (readonly [name: string, value: string])[] {
   const { position, volatileId, destination, timestampMs, envelope, headerBlock, attributes, deadLetter } = message;
-  const head = { position, volatileId, destination, timestampMs, envelope, headerBlock, attributes, deadLetter };
+  const { queue = destination } = message;
+  const head = { position, volatileId, destination, queue, timestampMs, envelope, headerBlock, attributes, deadLetter };
   const writer = new FrameWriter();
   writer.version = version;
   const delivery = { type: 'deliver', session: '' as SessionId, subscription: 0, tag: 0 } as const;

@@ -122,8 +122,8 @@ export class SubscribeHandler {
     }
     if (durableName !== null) return durableName;
     if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', this.#context.version);
-    if (subscription === undefined)
-      return { message: `UNSUBSCRIBE: no subscription ${quoteForError(id)} on this connection` };
+    // Spring's relay passes on the UNSUBSCRIBE frames of destinations that it serves itself.
+    if (subscription === undefined) return this.#context.writeReceiptInOrder(frame);
     this.#endSubscription(subscription, frame.header('receipt'));
     return null;
   }

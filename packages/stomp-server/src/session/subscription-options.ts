@@ -4,11 +4,11 @@ import type { QueueDeclaration, SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeHeaders } from '../headers/subscribe-headers.ts';
 import type { FrameError } from './frame-error.ts';
 
-type OptionHeaders = Pick<SubscribeHeaders, 'isBrowser' | 'isNoLocal' | 'isRetroactive'>;
+type OptionHeaders = Pick<SubscribeHeaders, 'isBrowser' | 'isNoLocal' | 'isRetroactive' | 'pendingMessagesMax'>;
 
 /** Options beyond a plain subscription to the canonical destination; null if there are none. */
 export function toSubscriptionOptions(
-  { isBrowser: browser, isNoLocal: noLocal, isRetroactive }: OptionHeaders,
+  { isBrowser: browser, isNoLocal: noLocal, isRetroactive, pendingMessagesMax }: OptionHeaders,
   durableName: string | null,
   declares: QueueDeclaration | null,
   destination: string,
@@ -16,7 +16,8 @@ export function toSubscriptionOptions(
   const parts = splitComposite(destination);
   const topic = parts.find(isTopicSubscription);
   const retroactive = isRetroactive && parts.some(isNamedTopic);
-  if (!browser && !noLocal && !retroactive && durableName === null && declares === null) return null;
+  const isLimited = pendingMessagesMax > 0 && topic !== undefined && durableName === null;
+  if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;
   if (browser && topic !== undefined) {
     return {
       message: `SUBSCRIBE: browser:true, but ${quoteForError(topic)} is a topic`,
@@ -28,7 +29,7 @@ export function toSubscriptionOptions(
     const message = `SUBSCRIBE: no-local:true, but ${quoteForError(queue)} is a queue`;
     return { message, hint: 'no-local applies to topics only.' };
   }
-  const asked = { browser, noLocal, retroactive, durableName };
+  const asked = { browser, noLocal, retroactive, durableName, ...(isLimited && { pendingMessagesMax }) };
   return refuseDurable(durableName, destination) ?? (declares === null ? asked : { ...asked, declares });
 }
 

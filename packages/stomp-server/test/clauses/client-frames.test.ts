@@ -190,9 +190,9 @@ t.test('UNSUBSCRIBE ends a subscription by id, or by destination in 1.0, and sto
   }
 });
 
-t.test('an UNSUBSCRIBE with an unknown id is answered with an ERROR', async (t) => {
+t.test('an UNSUBSCRIBE with an unknown id has no effect', async (t) => {
   for (const version of versions) {
-    t.equal(await refusal(t, version, 'UNSUBSCRIBE\nid:x\n\n\0'), 'UNSUBSCRIBE: no subscription x on this connection');
+    t.equal(await refusal(t, version, 'UNSUBSCRIBE\nid:x\n\n\0SEND\n\n\0'), 'SEND: missing header destination');
   }
 });
 

@@ -50,11 +50,17 @@ t.test('a durable subscription with the headers of RabbitMQ is named after its i
   );
 });
 
-t.test('x-queue-name names the queue of a topic subscription, which is kept with durable:true', async (t) => {
+t.test('x-queue-name names the queue of a topic subscription, which is kept with auto-delete:false', async (t) => {
   const named = { ...topic, 'x-queue-name': 'my queue' };
   const rabbit = { durable: 'true', 'auto-delete': 'false' };
   t.equal(nameOf(SessionBench.connected('1.2'), named), '~~.my_20queue.a.b');
   t.equal(nameOf(SessionBench.connected('1.2'), { ...named, ...rabbit }), '~.my_20queue.a.b');
+  const kept = { ...named, 'auto-delete': 'false' };
+  t.equal(nameOf(SessionBench.connected('1.2'), kept), '~.my_20queue.a.b');
+  t.equal(nameOf(SessionBench.connected('1.2'), { ...kept, exclusive: 'true' }), '~~.my_20queue.a.b');
+  t.same(SessionBench.connected('1.2').client('SUBSCRIBE', kept).client('UNSUBSCRIBE', kept).asked().slice(1), [
+    'unsubscribe 1',
+  ]);
   t.equal(
     nameOf(SessionBench.connected('1.2'), { ...named, destination: '/queue/q' }),
     null,

@@ -135,3 +135,12 @@ t.test('an invalid header of a SEND is refused, also in a frame with escapes', a
   bench.bytes(Buffer.from('SEND\ndestination:/queue/a\nuser:a\\cb\nAMQ_SCHEDULED_CRON:5\n\n\0'));
   t.equal(errorOf(bench.written()), 'SEND: bad AMQ_SCHEDULED_CRON: 5');
 });
+
+t.test('a colon in a value is stored escaped in 1.1 and 1.2', async () => {
+  for (const version of ['1.0', '1.1', '1.2'] as const) {
+    const bench = SessionBench.connected(version);
+    const asked = bench.bytes(Buffer.from('SEND\nk:a:b:\ndestination:/queue/a:b\nl:é\n\nx\0')).asked();
+    const block = version === '1.0' ? 'k:a:b:\nl:é\n' : 'k:a\\cb\\c\nl:é\n';
+    t.same(asked, [`send /queue/a:b ${JSON.stringify(block)} x`]);
+  }
+});

@@ -61,11 +61,9 @@ t.test('the receipts of SUBSCRIBE and UNSUBSCRIBE are sent after the reply of th
   t.same(bench.answer().written(), ['RECEIPT\nreceipt-id:r2']);
 });
 
-t.test('an UNSUBSCRIBE without a subscription is answered with an ERROR', async () => {
-  t.equal(
-    errorOf(SessionBench.connected('1.2').client('UNSUBSCRIBE', { id: 'x' }).written()),
-    'UNSUBSCRIBE: no subscription x on this connection',
-  );
+t.test('an UNSUBSCRIBE with an unknown id gets its RECEIPT in order, and one without an id an ERROR', async () => {
+  const unknown = subscribe({ id: 's', receipt: 'r1' }).client('UNSUBSCRIBE', { id: 'x', receipt: 'r2' });
+  t.same(unknown.answer().written(), ['RECEIPT\nreceipt-id:r1', 'RECEIPT\nreceipt-id:r2']);
   t.equal(errorOf(SessionBench.connected('1.2').client('UNSUBSCRIBE').written()), 'UNSUBSCRIBE: missing header id');
   const bench = subscribe({ id: 's' }).client('UNSUBSCRIBE', { id: 's' }).deliver({ position: 1 });
   t.same(bench.written(), []);
@@ -118,6 +116,8 @@ t.test('the topic wildcards of ActiveMQ and RabbitMQ are converted to one form',
     ['/topic/#.b.*', '/topic/>.b.*'],
     ['/exchange/amq.fanout', '/topic/amq.fanout'],
     ['/exchange/amq.fanout/any', '/topic/amq.fanout'],
+    ['/exchange/amq.direct/*', '/topic/amq.direct._*'],
+    ['/exchange/amq.direct/#.a*._*.>', '/topic/amq.direct._#.a*.__*._>'],
     ['/exchange/amq.direct/errors-user1', '/topic/amq.direct.errors-user1'],
   ] as const) {
     t.same(asked(written), [`subscribe 1 ${canonical} 1000 ${BYTES}`]);
@@ -187,4 +187,16 @@ t.test('a subscription can have several destinations, and needs an ACK for a mes
     bench.client('ACK', first).client('ACK', second);
     t.same(bench.asked(), ['settle 1 ack -1', 'settle 1 ack -2']);
   }
+});
+
+t.test('activemq.maximumPendingMessageLimit applies to topics, if it is above 0', async () => {
+  const limitOf = (destination: string, limit: string): number | undefined => {
+    const [request] = subscribe({ id: 's', destination, 'activemq.maximumPendingMessageLimit': limit }).requests();
+    return request?.type === 'subscribe' ? request.options?.pendingMessagesMax : NaN;
+  };
+  t.equal(limitOf('/topic/t', '5'), 5);
+  t.same(
+    [limitOf('/topic/t', '0'), limitOf('/topic/t', '-1'), limitOf('/queue/a', '5')],
+    [undefined, undefined, undefined],
+  );
 });

@@ -1,0 +1,49 @@
+import { crc32 } from 'node:zlib';
+
+import { HeaderSearch } from '../codec/index.ts';
+import type { Message } from '@lockstep/core';
+import type { StompVersion } from '../codec/index.ts';
+import type { SendHeaders } from '../headers/send-headers.ts';
+
+/*
+ * A client that sends a received message on with all its headers copies the sender's `duplicate-id`. That SEND is a new
+ * message and no repetition of the first one. So a MESSAGE with such an id also has `lockstep-copy-of`, which
+ * identifies the message in its queue. The header is never stored: each copy gets its own.
+ */
+
+/** Separates the id from the rest of a copy's key. No header can contain it. */
+const SEPARATOR = '\0';
+const ID_HEADERS = [new HeaderSearch('duplicate-id'), new HeaderSearch('_AMQ_DUPL_ID')];
+
+/** The value of `lockstep-copy-of` for a MESSAGE; null: it has no `duplicate-id`. */
+export function copyOfHeader(message: Message, messageId: string, version: StompVersion): string | null {
+  const id = shownDuplicateId(message, version);
+  // Queues that have received the same SEND share its message id.
+  return id === '' ? null : `${messageId}-${checksum(message.queue ?? message.destination)}-${checksum(id)}`;
+}
+
+/**
+ * The key by which the broker detects repetitions of a SEND; empty: it has no `duplicate-id`. The key of a copy
+ * includes its body, because a client may derive several messages from one. A client that replaces the `duplicate-id`
+ * decides itself which messages are the same.
+ */
+export function duplicateKeyOf(
+  { duplicateId: id, copyOf }: Pick<SendHeaders, 'duplicateId' | 'copyOf'>,
+  frame: { readonly body: Uint8Array },
+): string {
+  const isCopy = id !== '' && copyOf !== '' && copyOf.endsWith(`-${checksum(id)}`);
+  return isCopy ? `${id}${SEPARATOR}${copyOf}-${checksum(frame.body)}` : id;
+}
+
+function shownDuplicateId(message: Message, version: StompVersion): string {
+  const key = message.attributes?.duplicateId ?? '';
+  const end = key.indexOf(SEPARATOR);
+  if (key !== '') return end === -1 ? key : key.slice(0, end);
+  if ((message.job ?? 0) === 0) return '';
+  // The messages of a scheduled job have its headers, but are not checked for duplicates.
+  return ID_HEADERS.map((search) => search.valueIn(message.headerBlock, version)).find(Boolean) ?? '';
+}
+
+function checksum(data: string | Uint8Array): string {
+  return crc32(data).toString(36);
+}

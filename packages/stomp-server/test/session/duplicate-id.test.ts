@@ -1,0 +1,57 @@
+import t from 'tap';
+import { SessionBench } from './support.ts';
+import type { DeliverySettings, Headers } from './support.ts';
+
+/** The headers with which a client receives the message. */
+function received(settings: DeliverySettings): Headers {
+  const bench = SessionBench.connected('1.2').client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: 'client' });
+  const [head = ''] = bench.deliver(settings).written()[0]!.split('\n\n');
+  const lines = head.split('\n').slice(1);
+  return Object.fromEntries(lines.map((line) => line.split(':') as [string, string]));
+}
+
+/** What the broker stores of a SEND with these headers. */
+function sent(headers: Headers, body = 'hello'): { readonly key: string; readonly stored: DeliverySettings } {
+  const [request] = SessionBench.connected('1.2')
+    .client('SEND', { ...headers, destination: '/queue/a' }, body)
+    .requests();
+  if (request?.type !== 'send') throw new Error('the SEND was refused');
+  const { attributes, headerBlock } = request.message;
+  return {
+    key: attributes!.duplicateId,
+    stored: { attributes: attributes!, headerBlock: Buffer.from(headerBlock).toString() },
+  };
+}
+
+t.test('a MESSAGE that is sent back with its headers is new each time, and still shows its id', async (t) => {
+  for (const name of ['duplicate-id', '_AMQ_DUPL_ID']) {
+    let message = sent({ [name]: 'd' });
+    const keys = new Set([message.key]);
+    for (let position = 1; position <= 3; position++) {
+      const { 'message-id': _, ...headers } = received({ ...message.stored, position });
+      t.equal(headers[name], 'd');
+      message = sent(headers);
+      t.notMatch(message.stored.headerBlock, 'lockstep-');
+      keys.add(message.key);
+    }
+    t.equal(keys.size, 4);
+  }
+});
+
+t.test('the same copy is a duplicate, also after a redelivery', async (t) => {
+  const original = { ...sent({ 'duplicate-id': 'd' }).stored, position: 7 };
+  const { key } = sent(received(original));
+  t.equal(sent(received({ ...original, redelivered: true, deliveryCount: 2 })).key, key);
+  t.not(sent(received(original), 'other').key, key, 'another body is another message');
+  t.not(sent(received({ ...original, destination: '/queue/b' })).key, key, 'each queue has its own message');
+});
+
+t.test('a duplicate-id that the client has replaced counts alone', async (t) => {
+  const headers = received({ ...sent({ 'duplicate-id': 'd' }).stored, position: 7 });
+  t.equal(sent({ ...headers, 'duplicate-id': 'invoice-17' }).key, 'invoice-17');
+});
+
+t.test('the message of a scheduled job can be sent back', async (t) => {
+  t.not(sent(received({ position: 9, job: 7, headerBlock: 'duplicate-id:d\n' })).key, 'd');
+  t.equal(received({ position: 9, job: 7 })['lockstep-copy-of'], undefined);
+});
