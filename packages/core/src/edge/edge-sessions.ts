@@ -172,7 +172,7 @@ export class EdgeSessions {
   closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
     const session = this.#sessions.get(consumer.session);
     if (session === undefined) return;
-    const message = `${consumer.backlogBytes} bytes wait for subscription ${consumer.subscription} to a topic: it does not keep up`;
+    const message = `${consumer.backlogBytes} bytes wait for the subscription to ${consumer.destination}: it does not keep up`;
     effects.push({ type: 'closeSession', session: session.id, code: 'slow-consumer', message });
     this.#endSession(session, 'clean');
     this.#closed.add(session.id);

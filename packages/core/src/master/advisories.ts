@@ -6,6 +6,7 @@ import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { PublishedMessage, TopicInterest } from '../stream/messages.ts';
+import { jobQueue } from '../schedule/job.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 
@@ -144,5 +145,6 @@ export class Advisories {
 
 /** Excludes advisories about advisories, which would never end, and destinations that clients do not know. */
 function isPublic(destination: string): boolean {
-  return !matchesAdvisories(destination) && !isClientDestination(destination) && !isOwnerRecord(destination);
+  if (matchesAdvisories(destination) || destination === jobQueue) return false;
+  return !isClientDestination(destination) && !isOwnerRecord(destination);
 }

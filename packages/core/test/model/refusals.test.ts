@@ -1,5 +1,5 @@
 import t from 'tap';
-import { refusalCodeOf, refusalNumbers } from '../../src/model/refusals.ts';
+import { refusalCodeOf, refusalNumbers, storeFull, tooLarge } from '../../src/model/refusals.ts';
 
 /** In the order of their numbers, which are in logs and in the messages of older nodes. */
 const codes = [
@@ -20,4 +20,10 @@ t.test('refusal codes keep their numbers', async (t) => {
   );
   for (const [number, code] of codes.entries()) t.equal(refusalCodeOf(number), code);
   t.equal(refusalCodeOf(codes.length), undefined, 'the number of a later version is unknown');
+});
+
+t.test('a refusal names a topic without the queues that receive its message', async (t) => {
+  for (const route of ['/topic/flash,!', '/topic/flash,!,/dsub/a', '/topic/flash,!/dsub/a'])
+    t.equal(storeFull(route, 'full').message, '/topic/flash: full; try again later');
+  t.match(tooLarge('/topic/a,/queue/b', 2, 1).message, /^\/topic\/a,\/queue\/b: /);
 });

@@ -104,7 +104,7 @@ export class SessionContext {
     const waited = this.#waitReasons?.get(token);
     if (waited !== undefined) this.#waitReasons?.delete(token);
     const reason = waited ?? this.sink.blockedReasonOf?.(destination) ?? null;
-    return reason === null ? null : `${destination} ${reason}`;
+    return reason === null ? null : `${this.temporary.toClientName(destination)} ${reason}`;
   }
 
   /** Writes the receipt immediately, for frames that affect only this session. */

@@ -278,7 +278,8 @@ export class Session {
     if (ending === null || this.#phase === OVER) return;
     this.#close(OVER);
     if (ending.fault !== null) {
-      const { message, hint, headers } = ending.fault;
+      const { hint, headers } = ending.fault;
+      const message = this.#context.temporary.toClientText(ending.fault.message);
       const body = hint === undefined ? message : `${message}\n${hint}`;
       writeError(this.#writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
     } else if (ending.receipt !== undefined && this.#unanswered.count === 0) this.#writer.receipt(ending.receipt);

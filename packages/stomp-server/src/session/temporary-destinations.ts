@@ -87,6 +87,15 @@ export class TemporaryDestinations {
     return this.#written.size === 0 ? destination : (this.#written.get(destination) ?? destination);
   }
 
+  /** Like `toClientName`, for each canonical name in an error message. The message may have shortened them. */
+  toClientText(text: string): string {
+    return text.replace(/\/remote-temp-(?:queue|topic)\/\d+\.[^\s:,]*/g, (name) => {
+      const start = name.replace(/\.{3}$/, '');
+      const whole = start === name ? name : [...this.#written.keys()].find((one) => one.startsWith(start));
+      return quoteForError(this.#written.get(whole ?? name) ?? name);
+    });
+  }
+
   /** Records whether the client is subscribed to the destination. */
   setSubscribed(canonical: string, isSubscribed: boolean): void {
     if (isSubscribed) this.#unsubscribed.delete(canonical);

@@ -129,3 +129,11 @@ t.test('an invalid name of a temporary destination is answered with an ERROR', a
   const bad = connected().client('SEND', { destination: '/queue/q', 'reply-to': '/temp-queue/' });
   t.equal(errorOf(bad.written()), 'SEND: destination without a name: /temp-queue/');
 });
+
+t.test('an ERROR names a temporary queue as its client does', async (t) => {
+  for (const name of [QUEUE, `${QUEUE.slice(0, -4)}...`]) {
+    const bench = connected().client('SEND', { destination: '/temp-queue/r' });
+    bench.answer({ code: 'store-full', message: `${name}: full` });
+    t.match(errorOf(bench.written()), /^SEND (\/temp-queue\/r: )+full$/);
+  }
+});

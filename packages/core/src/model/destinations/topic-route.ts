@@ -78,3 +78,8 @@ export function selectRoutedQueues(route: string, all: readonly string[]): reado
   const excluded = new Set(named);
   return all.filter((queue) => !excluded.has(exclusionMark + queue));
 }
+
+/** Like `readRouteTopic`, but keeps a list of destinations whole. For texts that users read. */
+export function withoutRoute(destination: string): string {
+  return destination.includes(`,${exclusionMark}`) ? readRouteTopic(destination) : destination;
+}
