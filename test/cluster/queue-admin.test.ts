@@ -1,9 +1,12 @@
+import { join } from 'node:path';
+
 import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
 t.test('queues can be administered through any node, and stay paused after a fail-over', async (t) => {
@@ -56,4 +59,51 @@ t.test('queues can be administered through any node, and stay paused after a fai
   t.match([refused.code, refused.stderr], [1, /1 consumer has subscribed to \/queue\/orders/]);
   t.equal(await run('delete', 'orders', '--force'), '/queue/orders deleted, with 1 message');
   client.drop();
+});
+
+t.test('dead letters of two durable subscriptions return to both, after a crash and from a backup', async (t) => {
+  const cluster = await ProcessCluster.start({});
+  t.teardown(async () => cluster.stop());
+  const master = await cluster.settled();
+  const slave = cluster.nodes.find((node) => node !== master)!;
+  const run = async (...args: string[]) => lockstep(...args, '--admin', `127.0.0.1:${slave.adminPort}`);
+  const client = await RawClient.connected(slave.stompPort);
+  t.teardown(() => client.drop());
+  const ids = ['a', 'b'];
+  for (const id of ids) {
+    const headers = `id:${id}\nx-queue-name:${id}\nauto-delete:false\nack:client-individual\nreceipt:${id}`;
+    client.say(`SUBSCRIBE\ndestination:/topic/t\n${headers}\n\n\0`);
+    await client.receipt(id);
+  }
+  let [from, receipts] = [0, 0];
+  /** Settles the next message of each subscription. */
+  const settleBoth = async (command: string): Promise<void> => {
+    const acks: string[] = [];
+    for (const id of ids) {
+      const wanted = ({ headers }: RawFrame): boolean => headers['subscription'] === id;
+      acks.push((await client.frameWhere(`a message for ${id}`, wanted, from)).headers['ack']!);
+    }
+    from = client.frames.length;
+    for (const ack of acks) client.say(`${command}\nid:${ack}\naction:dead-letter\nreceipt:${++receipts}\n\n\0`);
+    await client.receipt(String(receipts));
+  };
+  client.say('SEND\ndestination:/topic/t\n\nm\0');
+  await settleBoth('NACK');
+  const file = join(t.testdir(), 'backup.jsonl');
+  t.equal((await run('backup', file)).code, 0);
+
+  await cluster.kill(master);
+  await cluster.master(master);
+  const retry = async (): Promise<string> =>
+    until('the new master to know its consumers', async () => {
+      const { code, stdout } = await run('retry');
+      return code === 0 ? stdout : null;
+    });
+  t.match(await retry(), /^2 dead letters returned/);
+  await settleBoth('ACK');
+  t.equal((await run('import', file)).code, 0);
+  t.match(await retry(), /^2 dead letters returned/);
+  await settleBoth('ACK');
+
+  t.match(await run('pause', 'ActiveMQ.DQL'), { code: 0, stderr: /^warning: \/queue\/ActiveMQ.DQL was unknown/ });
 });

@@ -147,7 +147,7 @@ export class StatusReader {
   }
 
   #describe(name: string, all: BoundByQueue): Omit<QueueDetails, 'dispatch'> {
-    const { queues, bindings } = this.#ports.state();
+    const { queues, bindings, copies } = this.#ports.state();
     const queue = queues.get(name);
     const bound = all.get(name) ?? [];
     const boundMessages = bound.reduce((sum, { messages }) => sum + messages, 0);
@@ -158,7 +158,7 @@ export class StatusReader {
     const rates = queue?.traffic.rates ?? noTraffic;
     return {
       name,
-      depth: (queue?.list.total ?? 0) + boundMessages,
+      depth: (queue?.list.total ?? 0) + boundMessages + copies.countFor(name),
       bound,
       bytes: bytes + boundBytes,
       known,

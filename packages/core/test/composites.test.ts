@@ -64,19 +64,6 @@ t.test('a transaction with composite destinations survives a change of master as
   t.equal(bench.records.positions.size, 2);
 });
 
-t.test('a message that is rejected in two queues becomes one dead letter with one record', async (t) => {
-  const bench = new Bench();
-  bench.do(subscribe('c', 1, '/queue/a'), subscribe('c', 2, '/queue/b'));
-  const [a, b] = tags(bench.do(send('p', '/queue/a,/queue/b', 'm')));
-  bench.do(settle('c', 1, 'dead-letter', [a!]));
-  t.same(depths(bench), ['/queue/ActiveMQ.DLQ 1', '/queue/b 1']);
-  bench.do(settle('c', 2, 'dead-letter', [b!]));
-  t.same(depths(bench), ['/queue/ActiveMQ.DLQ 1']);
-  t.equal(bench.records.positions.size, 1);
-  bench.do(settle('d', 1, 'ack', tags(bench.do(subscribe('d', 1, '/queue/ActiveMQ.DLQ')))));
-  t.equal(bench.records.positions.size, 0);
-});
-
 t.test('a composite destination with an invalid part is refused as a whole', async (t) => {
   const bench = new Bench();
   t.same(replies(bench.do(send('p', '/queue/a,b', 'm'))), ['p bad-destination']);

@@ -3,7 +3,7 @@ export function suggestName(given: string, known: readonly string[]): string | u
   let best: string | undefined;
   let bestDistance = 3;
   for (const name of known) {
-    const distance = editDistance(given.toLowerCase(), name.toLowerCase());
+    const distance = editDistance(given.toLowerCase(), name.toLowerCase(), bestDistance);
     if (distance < bestDistance) {
       best = name;
       bestDistance = distance;
@@ -12,7 +12,9 @@ export function suggestName(given: string, known: readonly string[]): string | u
   return best;
 }
 
-function editDistance(a: string, b: string): number {
+/** Returns `limit` as soon as the distance can't be below it. */
+function editDistance(a: string, b: string, limit: number): number {
+  if (Math.abs(a.length - b.length) >= limit) return limit;
   let previous = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i += 1) {
     const current = [i];
@@ -20,6 +22,7 @@ function editDistance(a: string, b: string): number {
       const substitution = (previous[j - 1] as number) + (a[i - 1] === b[j - 1] ? 0 : 1);
       current.push(Math.min((previous[j] as number) + 1, (current[j - 1] as number) + 1, substitution));
     }
+    if (current.every((distance) => distance >= limit)) return limit;
     previous = current;
   }
   return previous[b.length] as number;

@@ -65,6 +65,7 @@ t.test('topic messages for many queues are proposed over several turns', async (
   const { bench } = await startFanOut(false);
   await bench.commit();
   await bench.pass(10);
+  await bench.commit();
   const { simulation } = bench.world;
   simulation.schedule(0, 'sends', null, () => {
     for (let i = 0; i < messages; i++) bench.send('s', messages + i, 10, '/topic/VirtualTopic.t');

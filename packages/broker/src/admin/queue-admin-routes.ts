@@ -12,6 +12,7 @@ import type { TypedServer } from './openapi/typed-server.ts';
 import { refuseCrossOriginRequests, requireJson } from './page-guard.ts';
 import { invalidRequest } from './problems.ts';
 import { parseTargetQueue } from './queue-names.ts';
+import { sees } from './visible.ts';
 
 const CODES: Readonly<Record<QueueAdminRefusal['why'], number>> = {
   refused: 400,
@@ -81,11 +82,11 @@ const summaries = {
 /** Adds operations on queues. Every node accepts them and forwards them to the master. */
 export function addQueueAdminRoutes(server: TypedServer): void {
   const runOperation = async (
-    { node }: FastifyRequest,
+    { node, access }: FastifyRequest,
     reply: FastifyReply,
     order: QueueAdminRequest,
   ): Promise<FastifyReply> => {
-    const outcome = await node.queueAdmin.carryOut(order);
+    const outcome = await node.queueAdmin.carryOut(order, (queue) => sees(access, queue));
     return reply.code(outcome.done ? 200 : CODES[outcome.why]).send(outcome);
   };
   const preValidation = refuseCrossOriginRequests;

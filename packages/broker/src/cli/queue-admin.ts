@@ -9,7 +9,7 @@ import { CommandError, exitCodes } from './exit-codes.ts';
 import { showOrWatch } from './show-node-status.ts';
 import type { StatusFlags } from './show-node-status.ts';
 import { textTable } from './text-table.ts';
-import { jsonText, printText } from './standard-output.ts';
+import { jsonText, printError, printText } from './standard-output.ts';
 
 export interface QueueAdminFlags extends AdminFlags {
   readonly json?: boolean;
@@ -90,6 +90,7 @@ async function runOperation(
 ): Promise<void> {
   const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminResult;
   printText(flags.json === true ? jsonText(outcome) : resultText(outcome.messages));
+  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
 export async function purgeQueue(given: string, flags: QueueAdminFlags): Promise<void> {

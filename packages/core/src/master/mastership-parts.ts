@@ -26,6 +26,7 @@ import { ProposalPosition } from './proposal-position.ts';
 import type { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
+import { RecordCopier } from './record-copier.ts';
 import { SendLimits } from './send-limits.ts';
 import { SettlementWriter } from './settlement-writer.ts';
 import { StoreLimits } from './store-limits.ts';
@@ -53,6 +54,7 @@ export interface MastershipParts extends NodeMessageHandlerParts {
   readonly marks: ConsumerMarks;
   readonly limits: StoreLimits;
   readonly overflow: QueueOverflow;
+  readonly copier: RecordCopier;
   readonly queueAdmin: QueueAdmin;
   readonly createLinks: (startPosition: number) => MasterLinkPort;
 }
@@ -85,7 +87,7 @@ export function createMastershipParts(
   };
   const onAckTimeout = (consumer: DispatchConsumer): void => timekeeping.returnOverdue(consumer);
   const dispatcher = new Dispatcher(state, dispatchLimits, { ...options, now, timers, advisories, onAckTimeout });
-  const settlements = new MasterSettlements(proposer, dispatcher, names);
+  const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer);
   const attachments = new Attachments(state, rules, dispatcher, marks, memory);
@@ -119,6 +121,7 @@ export function createMastershipParts(
     }),
     leaseExpiry,
     sendLimits: new SendLimits(options, connections),
+    copier: new RecordCopier(state, proposer, options),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
     queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, memory, topicBacklogs.changes, starts),
     createLinks: (startPosition) =>

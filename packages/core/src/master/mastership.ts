@@ -159,6 +159,7 @@ export class Mastership {
   flush(dispatch: boolean): void {
     if (this.#parts.starts.startPosition === null && !this.#proposeStart()) return;
     this.#parts.leaseExpiry.propose();
+    this.#parts.copier.flush();
     for (const connection of [...this.#waiting]) this.#processWaiting(connection);
     this.#parts.topicBacklogs.flush();
     this.#parts.clientIds.grantFree();
@@ -179,6 +180,7 @@ export class Mastership {
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#parts.dispatcher.inspection.receiveRecords(positions, records);
     this.#parts.timekeeping.recordsRead(positions, records);
+    this.#parts.copier.recordsRead(positions, records);
     this.#links?.recordsRead(positions, records);
   }
 

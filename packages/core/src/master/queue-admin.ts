@@ -7,7 +7,7 @@ import { outcomeCode } from '../model/commands/format.ts';
 import { isTopicBacklog } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
-import type { Proposer } from './proposer.ts';
+import type { ProposalPosition } from './proposal-position.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import { JobRemoval } from './job-removal.ts';
 import type { MemoryMessages } from './memory-messages.ts';
@@ -61,7 +61,7 @@ export class QueueAdmin {
   readonly #state: ReplicatedState;
   readonly #dispatcher: Dispatcher;
   readonly #names: DestinationNames;
-  readonly #proposer: Proposer;
+  readonly #proposer: ProposalPosition;
   readonly #bindings: Pick<BindingChanges, 'bind' | 'unbind'>;
   readonly #starts: MastershipStarts;
   readonly #memory: Pick<MemoryMessages, 'purge' | 'totals'>;
@@ -70,7 +70,7 @@ export class QueueAdmin {
     state: ReplicatedState,
     dispatcher: Dispatcher,
     names: DestinationNames,
-    proposer: Proposer,
+    proposer: ProposalPosition,
     memory: Pick<MemoryMessages, 'purge' | 'totals'>,
     bindings: Pick<BindingChanges, 'bind' | 'unbind'>,
     starts: MastershipStarts,
@@ -112,6 +112,16 @@ export class QueueAdmin {
       next = position + 1;
     }
     return messages;
+  }
+
+  /** The commands in flight. They may return messages to their queues, or make them dead letters. */
+  get inFlight(): ProposedAdminWork {
+    return { messages: 0, through: this.#proposer.position as LogPosition };
+  }
+
+  /** True if messages wait for a copy of their record. No operation finds them until then. */
+  get isCopying(): boolean {
+    return this.#state.copies.size > 0;
   }
 
   /** The messages in this master's memory, for all queues. */

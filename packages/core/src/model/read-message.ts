@@ -4,7 +4,7 @@ import { readAttributes } from './commands/attributes.ts';
 import { readReceivedMessageHead } from './commands/link-heads.ts';
 import { ByteReader } from './commands/byte-reader.ts';
 import { commandType, commandVersion } from './commands/format.ts';
-import { innerType } from './commands/streamed.ts';
+import { innerType, jobOf } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import { isVirtualTopicQueue } from '../edge/bound-queue.ts';
@@ -69,10 +69,7 @@ class StoredMessage implements Message {
   }
 
   get job(): number {
-    if (this.#record[1] !== commandType.fire) return 0;
-    input.start(this.#record);
-    input.skip(2);
-    return input.number();
+    return jobOf(this.#record);
   }
 
   get way(): MessageOrigin {

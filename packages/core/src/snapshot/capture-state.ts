@@ -3,6 +3,7 @@ import type { MessageChunk } from '../state/message-chunk.ts';
 import type { Binding } from '../state/bindings.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { MastershipStart } from '../state/mastership-start.ts';
+import type { PendingCopy } from '../state/pending-copies.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -33,6 +34,8 @@ export interface CapturedState {
   /** In no particular order. */
   readonly bindings: readonly Binding[];
   readonly links: ReturnType<typeof captureLinkState>;
+  /** Null: copies are not enabled. */
+  readonly copies: readonly PendingCopy[] | null;
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly streams: readonly ProposalStreamView[];
@@ -73,6 +76,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     duplicateIds,
     bindings,
     links,
+    copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     parts: parts.slice(),
     streams,
     bins,

@@ -25,6 +25,8 @@ export const recordType = {
   bindings: 20,
   /** The agreed state with other brokers: see `captureLinkState`. Absent for a broker without links. */
   links: 30,
+  /** Present if copies are enabled, without content or with messages: see `PendingCopies`. */
+  copies: 45,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries times `countScale`. */

@@ -158,7 +158,10 @@ function writeCopy(out: ByteWriter, { forward, place, destination, account, posi
   writeText(out, account ?? '');
   out.number(position);
   out.number(size);
-  const { priority, counts, traits } = place!;
+  return writePlace(out, place!);
+}
+
+export function writePlace(out: ByteWriter, { priority, counts, traits }: QueuePlace): void {
   out.byte(priority);
   out.number(counts);
   out.byte(traits === null ? 0 : traits.deadLetter === null ? 1 : 2);
@@ -259,7 +262,7 @@ export class LinkItemReader {
   }
 }
 
-function readPlace(input: ByteReader): QueuePlace {
+export function readPlace(input: ByteReader): QueuePlace {
   return { priority: input.byte(), counts: input.number(), traits: readTraits(input) };
 }
 

@@ -12,7 +12,7 @@ import { ReplicatedState } from '../state/replicated-state.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { ProposalStreamState } from '../state/proposal-stream-state.ts';
 import { countScale, messageFlag, recordType, stateSnapshotVersion } from './format.ts';
-import { LinkItemReader } from './links.ts';
+import { LinkItemReader, readPlace } from './links.ts';
 
 /** Builds a new state from the chunks of a snapshot, divided anywhere. Invalid bytes cause an AssertionError. */
 export class StateSnapshotReader {
@@ -98,6 +98,9 @@ export class StateSnapshotReader {
       case recordType.links:
         while (input.at < input.end) this.#links.read(input);
         break;
+      case recordType.copies:
+        this.#copies(input);
+        break;
       case recordType.part:
         this.#part(null, input);
         break;
@@ -150,6 +153,16 @@ export class StateSnapshotReader {
     this.#state.mastershipStart = mastershipStart;
     this.#state.loggedMs = mastershipStart.wallMs;
     this.#state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });
+  }
+
+  #copies(input: ByteReader): void {
+    const { copies, messages } = this.#state;
+    copies.isEnabled = true;
+    while (input.at < input.end) {
+      const [destination, position, size] = [this.#text(input), input.number() as LogPosition, input.number()];
+      if (messages.retainShared(position, size)) this.#refersTo(position);
+      copies.add({ destination, position, size, place: readPlace(input) });
+    }
   }
 
   #beginQueue(name: string, suspectBelow: number, paused: boolean): void {

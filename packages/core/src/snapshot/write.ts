@@ -8,13 +8,14 @@ import type { CapturedDuplicateIds } from '../state/duplicate-ids.ts';
 import { deliveriesIn, persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/message-chunk.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
+import type { PendingCopy } from '../state/pending-copies.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import { captureState, sortByHash } from './capture-state.ts';
 import type { CapturedState, CapturedList, CapturedQueue } from './capture-state.ts';
 import { countScale, messageFlag, recordType, stateSnapshotVersion } from './format.ts';
-import { writeLinkItem } from './links.ts';
+import { writeLinkItem, writePlace } from './links.ts';
 
 /** A record exceeds this size by at most one message. */
 const recordBytes = 8 * 1024;
@@ -58,6 +59,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       for (const text of [queue, topic, selector, notFrom]) this.#record.prefixed(encodeText(text));
     });
     yield* this.#runs(recordType.links, this.#capture.links, (item) => writeLinkItem(this.#record, item));
+    if (this.#capture.copies !== null) yield* this.#copies(this.#capture.copies);
     yield* this.#parts(recordType.part, this.#capture.parts);
     const streams = [...this.#capture.streams].sort((a, b) => a.epoch - b.epoch);
     for (const stream of streams) yield* this.#stream(stream);
@@ -97,6 +99,17 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
     if (record.length > 1) this.#endRecord();
     if (this.#isFull()) yield this.#takeChunk();
+  }
+
+  *#copies(copies: readonly PendingCopy[]): Generator<Uint8Array, void, undefined> {
+    this.#beginRecord(recordType.copies);
+    this.#endRecord();
+    yield* this.#runs(recordType.copies, copies, ({ destination, position, size, place }) => {
+      this.#record.prefixed(encodeText(destination));
+      this.#record.number(position);
+      this.#record.number(size);
+      writePlace(this.#record, place);
+    });
   }
 
   *#parts(type: number, parts: readonly TransactionPart[]): Generator<Uint8Array, void, undefined> {

@@ -234,11 +234,8 @@ export class LinkCommands {
   #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null): void {
     const { priority, counts, traits } = place!;
     if (!this.#state.temporaryQueues.admits(destination)) return this.#state.messages.releaseShared(position, size);
-    const queue = this.#state.messages.queue(destination);
-    // An operator has moved the same record there meanwhile.
-    if (queue.list.find(position)) return this.#state.messages.releaseShared(position, size);
     const counted = reason === 'message' ? withDeliveries(counts, deliveriesIn(counts) + 1) : counts;
-    this.#state.messages.add(queue, priority, position, size, counted, traits);
+    this.#state.copies.enqueue({ destination, position, size, place: { priority, counts: counted, traits } });
     if (reason === 'message')
       this.#links.changes?.refused.push({ queue: destination, position, count: deliveriesIn(counted) });
     return undefined;

@@ -33,7 +33,7 @@ export class MessageCommands {
     this.#state = state;
     this.#names = names;
     this.#lost = lost;
-    this.#settler = new Settler(state.messages, lost);
+    this.#settler = new Settler(state.messages, state.copies, lost);
     this.#missingCounter = new MissingCounter(state.messages, lost);
   }
 

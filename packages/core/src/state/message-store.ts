@@ -59,6 +59,10 @@ class LiveCounts {
 class SharedRecords {
   readonly #references = new Map<number, number>();
 
+  get isEmpty(): boolean {
+    return this.#references.size === 0;
+  }
+
   /** Adds references. True: they are the first. */
   add(position: number, queues: number = 1): boolean {
     const references = this.#references.get(position) ?? 0;
@@ -106,6 +110,10 @@ export class MessageStore {
   /** Returns the queue with that name and creates it if necessary. */
   queue(name: string): Queue {
     return this.directory.queue(name);
+  }
+
+  get hasSharedRecords(): boolean {
+    return !this.#shared.isEmpty;
   }
 
   get counts(): Readonly<LiveCounts> {

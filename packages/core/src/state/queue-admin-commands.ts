@@ -1,8 +1,10 @@
+import type { LogPosition } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType } from '../model/commands/format.ts';
 import { readRuns } from '../model/commands/settlements-reader.ts';
-import { withDeliveries } from './message-chunk.ts';
+import { isTopicBacklog } from '../model/destinations/topic-route.ts';
+import { sharedFlag, withDeliveries } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
@@ -18,10 +20,17 @@ export class QueueAdminCommands {
   }
 
   /** Applies a command whose type has been read. False: the command belongs to another group. */
-  apply(type: number, input: ByteReader): boolean {
+  apply(type: number, position: LogPosition, input: ByteReader): boolean {
     switch (type) {
       case commandType.move:
         this.#move(input);
+        return true;
+      case commandType.enableCopies:
+        this.#state.copies.isEnabled = true;
+        return true;
+      case commandType.copy:
+        input.number();
+        this.#copy(position, input.number());
         return true;
       case commandType.pause: {
         const on = input.byte() === 1;
@@ -59,13 +68,25 @@ export class QueueAdminCommands {
 
   #moveFound(from: Queue, target: Queue): void {
     const { priority, position, size } = from.list;
-    // The target queue already contains the same record.
-    if (target.list.find(position)) return this.#state.messages.dropFound(from);
     const { traits } = from.list.found;
     // The deliveries are counted anew, but a client may have received the message.
     const counts = withDeliveries(from.foundCounts, 0);
     this.#state.messages.removeFound(from);
-    this.#state.messages.add(target, priority, position, size, counts, withoutDeadLetter(traits));
+    const place = { priority, counts, traits: withoutDeadLetter(traits) };
+    this.#state.copies.enqueue({ destination: target.name, position, size, place });
+  }
+
+  /** Gives the record at `position` to a message that waits for a copy of the one at `original`. */
+  #copy(position: LogPosition, original: number): void {
+    const { copies, messages, temporaryQueues, bindings } = this.#state;
+    const copy = copies.remove(original);
+    if (copy === null) return;
+    const { destination, size, place } = copy;
+    // The queue may have been deleted with its messages meanwhile.
+    if (isTopicBacklog(destination) && bindings.get(destination) === undefined) return;
+    if (!temporaryQueues.accepts(destination)) return;
+    messages.add(messages.queue(destination), place.priority, position, size, place.counts & ~sharedFlag, place.traits);
+    messages.retain(position);
   }
 
   #readName(input: ByteReader): string {

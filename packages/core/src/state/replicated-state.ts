@@ -2,6 +2,7 @@ import { Bindings } from './bindings.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
 import type { MastershipStart } from './mastership-start.ts';
 import { MessageStore } from './message-store.ts';
+import { PendingCopies } from './pending-copies.ts';
 import type { ProposalStreamView } from './proposal-stream-state.ts';
 import { ProposalStreams } from './proposal-streams.ts';
 import type { Queue } from './queue.ts';
@@ -20,6 +21,7 @@ export class ReplicatedState {
   readonly proposalStreams: ProposalStreams = new ProposalStreams();
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
+  readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds();
   /** Position of the last applied command; 0: none. */
   applied = 0;

@@ -9,10 +9,12 @@ import type { LostEntries } from './lost-entries.ts';
 import { deliveriesMax, withDeliveries } from './message-chunk.ts';
 import { noTraits } from './message-traits.ts';
 import type { MessageStore } from './message-store.ts';
+import type { PendingCopies } from './pending-copies.ts';
 
 /** Carries out settlements. Those of missing messages are ignored, because the messages were settled meanwhile. */
 export class Settler implements SettlementSink {
   readonly #messages: MessageStore;
+  readonly #copies: PendingCopies;
   readonly #lost: LostEntries;
   #name = '';
   #queue: Queue | undefined;
@@ -21,8 +23,9 @@ export class Settler implements SettlementSink {
   #notBeforeMs = 0;
   #refusing: 'no' | 'yes' | 'streamed' = 'no';
 
-  constructor(messages: MessageStore, lost: LostEntries) {
+  constructor(messages: MessageStore, copies: PendingCopies, lost: LostEntries) {
     this.#messages = messages;
+    this.#copies = copies;
     this.#lost = lost;
   }
 
@@ -49,6 +52,8 @@ export class Settler implements SettlementSink {
     if (queue === undefined || !queue.list.find(position)) {
       const isRemoved = this.#outcome === outcomeCode.ack || this.#outcome === outcomeCode.discard;
       if (isRemoved && this.#refusing === 'no') this.#lost.remove(position, this.#name);
+      // A repair discards every message whose record is lost, also those that wait for a copy of it.
+      if (this.#outcome === outcomeCode.discard && this.#refusing === 'no') this.#copies.remove(position, this.#name);
       return;
     }
     if (this.#refusing !== 'no') {
@@ -76,16 +81,13 @@ export class Settler implements SettlementSink {
       queue.listener?.onRequeued();
       return;
     }
-    const target = this.#messages.queue(dead.to);
     const { priority, position, size } = list;
-    // The target queue already contains the record, moved from another queue.
-    if (target.list.find(position)) return this.#messages.dropFound(queue);
     queue.listener?.onDeadLetter(dead, count);
     const counts = withDeliveries(queue.foundCounts, count);
     const { group } = list.found;
     const traits = { ...noTraits, deadLetter: queue.deadLetter(dead.reason), group };
     this.#messages.removeFound(queue);
-    this.#messages.add(target, priority, position, size, counts, traits);
+    this.#copies.enqueue({ destination: dead.to, position, size, place: { priority, counts, traits } });
   }
 }
 

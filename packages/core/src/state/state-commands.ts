@@ -182,7 +182,7 @@ export class StateCommands {
         return;
       default:
         assert(
-          this.#queues.apply(type, input) || this.#topics.apply(type, position, input),
+          this.#queues.apply(type, position, input) || this.#topics.apply(type, position, input),
           `the command at ${position} has the unknown type ${type}`,
         );
     }

@@ -4,6 +4,7 @@ import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
+import { findSimilarName } from '../explain/queue-reasons.ts';
 import { PageMaker } from './paging.ts';
 import type { ListQuery, Page } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
@@ -61,16 +62,36 @@ export class QueueService {
 
   /**
    * Resolves when the request has been completed or can't be. Continues with a new master if repeating a step is safe.
+   * `isVisible` tells which other queues the result may suggest.
    */
-  async carryOut(order: QueueAdminRequest): Promise<QueueAdminResult> {
+  async carryOut(
+    order: QueueAdminRequest,
+    isVisible: (queue: string) => boolean = () => true,
+  ): Promise<QueueAdminResult> {
+    const { unknownQueue, ...result } = await this.#runSteps(order);
+    // A queue need not exist any more for its dead letters to return.
+    if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
+    const { name, nearest: ofAll } = unknownQueue;
+    const nearest =
+      ofAll === null || isVisible(ofAll)
+        ? ofAll
+        : findSimilarName(name, this.#ports.broker.status.queueNames(), isVisible);
+    const hint = nearest === null ? '' : `; did you mean ${nearest}?`;
+    if (result.done) return { ...result, warning: `${name} was unknown: it had no messages and no consumers${hint}` };
+    return result.why === 'not-found' ? { ...result, reason: result.reason + hint } : result;
+  }
+
+  async #runSteps(order: QueueAdminRequest): Promise<QueueAdminResult & Pick<QueueAdminStep, 'unknownQueue'>> {
+    let found: Pick<QueueAdminStep, 'unknownQueue'> = {};
     let cursor: QueueAdminCursor | null = null;
     let messages = 0;
     for (let attempts = 1; ;) {
       const step = (await this.#ask({ order, cursor })) as QueueAdminStep | null;
+      if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== null && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;
         if (!step.done) return { ...step, messages };
-        if (step.next === null) return { done: true, messages };
+        if (step.next === null) return { done: true, messages, ...found };
         cursor = step.next;
         attempts = 1;
         continue;

@@ -2,16 +2,17 @@ import type { Master, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, Sta
 import { readMessage } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 
+import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../stored-deliveries.ts';
-import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep } from './types.ts';
+import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
 
 export interface QueueWorkPorts {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Master, 'queueAdmin' | 'mastershipNumber'>;
     readonly replica: Pick<Replica, 'applied'>;
-    readonly status: Pick<StatusReader, 'describeQueue' | 'queues'>;
+    readonly status: Pick<StatusReader, 'describeQueue' | 'queues' | 'queueNames'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
   /** Compiles a selector that has been validated before. */
@@ -22,6 +23,8 @@ export interface QueueWorkPorts {
 const stepMs = 1000;
 /** How long to wait until a command has been applied. */
 const applyTimeoutMs = 1500;
+/** How long a request waits for earlier commands before it begins. Part of its first step. */
+const settlingMs = 900;
 /** Maximum duration of a turn, so that other work is not delayed longer. */
 const turnMs = 5;
 /** Maximum numbers of messages in one command and of messages checked in one search of a queue. */
@@ -63,6 +66,33 @@ export class QueueWork {
 
   /** Continues at `cursor`, or starts if it is null. */
   async carryOut(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
+    const unknownQueue = cursor === null ? this.#findUnknown(order) : null;
+    const step = await this.#continue(order, cursor);
+    return unknownQueue === null ? step : { ...step, unknownQueue };
+  }
+
+  /** A move to a new queue is usual, so its target counts only if it resembles another queue. */
+  #findUnknown(order: QueueAdminRequest): UnknownQueue | null {
+    const { status } = this.#ports.broker;
+    const unknown = (name: string): UnknownQueue | null =>
+      status.describeQueue(name).known ? null : { name, nearest: findSimilarName(name, status.queueNames()) };
+    const source = order.queue === null ? null : unknown(order.queue);
+    if (source !== null || order.type !== 'move') return source;
+    const target = unknown(order.to);
+    return target === null || target.nearest === null || target.nearest === order.queue ? null : target;
+  }
+
+  /** Lets messages arrive that clients have just returned or rejected. A failure shows in the step that follows. */
+  async #awaitSettlements(): Promise<void> {
+    const { clock, broker } = this.#ports;
+    const endMs = clock.monotonicMs() + settlingMs;
+    const { queueAdmin, mastershipNumber } = broker.master;
+    if (queueAdmin === null) return;
+    await this.#waitUntilApplied(queueAdmin.inFlight.through, mastershipNumber, settlingMs);
+    while (queueAdmin.isCopying && clock.monotonicMs() < endMs) await this.#pause(retryMs);
+  }
+
+  async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const { clock, broker } = this.#ports;
     const refusal = cursor === null ? this.#refusal(order) : null;
     if (refusal !== null) return { ...refusal, messages: 0 };
@@ -70,6 +100,7 @@ export class QueueWork {
       return this.#runFinalStep((queueAdmin) => queueAdmin.pause(order.queue, order.type === 'pause'), 0);
     }
     const endMs = clock.monotonicMs() + stepMs;
+    if (cursor === null) await this.#awaitSettlements();
     this.#turnSinceMs = clock.monotonicMs();
     const { through, left } = cursor ?? {
       through: broker.replica.applied,
@@ -196,7 +227,7 @@ export class QueueWork {
   }
 
   /** Returns false if it is unknown whether the command will be applied. */
-  #waitUntilApplied(through: number, mastership: number): Promise<boolean> {
+  #waitUntilApplied(through: number, mastership: number, timeoutMs = applyTimeoutMs): Promise<boolean> {
     const { broker, clock } = this.#ports;
     if (broker.replica.applied >= through) return Promise.resolve(true);
     return new Promise((resolve) => {
@@ -209,7 +240,7 @@ export class QueueWork {
         if (broker.master.mastershipNumber !== mastership) end(false);
         else if (broker.replica.applied >= through) end(true);
       };
-      const timer = clock.setTimer(applyTimeoutMs, () => end(false));
+      const timer = clock.setTimer(timeoutMs, () => end(false));
       this.#applyListeners.add(check);
     });
   }

@@ -29,7 +29,9 @@ export interface QueueAdminRefusal {
   readonly messages: number;
 }
 
-export type QueueAdminResult = { readonly done: true; readonly messages: number } | QueueAdminRefusal;
+export type QueueAdminResult =
+  /** `warning`: the request names a queue that the master did not know. */
+  { readonly done: true; readonly messages: number; readonly warning?: string } | QueueAdminRefusal;
 
 /** The response to `GET /api/v1/queues/{name}`. */
 export interface QueueAdminView extends QueueStatus {
@@ -86,6 +88,13 @@ export interface QueueAdminCursor {
 }
 
 /** The result of one step on the master. `next` is null if the request is complete. */
-export type QueueAdminStep =
+export type QueueAdminStep = (
   | { readonly done: true; readonly messages: number; readonly next: QueueAdminCursor | null }
-  | QueueAdminRefusal;
+  | QueueAdminRefusal
+) & { readonly unknownQueue?: UnknownQueue };
+
+/** A name that may be misspelt, and the most similar name of an existing queue. */
+export interface UnknownQueue {
+  readonly name: string;
+  readonly nearest: string | null;
+}

@@ -2,7 +2,6 @@ import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } f
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
-import { suggestName } from '@lockstep/kernel';
 import { deadLetterReasons, diedReasons } from './dead-letter-reasons.ts';
 import { findDeparture, notLeft, findOwnDeparture } from './departures.ts';
 import type { DeparturePorts } from './departures.ts';
@@ -17,7 +16,7 @@ import {
   notStoredReason,
   unknownMessageReason,
 } from './message-reasons.ts';
-import { queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
+import { findSimilarName, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
 import { scheduledReason } from './scheduled-jobs.ts';
 import type { JobPorts } from './scheduled-jobs.ts';
 import { parseSubject } from './subject.ts';
@@ -63,8 +62,6 @@ type ExplainQuestion = { readonly explain: string } | { readonly view: string } 
 const subscriptionsMax = 1000;
 /** Expected size of a message if the queue has none from which to estimate it. */
 const expectedMessageBytes = 1024;
-/** Number of queue names among which a similar name is searched. */
-const candidatesMax = 10_000;
 const anyQueue = (_name: string): boolean => true;
 
 /**
@@ -211,10 +208,7 @@ export class Explainer {
   }
 
   #findSimilarName(name: string, isVisible = anyQueue): string | null {
-    const names: string[] = [];
-    for (const one of this.#ports.broker.status.queueNames())
-      if (isVisible(one) && names.push(one) === candidatesMax) break;
-    return suggestName(name, names) ?? null;
+    return findSimilarName(name, this.#ports.broker.status.queueNames(), isVisible);
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails } from '@lockstep/core';
+import { suggestName } from '@lockstep/kernel';
 
 import { formatHeldMessages, describeConsumer, describeConsumers, slowBytes, formatClient } from './consumer-text.ts';
 import type { ConsumerDescription } from './consumer-text.ts';
@@ -79,6 +80,20 @@ function pausedReason({ name, paused, depth }: QueueDetails): readonly Reason[] 
 function flowOf({ inPerSecond, outPerSecond }: QueueDetails, consumers: readonly ConsumerDetails[]): QueueFlow {
   const held = consumers.reduce((sum, { messages }) => sum + messages, 0);
   return { inPerSecond, outPerSecond, consumers: consumers.length, held };
+}
+
+/** Number of queue names among which a similar name is searched. */
+const candidatesMax = 10_000;
+
+/** Returns the visible queue that was probably meant; null: none is similar. */
+export function findSimilarName(
+  name: string,
+  queues: Iterable<string>,
+  isVisible: (queue: string) => boolean = () => true,
+): string | null {
+  const names: string[] = [];
+  for (const one of queues) if (one !== name && isVisible(one) && names.push(one) === candidatesMax) break;
+  return suggestName(name, names) ?? null;
 }
 
 /** `nearest` is an existing queue with a similar name. */

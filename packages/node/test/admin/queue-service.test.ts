@@ -219,3 +219,34 @@ t.test('a queue is shown with its depth and state, and its messages with headers
   t.match(await service.queue('/queue/q'), { depth: 3, confirmed: false });
   t.equal(await service.page({ queue: '/queue/q', from: 0, limit: 2, bodyBytes: 2 }), null);
 });
+
+t.test('an operation on an unknown queue succeeds with a warning that names the nearest one', async (t) => {
+  const { service, carryOut, send } = await start();
+  await send(1, '', '/queue/orders');
+  await send(1);
+  const warning = '/queue/odrers was unknown: it had no messages and no consumers; did you mean /queue/orders?';
+  const move = { type: 'move', selector: null, count: null } as const;
+  const queue = '/queue/odrers';
+  const refused = await carryOut({ type: 'delete', queue, forced: false });
+  t.match(refused, { why: 'not-found', reason: '/queue/odrers does not exist; did you mean /queue/orders?' });
+  t.match(await service.carryOut({ type: 'delete', queue, forced: false }, () => false), { reason: /exist$/ });
+  t.same(await carryOut({ ...move, queue, to: '/queue/q' }), { done: true, messages: 0, warning });
+  for (const type of ['purge', 'retry', 'pause'] as const)
+    t.same(await carryOut({ type, queue }), { done: true, messages: 0, warning }, type);
+  t.match(await carryOut({ type: 'resume', queue: '/queue/order' }), { warning: /did you mean \/queue\/orders\?/ });
+  t.match(await carryOut({ ...move, queue: '/queue/q', to: '/queue/Orders' }), { messages: 1, warning: /orders\?/ });
+  t.same(await carryOut({ ...move, queue: '/queue/orders', to: '/queue/parked' }), { done: true, messages: 1 });
+});
+
+t.test('a purge includes the messages that a client has just returned', async (t) => {
+  const { bench, carryOut, send } = await start();
+  await send(3);
+  const session = 'p' as never;
+  const window = { prefetchMessages: 9, prefetchBytes: 1e6, attributes: null, options: null };
+  bench.host.submit({ type: 'subscribe', session, token: 1e6, subscription: 1, destination: '/queue/q', ...window });
+  await bench.settle();
+  t.match(bench.broker.status.queues(), [{ unsettled: 3 }]);
+  bench.host.submit({ type: 'endSession', session, how: 'clean' });
+  await bench.turn();
+  t.same(await carryOut({ type: 'purge', queue: '/queue/q' }), { done: true, messages: 3 });
+});

@@ -5,9 +5,17 @@ import { countSchema } from './parts.ts';
 /** The operation succeeded. Refusals are reported as `problem`. */
 export const done: z.ZodType<{ readonly done: true }> = z.object({ done: z.literal(true) }).meta({ id: 'Done' });
 
-export const queueAdminDone: z.ZodType<{ readonly done: true; readonly messages: number }> = z
-  .object({ done: z.literal(true), messages: countSchema('Number of affected messages') })
-  .meta({ id: 'DoneWithMessages' });
+export const queueAdminDone: z.ZodType<{ readonly done: true; readonly messages: number; readonly warning?: string }> =
+  z
+    .object({
+      done: z.literal(true),
+      messages: countSchema('Number of affected messages'),
+      warning: z
+        .string()
+        .exactOptional()
+        .meta({ description: 'Present if a named queue was unknown. Names the most similar one.' }),
+    })
+    .meta({ id: 'DoneWithMessages' });
 
 /** Error answer of the API (RFC 9457). */
 export const problem: z.ZodType = z

@@ -30,6 +30,9 @@ export const commandType = {
   link: 30,
   /** A message received from another broker. */
   takeOver: 31,
+  /** From feature level 3: see `PendingCopies`. */
+  enableCopies: 45,
+  copy: 46,
 } as const;
 
 /** Types that a `streamed` command may contain. */

@@ -1,4 +1,5 @@
 import { AssertionError, decodeText } from '@lockstep/kernel';
+import { withoutRoute } from '../destinations/topic-route.ts';
 import { readAttributes } from './attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { DestinationNames } from './destination-names.ts';
@@ -13,7 +14,7 @@ export interface CommandSummary {
    * stream without a message. `care`: an operator's command for a queue. `link`: an entry about links to other brokers.
    */
   readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'stream' | 'care' | 'link';
-  /** Destination of a message or part. */
+  /** Destination of a message or part, as its sender named it. */
   readonly queue: string | null;
   /** Positions of the settled messages. */
   readonly settled: readonly number[];
@@ -38,6 +39,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.bind]: 'care',
   [commandType.unbind]: 'care',
   [commandType.postpone]: 'care',
+  [commandType.enableCopies]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
 };
@@ -55,7 +57,7 @@ export function inspectCommand(command: Uint8Array): CommandSummary | null {
       input.byte();
       input.number();
       readAttributes(input);
-      return { kind, queue: decodeText(input.prefixed()), settled: [] };
+      return { kind, queue: withoutRoute(decodeText(input.prefixed())), settled: [] };
     }
     if (type === commandType.transactionEnd) input.number();
     else if (kind !== 'settlement') return { kind, queue: null, settled: [] };

@@ -1,6 +1,8 @@
+import { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import { writeRuns } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
+import { innerType, jobOf } from './streamed.ts';
 
 /**
  * Moves messages to another queue, where they start with no counted deliveries and are not dead letters. Missing ones
@@ -32,4 +34,23 @@ export function writeForgetQueue(out: ByteWriter, queue: Uint8Array): void {
   out.byte(commandVersion);
   out.byte(commandType.forget);
   out.raw(queue);
+}
+
+/** From this entry on, a message whose record is already in its new queue waits for a copy: see `PendingCopies`. */
+export function writeEnableCopies(out: ByteWriter): void {
+  out.byte(commandVersion);
+  out.byte(commandType.enableCopies);
+}
+
+/** Layout: version, type, the job that has sent the message or 0, `position` of the record, `enqueue`, its message. */
+export function writeRecordCopy(out: ByteWriter, position: number, record: Uint8Array): void {
+  const input = new ByteReader();
+  input.start(record, 1);
+  innerType(input.byte(), input);
+  out.byte(commandVersion);
+  out.byte(commandType.copy);
+  out.number(jobOf(record));
+  out.number(position);
+  out.byte(commandType.enqueue);
+  out.raw(record.subarray(input.at));
 }

@@ -1,10 +1,15 @@
 import { matchVarint, skipVarint } from '@lockstep/kernel';
-import type { ByteReader } from './byte-reader.ts';
+import { ByteReader } from './byte-reader.ts';
 import { commandType, commandVersion } from './format.ts';
 
 /** True for types that are followed by two numbers and the type of an inner command. */
 function hasInner(type: number): boolean {
-  return type === commandType.streamed || type === commandType.published || type === commandType.fire;
+  return (
+    type === commandType.streamed ||
+    type === commandType.published ||
+    type === commandType.fire ||
+    type === commandType.copy
+  );
 }
 
 /** Returns the type of the inner command, or `type` if there is none. `type` has just been read. */
@@ -20,6 +25,14 @@ export function innerType(type: number, input: ByteReader): number {
   return input.byte();
 }
 
+/** Returns the position of the job that has sent the record's message; 0: a client has sent it. */
+export function jobOf(record: Uint8Array): number {
+  if (record[1] !== commandType.fire && record[1] !== commandType.copy) return 0;
+  const input = new ByteReader();
+  input.start(record, 2);
+  return input.number();
+}
+
 /** Returns the offset of the inner command's type. `from`: where the command begins. */
 export function innerTypeAt(command: Uint8Array, from: number = 0): number {
   return skipVarint(command, skipVarint(command, from + 2));
@@ -30,7 +43,7 @@ export function innerTypeAt(command: Uint8Array, from: number = 0): number {
  */
 function isMessage(command: Uint8Array): boolean {
   const outer = command[1]!;
-  const type = hasInner(outer) ? command[innerTypeAt(command)]! : outer;
+  const type = hasInner(outer) && outer !== commandType.copy ? command[innerTypeAt(command)]! : outer;
   return type === commandType.enqueue || type === commandType.transactionPart;
 }
 

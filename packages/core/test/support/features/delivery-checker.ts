@@ -105,7 +105,8 @@ export class DeliveryChecker {
     for (const other of this.#model.in(copy.queue)) {
       if (other === copy) break;
       const isFree = other.group === '' || other.group === copy.group;
-      const isSkipped = isFree && this.#model.mayGet(one, other);
+      const mayBeCopy = other.isDead && other.isShared;
+      const isSkipped = isFree && !mayBeCopy && this.#model.mayGet(one, other);
       // A message that is being returned holds up only its own group.
       const isBack = other.group !== '' && other.had && !other.isDead;
       const isThere = isBack || (!this.moved.has(other) && !this.moved.has(copy));

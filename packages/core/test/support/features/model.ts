@@ -6,7 +6,7 @@ export interface Copy {
   queue: string;
   /** Its place in the order of all messages. */
   readonly order: number;
-  /** Other queues got the same message. The dead letter queue keeps it only once. */
+  /** Other queues may have got the same message. As a dead letter it may then be a copy, with a later position. */
   readonly isShared: boolean;
   readonly priority: number;
   readonly group: string;
@@ -160,7 +160,8 @@ export class Model {
       }
       for (const { queue, topic, selector, notFrom } of this.bindings) {
         const isOwn = notFrom !== '' && notFrom === from.client;
-        if (isMatch(topic, part) && selects(selector, body) && !isOwn) this.#put(queue, own, body, shared);
+        if (isMatch(topic, part) && selects(selector, body) && !isOwn)
+          this.#put(queue, own, body, { ...sent, isShared: true });
       }
     }
   }
@@ -226,10 +227,8 @@ export class Model {
     this.copies = this.copies.filter((one) => one !== copy);
   }
 
-  /** Moves the message to the dead letter queue, which contains each record only once. */
   #moveToDeadLetters(copy: Copy): void {
-    const isThere = this.copies.some(({ queue, order }) => queue === dead && order === copy.order);
-    if (policyOf(copy.queue).deadLetterQueue === null || copy.inMemory || isThere) return this.#remove(copy);
+    if (policyOf(copy.queue).deadLetterQueue === null || copy.inMemory) return this.#remove(copy);
     Object.assign(copy, { queue: dead, isDead: true, expiresAt: Infinity, notBefore: 0 });
   }
 
