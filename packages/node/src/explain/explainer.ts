@@ -1,3 +1,4 @@
+import { jobQueue } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
@@ -169,6 +170,10 @@ export class Explainer {
       const unknown = unknownMessageReason(position, broker.replica.applied, facts.left.mayHaveForgotten);
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
+    }
+    if (message.destination === jobQueue) {
+      const summary = 'a scheduled job: `lockstep jobs` shows its destination';
+      return { subject: name, kind, summary, reasons: [...messageReasons(message, null, facts), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;
     const messageOwnReasons = messageReasons(message, dispatch, facts);

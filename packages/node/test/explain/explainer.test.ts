@@ -117,6 +117,8 @@ t.test('scheduled messages are reported for each destination that they will be s
     });
   }
   await bench.settle();
+  const job = await explainer.explain(String(bench.broker.replica.scheduledJobs()[0]!.position));
+  t.notMatch([job!.summary, ...job!.reasons.map(({ text }) => text)].join(), '/scheduled/', 'a job is in no queue');
   t.match(await explainer.explain('q'), { reasons: { length: 1, 0: { code: 'scheduled', count: 2 } } });
   t.match(await explainer.explain('/topic/t'), {
     reasons: [{ code: 'no-subscriber' }, { code: 'scheduled', count: 1 }],
