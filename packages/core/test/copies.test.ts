@@ -51,7 +51,7 @@ t.test('each subscription that rejects a message has its own dead letter, and ge
 
 t.test('dead letters that wait for their copy are in exports and snapshots, and survive the master', async (t) => {
   const bench = rejected();
-  const origins = [...bench.broker.replica.messages()].map(({ deadLetter }) => deadLetter?.originalDestination);
+  const origins = [...bench.broker.replica.messages()].map(({ deadLetter }) => deadLetter!.originalDestination);
   t.same(origins.toSorted(), ['/dsub/a', '/dsub/b', '/dsub/c']);
   const [restored, records] = [new Broker(bench.options), new RecordSet()];
   const restore = restored.restore((position) => records.retain(position));

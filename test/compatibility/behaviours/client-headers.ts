@@ -150,7 +150,8 @@ const behaviours: readonly Behaviour[] = [
       await client.send(context.queue(), '1', { 'duplicate-id': context.name('d') });
       for (let round = 0; round < 2; round++) {
         // RabbitMQ refuses a SEND with a message-id.
-        const { 'message-id': _, ...headers } = (await client.message()).headers;
+        const headers = { ...(await client.message()).headers };
+        delete headers['message-id'];
         await client.send(context.queue(), '1', headers);
       }
       await client.message();

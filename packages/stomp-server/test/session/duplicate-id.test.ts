@@ -28,7 +28,8 @@ t.test('a MESSAGE that is sent back with its headers is new each time, and still
     let message = sent({ [name]: 'd' });
     const keys = new Set([message.key]);
     for (let position = 1; position <= 3; position++) {
-      const { 'message-id': _, ...headers } = received({ ...message.stored, position });
+      const headers = { ...received({ ...message.stored, position }) };
+      if (position > 1) delete headers['message-id'];
       t.equal(headers[name], 'd');
       message = sent(headers);
       t.notMatch(message.stored.headerBlock, 'lockstep-');
