@@ -40,6 +40,7 @@ export interface TopicBacklogsParts {
   /** Nodes that may have consumers of the queue and have yet to attach. */
   readonly awaitedFor: (queue: string) => readonly string[];
   readonly isAttached: (node: string) => boolean;
+  readonly hasLeaseExpired: (node: string) => boolean;
   /** See `BoundConsumersParts`. */
   readonly subscribe: (attachedNode: AttachedNode, consumerRequest: ConsumerRequest) => void;
 }
@@ -50,9 +51,9 @@ export class TopicBacklogs {
   readonly router: TopicRouter;
   readonly receiver: TopicReceiver;
   readonly consumers: BoundConsumers;
+  readonly declared: DeclaredQueues;
   readonly #retention: TopicRetention;
   readonly #idle: IdleBindingExpiry;
-  readonly #declared: DeclaredQueues;
 
   constructor(parts: TopicBacklogsParts) {
     const { state, names, options, proposer, timers, now, dispatcher, settlements, limits } = parts;
@@ -68,9 +69,10 @@ export class TopicBacklogs {
     this.receiver = new TopicReceiver({ ...parts, router: this.router, retention: this.#retention, removeJobs });
     const isUsed = (queue: string): boolean =>
       dispatcher.countConsumers(queue).consumers > 0 || parts.awaitedFor(queue).length > 0;
-    this.#declared = new DeclaredQueues({ state, changes, isUsed, isAttached: parts.isAttached });
+    const { isAttached, hasLeaseExpired } = parts;
+    this.declared = new DeclaredQueues({ state, changes, isUsed, isAttached, hasLeaseExpired });
     this.consumers = new BoundConsumers({
-      declared: this.#declared,
+      declared: this.declared,
       findBinding: (queue) => state.bindings.get(queue),
       changes,
       countConsumers: (queue) => dispatcher.countConsumers(queue).consumers,
@@ -87,7 +89,7 @@ export class TopicBacklogs {
     this.receiver.flush(mayForward);
     this.#retention.flush();
     this.changes.flush();
-    this.#declared.flush();
+    this.declared.flush();
     this.consumers.flush();
     this.#idle.scheduleCheck();
   }

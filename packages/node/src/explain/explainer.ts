@@ -1,8 +1,8 @@
+import { jobQueue } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
-import { suggestName } from '@lockstep/kernel';
 import { deadLetterReasons, diedReasons } from './dead-letter-reasons.ts';
 import { findDeparture, notLeft, findOwnDeparture } from './departures.ts';
 import type { DeparturePorts } from './departures.ts';
@@ -17,7 +17,7 @@ import {
   notStoredReason,
   unknownMessageReason,
 } from './message-reasons.ts';
-import { queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
+import { findSimilarName, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
 import { scheduledReason } from './scheduled-jobs.ts';
 import type { JobPorts } from './scheduled-jobs.ts';
 import { parseSubject } from './subject.ts';
@@ -63,8 +63,6 @@ type ExplainQuestion = { readonly explain: string } | { readonly view: string } 
 const subscriptionsMax = 1000;
 /** Expected size of a message if the queue has none from which to estimate it. */
 const expectedMessageBytes = 1024;
-/** Number of queue names among which a similar name is searched. */
-const candidatesMax = 10_000;
 const anyQueue = (_name: string): boolean => true;
 
 /**
@@ -173,6 +171,10 @@ export class Explainer {
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
+    if (message.destination === jobQueue) {
+      const summary = 'a scheduled job: `lockstep jobs` shows its destination';
+      return { subject: name, kind, summary, reasons: [...messageReasons(message, null, facts), ...nodeProblems] };
+    }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;
     const messageOwnReasons = messageReasons(message, dispatch, facts);
     const queueAndNodeReasons = [...nodeProblems, ...this.#describeQueue(message.destination, facts).reasons];
@@ -211,10 +213,7 @@ export class Explainer {
   }
 
   #findSimilarName(name: string, isVisible = anyQueue): string | null {
-    const names: string[] = [];
-    for (const one of this.#ports.broker.status.queueNames())
-      if (isVisible(one) && names.push(one) === candidatesMax) break;
-    return suggestName(name, names) ?? null;
+    return findSimilarName(name, this.#ports.broker.status.queueNames(), isVisible);
   }
 
   /**
