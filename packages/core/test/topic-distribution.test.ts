@@ -3,7 +3,7 @@ import t from 'tap';
 
 import { Broker, defaultBrokerOptions } from '../src/index.ts';
 import type { BrokerEffect, BrokerOptions, MessageAttributes, Request, SubscriptionOptions } from '../src/index.ts';
-import { confirmWaitMs } from '../src/master/topic-distribution.ts';
+import { confirmIntervalMs, confirmWaitMs } from '../src/master/topic-distribution.ts';
 import { bodyOf, newMessage, noRecords, TestLog } from './support/test-bench.ts';
 
 const names = ['a', 'b', 'c'] as const;
@@ -166,6 +166,44 @@ t.test('a message that all nodes confirm does not use the log', async (t) => {
   t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
   for (const name of names) t.equal(cluster.received(name), '1');
   t.equal(cluster.log.commands.length, entries);
+});
+
+t.test('the nodes are asked at intervals, unless a client waits', async (t) => {
+  const cluster = new Cluster();
+  const sendWithoutReceipt = (body: string): number => {
+    const token = cluster.ask('b', 'p', { type: 'send', destination: topic, message: newMessage(body), canWait: true });
+    cluster.run();
+    return token;
+  };
+  cluster.send('b', '1');
+  const second = sendWithoutReceipt('2');
+  t.equal(cluster.received('c'), '1 2');
+  t.equal(cluster.answerTo(second), undefined);
+  cluster.pass(confirmIntervalMs);
+  t.equal(cluster.answerTo(second), 'RECEIPT');
+  const third = sendWithoutReceipt('3');
+  cluster.ask('b', 'p', { type: 'send', destination: '/queue/q', message: newMessage('4') });
+  cluster.run();
+  t.equal(cluster.answerTo(third), 'RECEIPT', 'a later request of the session waits for it');
+});
+
+t.test('a message that its node repeats to a new master does not go to other brokers again', async (t) => {
+  const cluster = new Cluster();
+  cluster.silence('c');
+  cluster.send('b', '1', { duplicateId: 'x' });
+  cluster.nodes.a.broker.master.resign();
+  const { master } = cluster.nodes.b.broker;
+  cluster.lead('b', []);
+  cluster.run();
+  master.links!.identify('here');
+  cluster.run();
+  const wanted = { destination: topic, broker: 'there' };
+  const since = [1, 1, 1] as const;
+  master.links!.setInterests([{ ...wanted, interest: { ...wanted, since, durable: false } }]);
+  cluster.run();
+  for (const name of names) cluster.attach(name, 'b');
+  t.same(master.links!.takeUnstored(), []);
+  for (const name of names) t.equal(cluster.received(name), '1');
 });
 
 t.test('a silent node gets its messages from the log, and delays producers only once', async (t) => {

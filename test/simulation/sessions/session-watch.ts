@@ -280,7 +280,8 @@ class ObservedConnection implements ConnectionObserver {
     if (!Number.isSafeInteger(position) || subscription === undefined) return;
     const { commands } = this.#watch;
     const applied = this.node.applied();
-    if (position > applied || position > commands.committed)
+    // The master forwards the body of a topic message, so its node need not have applied it.
+    if ((position > applied && subscription.queue !== null) || position > commands.committed)
       this.#watch.report(
         'a delivered message is committed, and applied by its node',
         `${this.node.name} delivers message ${position}, and has applied ${applied} of ${commands.committed} entries`,

@@ -34,7 +34,7 @@ export interface EdgeState extends QueueLookup, QueueUsage {
   readonly streams: ReadonlyMap<string, { readonly epoch: number; readonly run: string; readonly number: number }>;
 }
 
-type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead'>;
+type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead' | 'featureLevel'>;
 
 export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscribersOptions, QueueCapacityOptions {
   /** The master has reported the logical broker's time. */

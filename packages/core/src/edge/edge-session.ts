@@ -66,6 +66,8 @@ export class EdgeSession {
   declared: Map<string, BindingOptions> | null = null;
   /** True if this turn's gathered settlements include some of this session. */
   hasGatheredSettlements = false;
+  /** Number of its last message in the node's series of topic messages; 0: none. */
+  lastPublished = 0;
   /** Volatile steps, each with the number of the durable request that it follows. */
   #waitingSteps = new Fifo<{ readonly after: number; readonly step: UnloggedStep }>();
   #waitingBytes = 0;

@@ -65,6 +65,12 @@ export class EdgeSessions {
   handle(request: Request, effects: BrokerEffect[]): void {
     if (this.#closed.has(request.session)) return;
     const session = this.#findOrAddSession(request.session);
+    this.#handle(session, request, effects);
+    const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
+    if (!canWait) this.#stream.publications.markAwaited(session);
+  }
+
+  #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     switch (request.type) {
       case 'endSession':
         return this.#endSession(session, request.how);
@@ -118,6 +124,7 @@ export class EdgeSessions {
       else this.#reply(session, token, refusal, effects);
       for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
         this.#runStep(session, step, effects);
+      this.#stream.publications.markAwaited(session);
     }
   }
 

@@ -175,7 +175,7 @@ export class Edge {
 
   /** Ends a turn: handles waiting messages, proposes the turn's settlements and delivers topic messages. */
   flush(effects: BrokerEffect[]): void {
-    const { multiQueue, localCopies, topics, sessions, consumers, turnBudget } = this.#parts;
+    const { multiQueue, localCopies, topics, sessions, consumers, turnBudget, stream, outbox } = this.#parts;
     this.#attachment.handleWaitingMessages(effects);
     multiQueue.serveFilledQueues();
     localCopies.dispatch(effects, turnBudget);
@@ -184,6 +184,7 @@ export class Edge {
     for (const consumer of slow) sessions.closeSlow(consumer, effects);
     sessions.proposeSettlements();
     consumers.sendUnsubscribes();
+    if (stream.publications.takeAwaited() && this.#options.featureLevel() >= 3) outbox.send({ type: 'hurry' });
   }
 
   /**

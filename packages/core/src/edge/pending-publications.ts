@@ -28,6 +28,9 @@ export class PendingPublications {
   #waiting = new Fifo<PendingPublication>();
   #lastNumber = 0;
   #bytes = 0;
+  /** The highest number that a client waits for, and the same at the last `takeAwaited`. */
+  #awaited = 0;
+  #reported = 0;
 
   get size(): number {
     return this.#waiting.size;
@@ -49,8 +52,21 @@ export class PendingPublications {
     const message = toTopicDelivery(epoch, number, send);
     const publication = { number, stored, destination, timestampMs, message, from, sender, request, after };
     this.#waiting.push(publication);
+    request.session.lastPublished = number;
     this.#bytes += messageBytes(message);
     return publication;
+  }
+
+  /** The session's client waits for an answer, which follows those to its topic messages. */
+  markAwaited({ lastPublished }: EdgeSession): void {
+    this.#awaited = Math.max(this.#awaited, lastPublished);
+  }
+
+  /** True if, since the last call, a client has begun to wait for a message that is not complete. */
+  takeAwaited(): boolean {
+    const isNew = this.#awaited > Math.max(this.#reported, this.#lastNumber - this.#waiting.size);
+    this.#reported = this.#awaited;
+    return isNew;
   }
 
   /** Removes and returns the oldest publication up to that number. */
@@ -74,7 +90,7 @@ export class PendingPublications {
   /** Starts a new epoch. */
   clear(): void {
     this.#waiting = new Fifo();
-    this.#lastNumber = 0;
+    this.#lastNumber = this.#awaited = this.#reported = 0;
     this.#bytes = 0;
   }
 }

@@ -95,6 +95,9 @@ export class NodeMessageHandler {
       case 'confirmed':
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
+      case 'hurry':
+        this.#parts.distribution.hurry();
+        return 'accepted';
       case 'sync':
         connection.send({ type: 'synced', number: message.number, applied: this.#parts.state.applied });
         return 'accepted';

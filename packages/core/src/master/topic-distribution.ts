@@ -12,6 +12,9 @@ import type { TopicDispatcher } from './topic-dispatcher.ts';
 /** A node that takes longer to confirm messages gets them through the log, and producers do not wait for it. */
 export const confirmWaitMs = 200;
 
+/** While no client waits, the nodes are asked at most this often, because each answer wakes two processes. */
+export const confirmIntervalMs = 10;
+
 export interface TopicDistributionParts {
   readonly state: Pick<ReplicatedState, 'applied'>;
   readonly options: Pick<BrokerOptions, 'featureLevel' | 'servingNodes' | 'monotonicMs'>;
@@ -53,7 +56,13 @@ export class TopicDistribution {
   readonly #requests = new Fifo<{ readonly number: number; readonly sentMs: number }>();
   /** The highest number of the older requests. */
   #overdue = 0;
+  /** The number and time of the last request. */
+  #requested = 0;
+  #requestedMs = -Infinity;
+  /** A client waits for the messages up to this number. */
+  #awaited = 0;
   #hasTimer = false;
+  readonly #out = new ByteWriter(64 * 1024);
 
   constructor(parts: TopicDistributionParts) {
     this.#parts = parts;
@@ -97,6 +106,11 @@ export class TopicDistribution {
     return position;
   }
 
+  /** A client waits until the present messages are complete. */
+  hurry(): void {
+    this.#awaited = this.last;
+  }
+
   /** Handles a node that has attached. It has not been sent the incomplete messages. */
   handleAttached(connection: EdgeConnection): void {
     this.#requireLog();
@@ -108,17 +122,18 @@ export class TopicDistribution {
   flush(mayForward: boolean): void {
     if (this.#entries.size === 0) return;
     const { options, timers } = this.#parts;
-    const lateBeforeMs = options.monotonicMs() - confirmWaitMs;
-    while ((this.#requests.peek()?.sentMs ?? Infinity) <= lateBeforeMs)
+    const nowMs = options.monotonicMs();
+    while ((this.#requests.peek()?.sentMs ?? Infinity) <= nowMs - confirmWaitMs)
       this.#overdue = Math.max(this.#overdue, this.#requests.shift()!.number);
     if (this.#isNodeAbsentOrLate()) this.#requireLog();
     this.#writeLog();
     this.#release(mayForward);
+    if (this.#isRequestDue(nowMs)) this.#requestConfirmation();
     for (const confirmed = this.#confirmed(); this.#completed < confirmed; this.#completed++) this.#entries.shift();
     this.#logged = Math.max(this.#logged, this.#completed);
     if (this.#entries.size === 0 || this.#hasTimer) return;
     this.#hasTimer = true;
-    timers.after(confirmWaitMs / 4, () => (this.#hasTimer = false));
+    timers.after(confirmIntervalMs, () => (this.#hasTimer = false));
   }
 
   #isNodeAbsentOrLate(): boolean {
@@ -141,15 +156,17 @@ export class TopicDistribution {
     if (!this.isConfirmed) return;
     this.#mustLog = this.last;
     this.#released = Math.min(this.#released, this.#logged);
+    this.#requested = Math.min(this.#requested, this.#released);
   }
 
   /** False: the log has not accepted all messages that need it. */
   #writeLog(): boolean {
+    const out = this.#out;
     for (; this.#logged < this.#mustLog; this.#logged++) {
       const entry = this.#entry(this.#logged + 1);
-      const out = new ByteWriter(0);
       writeRelayed(out, entry.publication!);
       const position = this.#parts.proposer.propose([out.view(0, out.length)]);
+      out.clear();
       if (position === null) return false;
       entry.publication = null;
       entry.position = position;
@@ -161,7 +178,6 @@ export class TopicDistribution {
   #release(mayForward: boolean): void {
     const { state, topicDispatcher } = this.#parts;
     const { isConfirmed, last } = this;
-    const before = this.#released;
     for (; this.#released < last; this.#released++) {
       const { publication, position } = this.#entry(this.#released + 1);
       if (position > state.applied) break;
@@ -174,7 +190,13 @@ export class TopicDistribution {
       if (isConfirmed && !this.#isBarrierSent) this.#requestConfirmation();
       topicDispatcher.publish(publication, !isConfirmed);
     }
-    if (isConfirmed && this.#released > before) this.#requestConfirmation();
+  }
+
+  /** A request also tells the nodes of a commit, so messages from the log do not wait. */
+  #isRequestDue(nowMs: number): boolean {
+    if (this.#requested >= this.#released || !this.isConfirmed) return false;
+    if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#parts.connections.size === 1) return true;
+    return nowMs - this.#requestedMs >= confirmIntervalMs;
   }
 
   /**
@@ -185,7 +207,9 @@ export class TopicDistribution {
     const number = this.#released;
     for (const connection of this.#parts.connections.values())
       if (connection.attachedNode !== null) connection.send({ type: 'confirm', number, applied: this.#barrier });
-    this.#requests.push({ number, sentMs: this.#parts.options.monotonicMs() });
+    this.#requested = number;
+    this.#requestedMs = this.#parts.options.monotonicMs();
+    this.#requests.push({ number, sentMs: this.#requestedMs });
     this.#isBarrierSent = true;
   }
 

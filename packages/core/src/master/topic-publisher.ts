@@ -7,7 +7,7 @@ type Publish = Extract<NodeMessage, { type: 'publish' }>;
 /** A message that is not complete, or waits behind another. Its bytes belong to the mastership. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: no subscriber gets it. */
+  /** Null: nothing remains to do when it is complete. */
   message: Publish | null;
   /** Log position of its record; 0: no queue receives it. */
   position: number;

@@ -128,7 +128,7 @@ export class TopicReceiver {
     for (; publisher.decidedCount < publisher.waiting.size; publisher.decidedCount++) {
       const publication = publisher.waiting.at(publisher.decidedCount)!;
       const { message } = publication;
-      const decided = message === null ? 'nobody' : this.#decide(attachedNode, message);
+      const decided = message === null ? 'done' : this.#decide(attachedNode, message);
       if (decided === null) return;
       // A duplicate waits for its original, which may be any earlier message.
       publication.completeWith = this.#parts.distribution.last;
@@ -157,29 +157,30 @@ export class TopicReceiver {
   }
 
   /**
-   * Passes the message on. Returns the position of its record, or 0 if there is none. `nobody`: it is not passed on,
-   * since it is a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
+   * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows
+   * from it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
    */
-  #decide({ epoch, publisher }: AttachedNode, publish: Publish): number | 'nobody' | Refusal | null {
+  #decide({ epoch, publisher }: AttachedNode, publish: Publish): number | 'done' | Refusal | null {
     const { state, router, distribution } = this.#parts;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
     if (stored === 0 && publisher.isRefused(from)) return predecessorRefused();
     // A transaction or an earlier master has stored it, or that master had no queue for it when it stored a later one.
+    // Other brokers get a stored message from the log, and must not get it twice.
     if (stored !== 0 || number <= (state.openStream(epoch)?.published ?? 0)) {
       distribution.add(publication);
-      return stored;
+      return stored === 0 ? 'done' : stored;
     }
     if (destination === jobCommandTopic) {
       const removal = this.#removalOf(publish);
-      if (removal !== null) return removal.advance() ? 'nobody' : null;
+      if (removal !== null) return removal.advance() ? 'done' : null;
     }
     if (router.mustWait(destination)) return null;
     const route = router.route(destination, toTopicDelivery(epoch, number, publish), sender);
     const id = duplicateIdOf(message);
     if (id !== '' && this.#isDuplicate({ destination, id, timestampMs })) {
       this.#publishOrphan(publication, id);
-      return 'nobody';
+      return 'done';
     }
     // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
     // which other brokers receive the message.

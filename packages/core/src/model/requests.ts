@@ -73,6 +73,8 @@ export type Request =
       /** A canonical destination name: `/queue/N`, `/topic/N`, or a temporary one. */
       readonly destination: string;
       readonly message: NewMessage;
+      /** The client has not asked for a receipt. */
+      readonly canWait?: boolean;
     }
   | {
       readonly type: 'subscribe';

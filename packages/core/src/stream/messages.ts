@@ -149,6 +149,8 @@ export type NodeMessage =
    * of this request increase.
    */
   | { readonly type: 'sync'; readonly number: number }
+  /** A client waits until the node's topic messages are complete. Needs feature level 3. */
+  | { readonly type: 'hurry' }
   /** Answers `confirm`. */
   | { readonly type: 'confirmed'; readonly number: number }
   /** Replaces a `publish` to a queue that an earlier master may have received: the message is not sent twice. */

@@ -50,6 +50,7 @@ const frame = {
   time: 51,
   confirm: 60,
   confirmed: 61,
+  hurry: 62,
 } as const;
 
 const outcomes: readonly SettlementGroup['outcome'][] = ['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay'];
@@ -94,6 +95,8 @@ function* writeAttachFrame(out: ChannelFrameWriter, message: Attach): Generator<
 
 function writeNodeFields(out: ChannelFrameWriter, message: Exclude<NodeMessage, Attach>): void {
   switch (message.type) {
+    case 'hurry':
+      return;
     case 'open':
       return out.text(message.run);
     case 'propose':
@@ -282,6 +285,8 @@ function readNodeFields(fields: ChannelFrameReader, type: number): ReadNodeMessa
       return { type: 'publish', from: fields.number(), sender: fields.text(), ...readPublished(fields) };
     case frame.sync:
       return { type: 'sync', number: fields.number() };
+    case frame.hurry:
+      return { type: 'hurry' };
     case frame.confirmed:
       return { type: 'confirmed', number: fields.number() };
     case frame.skip:

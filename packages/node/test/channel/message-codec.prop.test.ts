@@ -123,6 +123,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   record({ type: typed('publish'), from: natural, sender: text, ...published }),
   record({ type: typed('unbind'), number: natural, queue: text }),
   record({ type: typed('sync'), number: natural }),
+  record({ type: typed('hurry') }),
   record({ type: typed('confirmed'), number: natural }),
   record({ type: typed('skip'), number: natural }),
   record({

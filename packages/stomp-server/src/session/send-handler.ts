@@ -83,8 +83,10 @@ export class SendHandler {
       return this.#context.writeReceipt(frame);
     }
     const bytes = message.headerBlock.length + message.body.length;
-    const token = this.#context.addSendRequest('SEND', destination, frame.header('receipt'), bytes);
-    this.#context.sink.submit({ type: 'send', session: this.#context.id, token, destination, message });
+    const receipt = frame.header('receipt');
+    const token = this.#context.addSendRequest('SEND', destination, receipt, bytes);
+    const canWait = receipt === undefined;
+    this.#context.sink.submit({ type: 'send', session: this.#context.id, token, destination, message, canWait });
     // The broker has copied what it keeps.
     frame.releaseBody();
     return null;

@@ -90,7 +90,7 @@ export class SessionContext {
 
   /** Records a request that sends messages. Returns its token. */
   addSendRequest(command: string, where: string, receipt: string | undefined, bytes: number): number {
-    const token = this.unanswered.add(command, where, receipt, bytes);
+    const token = this.unanswered.add(command, where, receipt, bytes, receipt === undefined);
     if (this.waitReason !== null && receipt !== undefined)
       (this.#waitReasons ??= new Map()).set(token, this.waitReason);
     return token;
@@ -126,7 +126,7 @@ export class SessionContext {
     return null;
   }
 
-  /** The client waits for the answers to its requests now. Has the broker carry out ACKs that it may delay. */
+  /** The client waits for the answers to its requests now. Has the broker complete the requests that it may delay. */
   hurry(): void {
     if (this.unanswered.canWait) this.sink.submit({ type: 'hurry', session: this.id });
   }
