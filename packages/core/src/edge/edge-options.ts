@@ -37,7 +37,7 @@ export interface EdgeState extends QueueLookup, QueueUsage {
   readonly temporaryQueues: Pick<TemporaryQueues, 'hasOwner'>;
 }
 
-type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead'>;
+type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead' | 'featureLevel'>;
 
 export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscribersOptions, QueueCapacityOptions {
   /** The master has reported the logical broker's time. */
