@@ -79,3 +79,13 @@ t.test('a link keeps the last address of a name, and names a lookup that gives n
   );
   t.match(reason, /the lookup of the host name a\.lockstep\.test fails with EAI_AGAIN/);
 });
+
+t.test('a node that cannot look up the name at which it listens says so', async (t) => {
+  const cluster = await ProcessCluster.prepare({ secured: true });
+  t.teardown(async () => cluster.stop());
+  const node = cluster.nodes[0]!;
+  cluster.secured!.setLookups({ '*': { fails: true } });
+  cluster.revive(node, ['--peer-listen', `${cluster.hostOf(node.id)}:${node.peerPort}`]);
+  await until('the node to end', () => node.process === null && logOf(node).includes('lockstep: '));
+  t.match(logOf(node), /--peer-listen a\.\S+: the lookup of the host name fails: .*0\.0\.0\.0/);
+});

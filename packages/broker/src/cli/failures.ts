@@ -63,6 +63,14 @@ export function startFailure(error: unknown, settings: NodeSettings, names: Sett
       const hint = 'this machine does not have that address; 0.0.0.0 listens on all addresses';
       return new CommandError(exitCodes.failed, `${setting} ${address}: ${hint}`, error);
     }
+    if (error.code === 'unresolved' && setting !== null) {
+      const hint = 'check the name and the name servers; 0.0.0.0 listens on all addresses, and needs no lookup';
+      return new CommandError(
+        exitCodes.failed,
+        `${setting} ${address}: the lookup of the host name fails: ${hint}`,
+        error,
+      );
+    }
     if (error.code === 'denied' && setting !== null) {
       const hint = 'ports below 1024 need special permission; choose a higher one';
       return new CommandError(

@@ -2,7 +2,7 @@ import type { Server } from 'node:http';
 import { hostname } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { formatAddress, NetworkError } from '@lockstep/kernel';
+import { formatAddress } from '@lockstep/kernel';
 import type { Address, Logger } from '@lockstep/kernel';
 
 import type { AdminOptions } from '../admin/admin-server.ts';
@@ -10,6 +10,7 @@ import type { NodeSettings } from '../config/load-config.ts';
 import type { AdminHosts } from '../admin/host-guard.ts';
 import { HttpPort } from '../ports/http-port.ts';
 import type { HttpApplication, HttpPortOptions } from '../ports/http-port.ts';
+import { toNetworkError } from '../ports/network-errors.ts';
 import { hostNameOf } from './host-name.ts';
 
 export interface AdminPortOptions extends Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'> {
@@ -44,9 +45,7 @@ export async function openAdmin(
     });
     return { bound: { host: address.host, port: port.port }, load: () => port.load(), close: () => port.close() };
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    const kind = code === 'EADDRINUSE' ? 'in-use' : code === 'EACCES' ? 'denied' : 'other';
-    throw new NetworkError(kind, `listen ${formatAddress(address)}: ${message}`, error);
+    throw toNetworkError(error as Error, `listen ${formatAddress(address)}`);
   }
 }
 
