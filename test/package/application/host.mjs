@@ -1,6 +1,6 @@
 // Checks that the package leaves the process as it found it, and does not depend on its working directory.
 import assert from 'node:assert/strict';
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { existsSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -51,7 +51,6 @@ rmdirSync(second);
 await (await lockstep.createBroker()).close();
 await assert.rejects(lockstep.createBroker({ data: 'data' }), /working directory that is gone: give an absolute path/);
 
-process.once('beforeExit', () => {
-  assert.deepEqual(describeHost(), before);
-  console.log('unchanged');
-});
+await once(process, 'beforeExit');
+assert.deepEqual(describeHost(), before);
+console.log('unchanged');
