@@ -21,14 +21,20 @@ const folder = 'build/lib';
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readonly version: string };
 const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd()) } } as const;
 
-/** The ES module only exports what the CommonJS module has, so a program that loads both has one copy of each class. */
-const esModule: Plugin = {
-  name: 'es-module',
+/**
+ * Both forms of an entry only export what its bundle has, so a program that loads both has one copy of each class. The
+ * ES module imports the short CommonJS file, because Node.js would search the whole bundle for the names.
+ */
+const entryFiles: Plugin = {
+  name: 'entry-files',
   generateBundle(_options, files) {
     for (const file of Object.values(files)) {
       if (file.type !== 'chunk') continue;
-      const source = `export { ${file.exports.join(', ')} } from './${file.fileName}';\n`;
-      this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source });
+      const assignments = file.exports.map((name) => `exports.${name} = bundle.${name};\n`).join('');
+      const commonJs = `'use strict';\nconst bundle = require('./${file.fileName}');\n${assignments}`;
+      const esModule = `export { ${file.exports.join(', ')} } from './${file.name}.cjs';\n`;
+      this.emitFile({ type: 'asset', fileName: `${file.name}.cjs`, source: commonJs });
+      this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source: esModule });
     }
   },
 };
@@ -65,13 +71,13 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
       ...shared,
       input,
       transform: { inject: injectedGlobals, define },
-      plugins: [isolatedModules, licenses, esModule],
+      plugins: [isolatedModules, licenses, entryFiles],
       output: {
         dir: folder,
         cleanDir: index === 0,
         format: 'cjs',
         strict: true,
-        entryFileNames: '[name].cjs',
+        entryFileNames: '[name]-bundle.cjs',
         // After `jest.resetModules()`, a file that is loaded later would get other copies of the classes.
         codeSplitting: false,
         comments: { legal: true, annotation: false, jsdoc: false },

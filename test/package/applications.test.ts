@@ -98,6 +98,10 @@ t.test('the package leaves the process as it found it, and has one copy of each 
   t.equal(await run('node', 'host.mjs'), 'unchanged\n');
 });
 
+t.test('the brokers in the workers of node:cluster have ports of their own', async (t) => {
+  t.equal(new Set((await run('node', 'cluster-workers.js')).trim().split(/\s/)).size, 6);
+});
+
 t.test('Jest needs no settings, and its fake timers do not affect the package', async (t) => {
   const report: unknown = JSON.parse(await run(tool('jest'), '--json', '--runInBand', 'jest.test', 'reminder.test'));
   t.has(report, { success: true, numPassedTests: 6 });

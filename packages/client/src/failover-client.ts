@@ -145,9 +145,8 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     const frame = this.#settleFrame(message, command, headers);
     if (frame === null) return false;
     try {
-      const confirmed = this.#submit({ frames: [frame], isRepeatable: false });
-      this.#subscriptions.markSettled(message);
-      await confirmed;
+      await this.#submit({ frames: [frame], isRepeatable: false });
+      this.#markSettled(message);
       return true;
     } catch (error) {
       if (error instanceof StompClientError && error.code !== 'refused') return false;
@@ -193,9 +192,13 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       frames.push({ ...frame, headers: [...transaction, ...frame.headers] });
     }
     frames.push({ command: 'COMMIT', headers: transaction });
-    const confirmed = this.#submit({ frames, isRepeatable });
-    for (const step of steps) if ('message' in step) this.#subscriptions.markSettled(step.message);
-    await confirmed;
+    await this.#submit({ frames, isRepeatable });
+    for (const step of steps) if ('message' in step) this.#markSettled(step.message);
+  }
+
+  #markSettled(message: IncomingMessage): void {
+    // The connection may have broken right after the receipt.
+    if (this.#connection !== null) this.#subscriptions.markSettled(message);
   }
 
   #messageFrame(destination: string, body: api.MessageContent, options: api.SendOptions): OutgoingFrame {

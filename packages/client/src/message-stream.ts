@@ -68,7 +68,7 @@ export class MessageStream implements ClientSubscription {
     this.#unsubscribeIfSettled();
   }
 
-  /** The client has written an ACK or NACK for a message of the current connection. */
+  /** The broker has confirmed an ACK or NACK for a message of the current connection. */
   markSettled(message: IncomingMessage): void {
     if (message.ordinal === 0) return;
     if (this.#ack === 'client') this.#settledCount = Math.max(this.#settledCount, message.ordinal);

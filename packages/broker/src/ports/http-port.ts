@@ -44,7 +44,7 @@ export class HttpPort {
   /** Rejects with the system's error (`EADDRINUSE`, …). */
   static async open({ host, port }: Address, options: HttpPortOptions): Promise<HttpPort> {
     const opened = new HttpPort(options);
-    opened.#server.listen({ host, port });
+    opened.#server.listen({ host, port, exclusive: true });
     await once(opened.#server, 'listening');
     if (host === 'localhost') await opened.#listenAtOtherAddresses();
     return opened;
@@ -108,7 +108,7 @@ export class HttpPort {
       const server = createServer((socket) => this.#server.emit('connection', socket));
       this.#limit(server);
       try {
-        server.listen({ host, port });
+        server.listen({ host, port, exclusive: true });
         await once(server, 'listening');
         this.#others.push(server);
       } catch {

@@ -129,7 +129,8 @@ class ClientListener {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
-      server.listen({ host: address.host, port: address.port, backlog: BACKLOG }, () => {
+      // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
+      server.listen({ host: address.host, port: address.port, backlog: BACKLOG, exclusive: true }, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
         server.on('error', () => {});
