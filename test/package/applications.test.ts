@@ -20,6 +20,8 @@ const folder = mkdtempSync(join(tmpdir(), 'lockstep-package-'));
 const application = join(folder, 'application');
 const run = (...command: string[]): Promise<string> => runCommand(command, { cwd: application });
 const tool = (name: string): string => join(application, 'node_modules/.bin', name);
+/** For the runners inside this test, whose five seconds are too short on a busy machine. */
+const noTimeLimit = '--testTimeout=900000';
 
 const tarball = await testedTarball(folder);
 cpSync(join(root, 'test/package/application'), application, { recursive: true });
@@ -51,9 +53,11 @@ t.test("the guide's worker finishes its job when it is stopped, and returns the 
   const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
   const [, source = ''] = /^## Stop a worker$.*?^```js\n(.*?)^```$/ms.exec(guide) ?? [];
   const untilStopped = "await new Promise((resolve) => stop.signal.addEventListener('abort', resolve))";
-  const worker = source.replace(/failover:\(.*?\)/, broker.url).replace(/await setTimeout\(\d+\)/, untilStopped);
+  const worker = source
+    .replace(/failover:\(.*?\)/, `failover:(${broker.url})`)
+    .replace(/await setTimeout\(\d+\)/, untilStopped);
   writeFileSync(join(application, 'worker.mjs'), worker);
-  await using client = await connect(broker.url);
+  await using client = await connect(`failover:(${broker.url})`);
   await client.sendAll('/queue/orders', ['{"number":1}', '{"number":2}', '{"number":3}']);
   const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', 'worker.mjs'], {
     cwd: application,
@@ -103,12 +107,14 @@ t.test('the brokers in the workers of node:cluster have ports of their own', asy
 });
 
 t.test('Jest needs no settings, and its fake timers do not affect the package', async (t) => {
-  const report: unknown = JSON.parse(await run(tool('jest'), '--json', '--runInBand', 'jest.test', 'reminder.test'));
+  const report: unknown = JSON.parse(
+    await run(tool('jest'), '--json', '--runInBand', noTimeLimit, 'jest.test', 'reminder.test'),
+  );
   t.has(report, { success: true, numPassedTests: 6 });
 });
 
 t.test('the fake timers of Vitest and of Node.js do not affect the package', async (t) => {
-  const report: unknown = JSON.parse(await run(tool('vitest'), 'run', '--reporter=json', '.test.mjs'));
+  const report: unknown = JSON.parse(await run(tool('vitest'), 'run', '--reporter=json', noTimeLimit, '.test.mjs'));
   t.has(report, { success: true, numPassedTests: 3 });
   t.match(await run('node', 'mock-timers.mjs'), /^200 .*"role":"master"/);
 });

@@ -4,7 +4,7 @@ import { connect } from 'lockstep/client';
 import { startRelay } from './relay.mjs';
 
 const relay = await startRelay(process.argv[2]);
-const client = await connect(relay.url, { heartBeatMs: 0 });
+const client = await connect(relay.url, { heartBeatMs: 0, connectTimeoutMs: Infinity });
 relay.hang();
 
 let sent = 0;

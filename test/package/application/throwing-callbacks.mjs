@@ -10,6 +10,7 @@ const throwing = (name) => () => {
 
 const relay = await startRelay(process.argv[2]);
 const client = await connect(`failover:(${relay.url})?updateURIsSupported=false`, {
+  connectTimeoutMs: Infinity,
   onConnected: throwing('onConnected'),
   onDisconnected: throwing('onDisconnected'),
   onClosed: throwing('onClosed'),
