@@ -111,7 +111,7 @@ export type {
   DeadLetterCounts,
   QueueDetails,
   QueueStatus,
-  QueueUsage,
+  QueueCounters,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

@@ -9,7 +9,7 @@ import type {
   MessageTotals,
   QueueDetails,
   QueueStatus,
-  QueueUsage,
+  QueueCounters,
 } from './model/status.ts';
 import { jobQueue } from './schedule/job.ts';
 import { describeBoundCopy } from './state/live-messages.ts';
@@ -59,7 +59,7 @@ export class StatusReader {
   }
 
   /** Like `eachQueue`, with counters instead of rates, and with the queues that are empty again. */
-  *eachQueueUsage(): Generator<QueueUsage, void> {
+  *eachQueueCounters(): Generator<QueueCounters, void> {
     const { queues, links } = this.#ports.state();
     const bound = links.describeBound();
     for (const { name, list, traffic } of queues.values()) {

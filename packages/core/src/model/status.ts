@@ -193,7 +193,7 @@ export interface SubscriptionDetails {
 }
 
 /** A queue with the numbers of messages that this process has added to it and removed from it. */
-export interface QueueUsage extends Pick<QueueStatus, 'name' | 'depth' | 'consumers'> {
+export interface QueueCounters extends Pick<QueueStatus, 'name' | 'depth' | 'consumers'> {
   readonly added: number;
   readonly removed: number;
 }

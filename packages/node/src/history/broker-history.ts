@@ -1,4 +1,4 @@
-import type { QueueUsage } from '@lockstep/core';
+import type { QueueCounters } from '@lockstep/core';
 import type { Clock, Disk, Timer } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
@@ -21,13 +21,13 @@ export interface BrokerHistoryPorts {
   readonly disk: Disk;
   readonly questions: MemberQuestions;
   readonly isMaster: () => boolean;
-  readonly eachQueue: () => Iterable<QueueUsage>;
+  readonly eachQueue: () => Iterable<QueueCounters>;
   /** The rates are those since the previous call. Must not reject. */
   readonly readFigures: () => Promise<FiguresEvent>;
 }
 
 /** A queue as the master saw it last. */
-interface SeenQueue extends Omit<QueueUsage, 'name'> {
+interface SeenQueue extends Omit<QueueCounters, 'name'> {
   readonly key: number;
   readonly scan: number;
 }

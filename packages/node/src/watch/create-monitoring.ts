@@ -81,7 +81,7 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
   ]);
   const history = new BrokerHistory({
     ...{ clock, disk: options.disk, questions, isMaster },
-    eachQueue: () => broker.status.eachQueueUsage(),
+    eachQueue: () => broker.status.eachQueueCounters(),
     readFigures: createFiguresReader(overview, clock),
   });
   return { alarms, events, history, overview };

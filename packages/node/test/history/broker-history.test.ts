@@ -1,4 +1,4 @@
-import type { QueueUsage } from '@lockstep/core';
+import type { QueueCounters } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 import type { AnswerQuestion } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
@@ -17,7 +17,7 @@ class Nodes {
   readonly world = new SimWorld(1);
   master = 'a';
   /** Returns the queues at a time since the start. */
-  queues: (seconds: number) => readonly QueueUsage[] = () => [];
+  queues: (seconds: number) => readonly QueueCounters[] = () => [];
   readonly #answers = new Map<string, AnswerQuestion>();
 
   start(name: string): BrokerHistory {
@@ -49,7 +49,7 @@ class Nodes {
   }
 }
 
-const busy = (seconds: number): QueueUsage => ({
+const busy = (seconds: number): QueueCounters => ({
   ...{ name: 'busy', depth: Math.floor(seconds), consumers: 2 },
   ...{ added: 3 * seconds, removed: 2 * seconds },
 });
