@@ -87,9 +87,9 @@ export class HostLookups {
     if (first === undefined) throw new LookupError(this.#describe(host, name), { cause: name.last?.error });
     return {
       // Node.js expects the callback after the call has returned.
-      lookup: (_, { all }, callback) =>
+      lookup: (_, { all }, answer) =>
         void Promise.resolve().then(() =>
-          all === true ? callback(null, addresses) : callback(null, first.address, first.family),
+          all === true ? answer(null, addresses) : answer(null, first.address, first.family),
         ),
     };
   }
