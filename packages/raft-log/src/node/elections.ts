@@ -95,7 +95,7 @@ export class Elections {
     const { now, options } = this.#member;
     // After a stall, the leader's messages may still be in the sockets. They are processed first.
     if (ticks > options.heartbeatTicks) this.#campaignAt = Math.max(this.#campaignAt, now + 1);
-    if (now - unread >= this.#campaignAt) this.#campaign();
+    if (now - unread >= this.#campaignAt) this.campaign();
   }
 
   onPeerDown(peer: NodeId): void {
@@ -225,11 +225,11 @@ export class Elections {
 
   /** Campaigns if the log of a candidate is older than this member's: the candidate can't win this vote. */
   #campaignInstead(): void {
-    if (this.#phase === 'none' && this.#member.role !== 'leader') this.#campaign();
+    if (this.#phase === 'none' && this.#member.role !== 'leader') this.campaign();
   }
 
   #campaignByRank(): void {
-    if (this.#rank === 0) this.#campaign();
+    if (this.#rank === 0) this.campaign();
     else this.#campaignInTurn();
   }
 
@@ -253,7 +253,8 @@ export class Elections {
     return this.#member.options.random.below(STAGGER_TICKS);
   }
 
-  #campaign(): void {
+  /** Begins a campaign now, if this member may lead. */
+  campaign(): void {
     const member = this.#member;
     this.#timeout = member.electionTimeout();
     this.#campaignAt = member.now + this.#timeout;

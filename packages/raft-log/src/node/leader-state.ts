@@ -52,6 +52,7 @@ export class LeaderState {
   #missedQuorumTicks = 0;
   /** The removal of this member's vote is committed, so it leads only until it has transferred leadership. */
   #isRetiring = false;
+  #needsNewTerm = false;
 
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
     this.#member = member;
@@ -124,7 +125,9 @@ export class LeaderState {
     if (rules.mayGoOnLeading(this.#peers.isQuorumHeard)) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
-    this.#transfer.tick();
+    // A witness never serves, so it can try again in the same term.
+    this.#needsNewTerm = this.#transfer.expire() && !this.#isWitness;
+    if (this.#needsNewTerm) return false;
     if (this.#isRetiring && !this.#transfer.isInProgress) return false;
     if (this.#isWitness && this.canHelpNobody) return false;
     if (this.#isWitness) this.#transfer.start(null);
@@ -135,6 +138,11 @@ export class LeaderState {
     this.#heartbeats.elapse(ticks);
     if (this.#heartbeats.isRoundDue) this.#beginRound();
     return true;
+  }
+
+  /** Whether this leadership has ended because a successor was told to campaign, and has not done so in time. */
+  get needsNewTerm(): boolean {
+    return this.#needsNewTerm;
   }
 
   /** Whether this witness can't bring any other member up to date. */

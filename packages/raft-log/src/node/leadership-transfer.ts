@@ -17,6 +17,9 @@ interface TransferState {
  * Transfers leadership to another member (thesis §3.10): the leader refuses proposals, brings the successor up to date
  * and tells it to campaign. The attempt ends after an election timeout. If the successor dies, the next best member
  * replaces it, unless the caller has named the successor.
+ *
+ * A successor that has been told may campaign at any later time, and the others vote for it although they hear this
+ * leader. Their replies then prove nothing, so the leader never serves in this term again.
  */
 export class LeadershipTransfer {
   readonly #member: Member;
@@ -46,15 +49,18 @@ export class LeadershipTransfer {
     this.#member.log.hurry();
   }
 
-  tick(): void {
+  /** Ends an attempt that takes too long. Returns true if it has ended one whose successor may still campaign. */
+  expire(): boolean {
     const { now, options } = this.#member;
-    if (this.#transfer !== null && now - this.#transfer.since >= options.electionTicks) this.#transfer = null;
+    const transfer = this.#transfer;
+    if (transfer === null || now - transfer.since < options.electionTicks) return false;
+    this.#transfer = null;
+    return transfer.isTold;
   }
 
   peerDown(id: NodeId): void {
     const transfer = this.#transfer;
     if (transfer?.to.id !== id) return;
-    this.#peers.expectNoSuccessor();
     transfer.died.add(id);
     const next = transfer.isRequired ? null : this.#best((peer) => !transfer.died.has(peer.id));
     this.#transfer = next === null ? null : { ...transfer, to: next, isTold: false };
@@ -66,7 +72,6 @@ export class LeadershipTransfer {
     const transfer = this.#transfer;
     if (transfer === null || transfer.isTold || !rules.mayTransfer(transfer.to.matchIndex, log.lastIndex)) return;
     transfer.isTold = true;
-    this.#peers.expectSuccessor();
     outbox.sendNow({ type: 'timeoutNow', from, to: transfer.to.id, term });
   }
 

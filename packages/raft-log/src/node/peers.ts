@@ -8,8 +8,6 @@ export class Peers {
   readonly #member: Member;
   readonly #byId: Map<NodeId, FollowerProgress> = new Map();
   #all: readonly FollowerProgress[] = [];
-  /** Replies to rounds that began before this tick do not confirm the leader. */
-  #confirmableFrom = 0;
 
   /** `voters`: the members that elected this leader, and so have just been heard. */
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
@@ -92,20 +90,6 @@ export class Peers {
     return peer?.standing === 'voter' && this.isAlive(peer);
   };
 
-  /**
-   * A successor has been told to campaign. The others may vote for it although they hear this leader, so replies prove
-   * nothing until its campaign would be over, after an election timeout.
-   */
-  expectSuccessor(): void {
-    const { now, options } = this.#member;
-    this.#confirmableFrom = now + options.electionTicks;
-  }
-
-  /** The successor has died, so it can't win. */
-  expectNoSuccessor(): void {
-    this.#confirmableFrom = 0;
-  }
-
   /** Whether a majority has replied to a round that began within the last election timeout. */
   get hasConfirmedQuorum(): boolean {
     return this.#member.majorities.agree(this.#isConfirmed);
@@ -116,7 +100,7 @@ export class Peers {
     if (id === self) return true;
     const peer = this.#byId.get(id);
     if (peer?.standing !== 'voter' || peer.confirmedAt === null) return false;
-    return peer.confirmedAt >= this.#confirmableFrom && now - peer.confirmedAt < options.electionTicks;
+    return now - peer.confirmedAt < options.electionTicks;
   };
 
   /** Whether a majority has replied to that round or a later one. */

@@ -30,8 +30,11 @@ export class RoleTransitions {
     this.#member.now += ticks;
     if (this.#leadership === null) this.elections.tick(ticks, unread);
     else if (!this.#leadership.tick(ticks, unread)) {
-      if (this.#leadership.canHelpNobody) this.elections.pauseCampaigns();
+      const { canHelpNobody, needsNewTerm } = this.#leadership;
+      if (canHelpNobody) this.elections.pauseCampaigns();
       this.#becomeFollower(null);
+      // The followers vote for their own leader without waiting for an election timeout.
+      if (needsNewTerm) this.elections.campaign();
     }
   }
 

@@ -77,8 +77,9 @@ export type RaftInput =
   /**
    * Transfers leadership to that member; null: to the best one. Learners, witnesses and members that are being removed
    * are never chosen. The leader refuses proposals in the meantime. The attempt ends after an election timeout, or when
-   * the successor dies and was named here or has no replacement. No effect if this member does not lead, or no such
-   * voter is alive; `role` shows the result.
+   * the successor dies and was named here or has no replacement. If it times out after the successor was told to
+   * campaign, the leader steps down and campaigns itself. No effect if this member does not lead, or no such voter is
+   * alive; `role` shows the result.
    */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /**
