@@ -6,8 +6,10 @@ import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 
 import { DataLockedError, lockDataDirectory } from '../ports/data-lock.ts';
 import type { DataLock } from '../ports/data-lock.ts';
+import type { OnLockWait } from '../ports/lock-holder.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import type { SettingNames } from './failures.ts';
+import { printError } from './standard-output.ts';
 
 export const ownerName = 'owner.json';
 
@@ -82,12 +84,13 @@ export async function claimDataDirectory(
   directory: string,
   owner: DataOwner,
   names: SettingNames = 'flags',
+  onWait: OnLockWait = printError,
 ): Promise<DataLock> {
   const useOther = USE_OTHER_DIRECTORY[names];
   let lock: DataLock;
   try {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    lock = await lockDataDirectory(directory);
+    lock = await lockDataDirectory(directory, onWait);
   } catch (error) {
     if (error instanceof DataLockedError) {
       const hint = `stop that process first, or ${useOther}; if this is a copy of its data, repeat the copy while it is stopped`;

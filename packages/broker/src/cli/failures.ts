@@ -3,6 +3,7 @@ import { AssertionError, DiskError, formatAddress, isOutOfSpace, NetworkError } 
 import { DivergenceError, LogDamageError, NewerFormatError } from '@lockstep/raft-log';
 
 import type { NodeSettings } from '../config/load-config.ts';
+import { DataLockLostError } from '../ports/data-lock.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { fileErrorText } from './file-errors.ts';
 
@@ -10,6 +11,8 @@ const DESCRIPTOR_ERRORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
 /** Returns the remedy for an error that ended a running node. */
 export function adviceFor(error: unknown): string {
+  if (error instanceof DataLockLostError)
+    return 'only one node may use a data directory: do not restart this one while the other process runs';
   if (error instanceof DiskError) {
     if (isOutOfSpace(error)) {
       return 'free space for the data directory (disk, quota, process limits), then restart the node';

@@ -295,6 +295,11 @@ function report(error: unknown): number {
     printError(`lockstep: ${error.message}`);
     return error.exitCode;
   }
+  // By name, because the lock's module is loaded only by commands that need it.
+  if (error instanceof Error && (error.name === 'DataLockedError' || error.name === 'UnreadableLockError')) {
+    printError(`lockstep: ${error.message}${error.name === 'DataLockedError' ? ': stop that node first' : ''}`);
+    return exitCodes.usage;
+  }
   const fileText = fileErrorText(error);
   if (fileText !== null) {
     printError(`lockstep: ${fileText}`);

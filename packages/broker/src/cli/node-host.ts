@@ -9,6 +9,7 @@ import { AdminAuthenticator } from '../admin/login/admin-authenticator.ts';
 import type { AdminAuthenticatorOptions } from '../admin/login/admin-authenticator.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import type { AuditEvent } from '../logging/audit-trail.ts';
+import { programLog } from '../logging/program-log.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
 import type { DataLock } from '../ports/data-lock.ts';
 import { EventLoopDelay } from '../ports/event-loop-delay.ts';
@@ -84,8 +85,12 @@ export class NodeHost {
   static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags'): Promise<NodeHost> {
     const secret = readSecret(settings);
     const certificates = readCertificates(settings);
-    const lock = await claimDataDirectory(settings.data, { broker: settings.broker, node: settings.node }, names);
     const clock = new NodeClock();
+    const { broker, node, data } = settings;
+    const lock = await claimDataDirectory(data, { broker, node }, names, (text) => {
+      programLog({ level: settings.log.level, broker, node, clock, output: output.stream }).warn(text);
+      output.flush();
+    });
     try {
       const logs = openLogs(settings, clock, output, (fact) => host.#node?.publishAdvisory(fact));
       const host: NodeHost = new NodeHost(settings, { secret, certificates, lock }, clock, logs);
@@ -153,7 +158,7 @@ export class NodeHost {
       alarms: { finders },
       links: { settings: settings.links, dialOf: links.dialOf },
       ...{ version, clock, random, log, hostName: hostNameOf(settings) },
-      disk: new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs)),
+      disk: this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs))),
       network: peers,
       ...{ listeners: clientTransports.listeners, access: security },
       cluster: { ...settings.cluster, secret, tls: certificates.peers },

@@ -39,7 +39,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
     const lock = await lockDataDirectory(directory);
     try {
       const ports = {
-        disk: new NodeDisk(directory),
+        disk: lock.protect(new NodeDisk(directory)),
         clock: new NodeClock(),
         random: new NodeRandom(),
         log: silentLogger,

@@ -1,75 +1,141 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { link, readdir, readFile, rename, rm, unlink, writeFile } from 'node:fs/promises';
+import { futimesSync, readFileSync } from 'node:fs';
+import { link, open, readdir, readFile, rename, rm, unlink } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DiskError, isOutOfSpace } from '@lockstep/kernel';
+import type { Disk, DiskFile } from '@lockstep/kernel';
 
 import { freeDiskSpace } from './free-disk-space.ts';
+import {
+  describeThisProcess,
+  findLiveHolder,
+  flock,
+  formatHolder,
+  isRunning,
+  leaseMs,
+  readLock,
+} from './lock-holder.ts';
+import type { LiveHolder, OnLockWait } from './lock-holder.ts';
 import { returnFilesToOwner } from './return-files-to-owner.ts';
 
 const LOCK_NAME = 'lock';
+const renewEveryMs = leaseMs / 5;
 
 /** Another process, or another component of this one, uses the data directory. */
 export class DataLockedError extends Error {
   override readonly name = 'DataLockedError';
   readonly path: string;
   readonly pid: number;
-  constructor(path: string, pid: number) {
-    super(`${path} is in use by process ${pid}`);
+  constructor(path: string, { pid, text }: LiveHolder) {
+    super(`${path} is in use by ${text}`);
     this.path = path;
     this.pid = pid;
   }
 }
 
-export interface DataLock {
+/** Another process has taken the directory from this one, which it believed to be dead. */
+export class DataLockLostError extends DiskError {
+  constructor(directory: string) {
+    super('ELOCKED', 'lock', directory);
+    this.message = `another process has taken over ${directory}`;
+  }
+}
+
+/** The lock of a data directory. It renews itself, which shows other machines that its holder is alive. */
+export class DataLock {
+  readonly #directory: string;
+  readonly #path: string;
+  readonly #file: FileHandle;
+  readonly #content: string;
+  readonly #timer: NodeJS.Timeout;
+  /** By the wall clock, because the monotonic one stands still while a machine sleeps. */
+  #renewedMs = 0;
+  #state: 'held' | 'lost' | 'released' = 'held';
+
+  constructor(directory: string, file: FileHandle, content: string) {
+    this.#directory = directory;
+    this.#path = join(directory, LOCK_NAME);
+    this.#file = file;
+    this.#content = content;
+    // `#ifHeld` makes up for a renewal that fails.
+    this.#timer = setInterval(() => void this.#renew().catch(() => {}), renewEveryMs).unref();
+  }
+
+  /**
+   * Returns a disk that rejects all changes with `DataLockLostError` once the lock belongs to another process, which
+   * can happen while this one is suspended. `space` rejects too, so that an idle node notices the loss.
+   */
+  protect(disk: Disk): Disk {
+    return {
+      list: (directory) => disk.list(directory),
+      syncDirectory: (directory) => disk.syncDirectory(directory),
+      makeDirectory: (directory) => this.#ifHeld(() => disk.makeDirectory(directory)),
+      rename: (from, to) => this.#ifHeld(() => disk.rename(from, to)),
+      remove: (path) => this.#ifHeld(() => disk.remove(path)),
+      space: () => this.#ifHeld(() => disk.space()),
+      open: async (path, mode) =>
+        mode === 'read' ? disk.open(path, mode) : this.#protectFile(await this.#ifHeld(() => disk.open(path, mode))),
+    };
+  }
+
+  #protectFile(file: DiskFile): DiskFile {
+    const common: DiskFile = {
+      size: () => file.size(),
+      read: (into, position) => file.read(into, position),
+      sync: () => file.sync(),
+      close: () => file.close(),
+      write: (chunks, position) => this.#ifHeld(() => file.write(chunks, position)),
+      truncate: (length) => this.#ifHeld(() => file.truncate(length)),
+    };
+    if (file.writeSynced === undefined) return common;
+    return { ...common, writeSynced: (chunks, position) => this.#ifHeld(() => file.writeSynced!(chunks, position)) };
+  }
+
+  #ifHeld<T>(change: () => Promise<T>): Promise<T> {
+    const nowMs = Date.now();
+    if (this.#state === 'held' && Math.abs(nowMs - this.#renewedMs) >= leaseMs / 2) {
+      try {
+        futimesSync(this.#file.fd, nowMs / 1000, nowMs / 1000);
+      } catch {
+        // A network file system refuses this when the file has been replaced, which the content shows.
+      }
+      try {
+        this.#recordRenewal(nowMs, readFileSync(this.#path, 'utf8'));
+      } catch (error) {
+        // Another user's lock has replaced this one. Other errors are no sign of a successor.
+        this.#recordRenewal(nowMs, (error as NodeJS.ErrnoException).code === 'EACCES' ? '' : this.#content);
+      }
+    }
+    return this.#state === 'lost' ? Promise.reject(new DataLockLostError(this.#directory)) : change();
+  }
+
   /** Releases the directory, and returns its files to their owner if root has created some. Further calls have no effect. */
-  release(): Promise<void>;
-}
-
-interface Holder {
-  readonly pid: number;
-  /** Start time of the process, in kernel ticks since boot; empty if unknown. */
-  readonly started: string;
-  readonly boot: string;
-}
-
-async function readText(path: string): Promise<string | null> {
-  try {
-    return await readFile(path, 'utf8');
-  } catch {
-    return null;
+  async release(): Promise<void> {
+    if (this.#state === 'released') return;
+    this.#state = 'released';
+    // If this fails, the next start of the node names the file that it cannot read.
+    await returnFilesToOwner(this.#directory).catch(() => {});
+    clearInterval(this.#timer);
+    const isOwn = (await readFile(this.#path, 'utf8').catch(() => null)) === this.#content;
+    try {
+      if (isOwn) await unlink(this.#path);
+    } finally {
+      await this.#file.close();
+    }
   }
-}
 
-/** Returns null if the process does not exist. */
-async function describeProcess(pid: number): Promise<Holder | null> {
-  try {
-    process.kill(pid, 0);
-  } catch (error) {
-    // EPERM: the process exists, but belongs to another user.
-    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return null;
+  async #renew(): Promise<void> {
+    const nowMs = Date.now();
+    await this.#file.utimes(nowMs / 1000, nowMs / 1000);
+    this.#recordRenewal(nowMs, await readFile(this.#path, 'utf8'));
   }
-  const stat = (await readText(`/proc/${pid}/stat`)) ?? '';
-  // The name in parentheses may contain any character. The state follows it, and 19 fields later the start time.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  // A zombie has ended; its parent has not collected its exit status yet.
-  if (fields[0] === 'Z' || fields[0] === 'X') return null;
-  const started = fields[19] ?? '';
-  const boot = ((await readText('/proc/sys/kernel/random/boot_id')) ?? '').trim();
-  return { pid, started, boot };
-}
 
-function parseHolder(text: string): Holder | null {
-  const [pid, started, boot] = text.split('\n');
-  if (pid === undefined || !/^[1-9]\d{0,9}$/.test(pid)) return null;
-  return { pid: Number(pid), started: started ?? '', boot: boot ?? '' };
-}
-
-/** Also compares start time and boot id, because process ids are reused: in a restarted container, immediately. */
-async function findLiveHolder(text: string): Promise<Holder | null> {
-  const holder = parseHolder(text);
-  const now = holder === null ? null : await describeProcess(holder.pid);
-  return now !== null && now.started === holder?.started && now.boot === holder.boot ? now : null;
+  #recordRenewal(atMs: number, content: string): void {
+    if (content === this.#content) this.#renewedMs = atMs;
+    else if (this.#state === 'held') this.#state = 'lost';
+  }
 }
 
 /**
@@ -77,7 +143,7 @@ async function findLiveHolder(text: string): Promise<Holder | null> {
  * second lock, which is named after its content and acquired in the same way. So the dead lock cannot change between
  * the check and the replacement, and only one of several contenders gets it.
  */
-async function acquire(path: string, ownFile: string, directory: string): Promise<void> {
+async function acquire(path: string, ownFile: string, directory: string, onWait: OnLockWait): Promise<void> {
   for (;;) {
     try {
       await link(ownFile, path);
@@ -85,13 +151,14 @@ async function acquire(path: string, ownFile: string, directory: string): Promis
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     }
-    const found = await readText(path);
+    const found = await readLock(path);
     if (found === null) continue;
-    const holder = await findLiveHolder(found);
-    if (holder !== null) throw new DataLockedError(directory, holder.pid);
-    const replacementLock = `${path}.${createHash('sha256').update(found).digest('hex').slice(0, 16)}`;
-    await acquire(replacementLock, ownFile, directory);
-    if ((await readText(path)) === found) {
+    const holder = await findLiveHolder(path, found, onWait);
+    if (holder !== null) throw new DataLockedError(directory, holder);
+    const replacementLock = `${path}.${createHash('sha256').update(found.content).digest('hex').slice(0, 16)}`;
+    await acquire(replacementLock, ownFile, directory, onWait);
+    const now = await readLock(path);
+    if (now?.content === found.content && now.renewedMs === found.renewedMs) {
       // Replaces the dead lock and releases the second lock in one atomic step.
       await rename(replacementLock, path);
       return;
@@ -100,10 +167,15 @@ async function acquire(path: string, ownFile: string, directory: string): Promis
   }
 }
 
-/** Returns the live process that holds the directory, or null. Read-only. */
-export async function dataLockHolder(directory: string): Promise<number | null> {
-  const text = await readText(join(directory, LOCK_NAME));
-  return text === null ? null : ((await findLiveHolder(text))?.pid ?? null);
+/**
+ * Read-only.
+ * @throws DataLockedError if a live process holds the directory; UnreadableLockError
+ */
+export async function requireUnlocked(directory: string, onWait: OnLockWait): Promise<void> {
+  const path = join(directory, LOCK_NAME);
+  const found = await readLock(path);
+  const holder = found === null ? null : await findLiveHolder(path, found, onWait);
+  if (holder !== null) throw new DataLockedError(directory, holder);
 }
 
 /** Names of temporary lock files: `lock.PID-STARTED.UUID`, or `lock.UUID` in earlier versions. */
@@ -117,67 +189,61 @@ async function removeLeftovers(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     const match = TEMPORARY_NAME.exec(name);
     if (match === null) continue;
-    const [, pid, started] = match;
-    const path = join(directory, name);
-    const isAlive =
-      pid === undefined
-        ? (await findLiveHolder((await readText(path)) ?? '')) !== null
-        : (await describeProcess(Number(pid)))?.started === started;
-    if (!isAlive) await rm(path, { force: true });
+    const [, pid, started = ''] = match;
+    if (pid === undefined || !(await isRunning(Number(pid), started))) await rm(join(directory, name), { force: true });
   }
 }
 
-/**
- * Writes the lock file. On a full disk, it uses the node's reserved disk space, unless a live process holds the
- * directory.
- * @throws DataLockedError
- */
-async function writeLock(path: string, content: string, directory: string): Promise<void> {
-  const write = (): Promise<void> => writeFile(path, content, { mode: 0o600 });
+/** Writes a lock file that all users may read, so that a node can judge the lock that root has left. */
+async function writeLock(path: string, describe: (hasFlock: boolean) => string): Promise<[FileHandle, string]> {
+  const file = await open(path, 'w');
   try {
-    await write();
+    await file.chmod(0o644).catch(() => {});
+    const content = describe((await flock(file.fd, 'exclusive')) === 'locked');
+    await file.writeFile(content);
+    // Other machines must be able to read it while it stays open.
+    await file.datasync();
+    return [file, content];
   } catch (error) {
-    if (!isOutOfSpace(error)) throw error;
-    const pid = await dataLockHolder(directory);
-    if (pid !== null) throw new DataLockedError(directory, pid);
-    if (!(await freeDiskSpace(directory))) throw error;
-    await write();
+    await file.close();
+    throw error;
   }
 }
 
 /**
- * Locks the existing directory for this process. The lock of a dead process (SIGKILL, power failure) is detected and
- * replaced. This prevents mistakes on a single machine: it does not protect a directory that is shared by machines, or
- * by containers with separate process ids.
- * @throws DataLockedError that names the directory and the process that holds it; DiskError if the directory cannot be
- * written
+ * Locks the existing directory for this process, against processes of all containers and machines. The lock of a dead
+ * process (SIGKILL, power failure) is replaced: at once on the same machine, otherwise after `leaseMs`.
+ * @throws DataLockedError that names the directory and the process that holds it; UnreadableLockError; DiskError if the
+ * directory cannot be written
  */
-export async function lockDataDirectory(directory: string): Promise<DataLock> {
+export async function lockDataDirectory(directory: string, onWait: OnLockWait = () => {}): Promise<DataLock> {
   const path = join(directory, LOCK_NAME);
   const unique = randomUUID();
-  const self = await describeProcess(process.pid);
-  const started = self?.started ?? '';
-  const ownFile = `${path}.${process.pid}-${started}.${unique}`;
-  const content = `${process.pid}\n${started}\n${self?.boot ?? ''}\n${unique}\n`;
+  const self = await describeThisProcess();
+  // The file is written under a temporary name first, so that no process reads an incomplete lock.
+  const ownFile = `${path}.${self.pid}-${self.started}.${unique}`;
+  const write = (): ReturnType<typeof writeLock> =>
+    writeLock(ownFile, (hasFlock) => formatHolder({ ...self, unique, hasFlock }));
+  let file: FileHandle | null = null;
   try {
-    // The file is written under a temporary name first, so that no process reads an incomplete lock.
-    await writeLock(ownFile, content, directory);
-    await acquire(path, ownFile, directory);
+    let content: string;
+    [file, content] = await write().catch(async (error: unknown) => {
+      if (!isOutOfSpace(error)) throw error;
+      // The node's reserved disk space makes room.
+      await requireUnlocked(directory, onWait);
+      if (!(await freeDiskSpace(directory))) throw error;
+      return write();
+    });
+    await acquire(path, ownFile, directory, onWait);
+    await removeLeftovers(directory);
+    return new DataLock(directory, file, content);
   } catch (error) {
+    await file?.close();
     const { code } = error as NodeJS.ErrnoException;
+    // A contender in another container has won, and has taken this process's temporary file for a leftover.
+    if (code === 'ENOENT') await requireUnlocked(directory, onWait);
     throw code === undefined ? error : new DiskError(code, 'lock', directory, error);
   } finally {
     await rm(ownFile, { force: true });
   }
-  await removeLeftovers(directory);
-  let isHeld = true;
-  return {
-    async release() {
-      if (!isHeld) return;
-      isHeld = false;
-      // If this fails, the next start of the node names the file that it cannot read.
-      await returnFilesToOwner(directory).catch(() => {});
-      if ((await readText(path)) === content) await unlink(path);
-    },
-  };
 }

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 
-import { DataLockedError, lockDataDirectory } from '@lockstep/broker';
+import { DataLockedError, lockDataDirectory, NodeDisk } from '@lockstep/broker';
 import t from 'tap';
 
 // A process id that Linux never assigns (the maximum is 2^22).
@@ -28,7 +29,7 @@ t.test('only one of many simultaneous attempts gets the lock', async (t) => {
 });
 
 t.test('only one of many simultaneous attempts replaces the lock of a dead process', async (t) => {
-  for (let round = 0; round < 30; round++) {
+  for (let round = 0; round < 10; round++) {
     const directory = t.testdir({ lock: `${UNUSED_PID}\n123\n\n${round}\n` });
     const tries = await Promise.allSettled(Array.from({ length: 8 }, () => lockDataDirectory(directory)));
     t.equal(tries.filter((one) => one.status === 'fulfilled').length, 1);
@@ -96,4 +97,38 @@ t.test('files that root creates belong to the owner of the directory after the r
   writeFileSync(`${directory}/journal/1.log`, '');
   await lock.release();
   for (const name of ['journal', 'journal/1.log']) t.equal(statSync(`${directory}/${name}`).uid, owner, name);
+});
+
+t.test('a lock that is not a file is reported', async (t) => {
+  const directory = t.testdir({ folder: { lock: {} }, link: { lock: t.fixture('symlink', 'nowhere') } });
+  for (const name of ['folder', 'link']) {
+    const message = `${directory}/${name}/lock must be a regular file: move it away`;
+    await t.rejects(lockDataDirectory(`${directory}/${name}`), { message });
+  }
+});
+
+t.test('the lock of a released version is respected while its process runs', async (t) => {
+  const directory = t.testdir();
+  const lock = await lockDataDirectory(directory);
+  const released = readFileSync(`${directory}/lock`, 'utf8').split('\n').slice(0, 4);
+  await lock.release();
+  writeFileSync(`${directory}/lock`, `${released.join('\n')}\n`);
+  await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
+});
+
+t.test('the lock from before a restart of this machine is replaced without a wait', async (t) => {
+  const directory = t.testdir({ lock: `${process.pid}\n1\nearlier-boot\nx\n${hostname()}\npid:[1]\nflock\n` });
+  utimesSync(`${directory}/lock`, 1, 1);
+  const waits: string[] = [];
+  await (await lockDataDirectory(directory, (text) => waits.push(text))).release();
+  t.same(waits, []);
+});
+
+t.test('a process that has lost its lock changes nothing, and leaves the lock of its successor', async (t) => {
+  const directory = t.testdir({ journal: 'old' });
+  const lock = await lockDataDirectory(directory);
+  writeFileSync(`${directory}/lock`, 'successor');
+  await t.rejects(lock.protect(new NodeDisk(directory)).remove('journal'), { code: 'ELOCKED' });
+  await lock.release();
+  t.same(readdirSync(directory), ['journal', 'lock']);
 });

@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 
 import { DiskError } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import { redirectMessage } from '@lockstep/node';
 import { CorruptionError } from '@lockstep/raft-log';
 import { surveyData } from '@lockstep/raft-log/offline';
@@ -44,7 +45,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
     const owner = await ownerOf(directory, flags);
     const lock = await claimDataDirectory(directory, owner);
     try {
-      messages = await storeMessages(directory, owner, async (log) => {
+      messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, async (log) => {
         const importing = new ProgressBar('importing', quiet);
         const take = (_line: string, one: ExportedItem): Promise<void> | null => {
           if (one === null || !isWanted(one)) return null;
@@ -71,11 +72,11 @@ export async function importMessages(data: string, file: string, flags: ImportFl
 
 /** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */
 async function storeMessages(
-  directory: string,
+  disk: Disk,
   owner: DataOwner,
   add: (log: SingleMemberLog) => Promise<void>,
 ): Promise<number> {
-  const log = await SingleMemberLog.open(directory, owner);
+  const log = await SingleMemberLog.open(disk, owner);
   try {
     await log.beginImport();
     await add(log);

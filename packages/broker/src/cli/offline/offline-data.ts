@@ -7,12 +7,13 @@ import { NewerFormatError } from '@lockstep/raft-log';
 import { checkStoredFormats, surveyData } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
-import { dataLockHolder } from '../../ports/data-lock.ts';
+import { requireUnlocked } from '../../ports/data-lock.ts';
 import { NodeDisk } from '../../ports/node-disk.ts';
 import { ownerName, readDataOwner } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { fileErrorText } from '../file-errors.ts';
 import { programVersion } from '../program-files.ts';
+import { printError } from '../standard-output.ts';
 import { assessDamage } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
 import { loadOfflineState } from './offline-state.ts';
@@ -34,16 +35,13 @@ export function resolveDataDirectory(path: string): string {
   throw new CommandError(exitCodes.usage, 'the name of the data directory is empty: write `.` for this directory');
 }
 
-/** Returns the absolute path. @throws CommandError when the directory does not exist or is in use */
+/** Returns the absolute path. @throws CommandError when the directory does not exist; DataLockedError, UnreadableLockError */
 export async function requireStoppedNode(path: string): Promise<string> {
   const directory = resolveDataDirectory(path);
   const found = statSync(directory, { throwIfNoEntry: false });
   if (found === undefined) throw new CommandError(exitCodes.usage, `${directory}: the directory does not exist`);
   if (!found.isDirectory()) throw new CommandError(exitCodes.usage, `${directory} is not a directory`);
-  const holder = await dataLockHolder(directory);
-  if (holder !== null) {
-    throw new CommandError(exitCodes.usage, `${directory} is in use by process ${holder}: stop that node first`);
-  }
+  await requireUnlocked(directory, printError);
   return directory;
 }
 

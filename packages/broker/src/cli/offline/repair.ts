@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 
 import { lostCommand } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import {
   acceptMissingSegments,
   createMissingSegments,
@@ -100,7 +101,7 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
   const fail = (error: unknown): never => failRepair(error, directory);
   const lock = await lockDataDirectory(directory).catch(fail);
   try {
-    const disk = new NodeDisk(directory);
+    const disk = lock.protect(new NodeDisk(directory));
     const backupDirectory = join(directory, `before-repair-${new Date().toISOString().replace(/[:.]/g, '-')}`);
     let hasKept = false;
     const keep = async (path: string): Promise<void> => {
@@ -125,7 +126,7 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
       await resetHardState(disk, survey);
     } else await acceptMissingSegments(disk);
-    await discardLostMessages(directory, survey, state);
+    await discardLostMessages(disk, survey, state);
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);
@@ -145,9 +146,9 @@ function failRepair(error: unknown, directory: string): never {
 }
 
 /** Removes messages whose records are missing from the state, through the log. */
-async function discardLostMessages(directory: string, { identity }: Survey, { bodiless }: OfflineState): Promise<void> {
+async function discardLostMessages(disk: Disk, { identity }: Survey, { bodiless }: OfflineState): Promise<void> {
   if (bodiless.length === 0 || identity === null) return;
-  const log = await SingleMemberLog.open(directory, identity);
+  const log = await SingleMemberLog.open(disk, identity);
   await log.discard(bodiless);
   await log.close();
 }

@@ -1,14 +1,13 @@
 import { discardCommand, ImportWriter, Replica, storedFormats } from '@lockstep/core';
 import type { ImportedMessage } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
-import type { NodeId } from '@lockstep/kernel';
+import type { Disk, NodeId } from '@lockstep/kernel';
 import { entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding } from '@lockstep/node';
 import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
 
 import { NodeClock } from '../../ports/node-clock.ts';
-import { NodeDisk } from '../../ports/node-disk.ts';
 import { NodeNetwork } from '../../ports/node-network.ts';
 import { NodeRandom } from '../../ports/node-random.ts';
 import type { DataOwner } from '../data-directory.ts';
@@ -38,7 +37,7 @@ export class SingleMemberLog {
   private constructor() {}
 
   /** Resolves when the log accepts proposals. */
-  static async open(directory: string, { broker, node }: DataOwner): Promise<SingleMemberLog> {
+  static async open(disk: Disk, { broker, node }: DataOwner): Promise<SingleMemberLog> {
     const singleLog = new SingleMemberLog();
     const id = node as NodeId;
     singleLog.#log = await ReplicatedLog.open({
@@ -50,7 +49,7 @@ export class SingleMemberLog {
       about: '',
       clock: singleLog.#clock,
       random: new NodeRandom(),
-      disk: new NodeDisk(directory),
+      disk,
       network: new NodeNetwork(),
       log: silentLogger,
       machine: singleLog.#createStateMachine(),

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { SingleMemberLog } from '../../../src/cli/offline/single-member-log.ts';
+import { NodeDisk } from '../../../src/ports/node-disk.ts';
 import { lockstep } from '../lockstep.ts';
 import { started } from '../program.ts';
 import { makeData, expectedMessages, exportedMessages } from './data.ts';
@@ -147,7 +148,7 @@ t.test('an interrupted import adds no messages and can be repeated', async (t) =
   t.notOk(existsSync(data));
   writeFileSync(join(directory, 'empty.jsonl'), fileOf([]));
   t.equal((await lockstep(['import', data, join(directory, 'empty.jsonl')])).code, 0);
-  const log = await SingleMemberLog.open(data, { broker: 'lockstep', node: 'a' });
+  const log = await SingleMemberLog.open(new NodeDisk(data), { broker: 'lockstep', node: 'a' });
   await log.beginImport();
   await log.add({
     queue: '/queue/a',
