@@ -163,10 +163,10 @@ export class SimHost {
     }
   }
 
-  /** Replaces the disk by an empty one. No process may be running. */
-  replaceDisk(): void {
+  /** Replaces the disk by that one, or by an empty one. No process may be running. */
+  replaceDisk(device?: SimDevice): void {
     assert(this.#processes.length === 0, `${this.name}: its disk is in use`);
-    this.#device = new SimDevice(this.#random.fork(`device ${++this.#crashes}`));
+    this.#device = device ?? new SimDevice(this.#random.fork(`device ${++this.#crashes}`));
   }
 
   #end(process: SimProcess, silently: boolean): void {

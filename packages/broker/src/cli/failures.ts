@@ -9,8 +9,8 @@ import { fileErrorText } from './file-errors.ts';
 
 const DESCRIPTOR_ERRORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
-/** Returns the remedy for an error that ended a running node. */
-export function adviceFor(error: unknown): string {
+/** Returns the remedy for an error that ended a running node. `data` is its data directory. */
+export function adviceFor(error: unknown, data: string): string {
   if (error instanceof DataLockLostError)
     return 'only one node may use a data directory: do not restart this one while the other process runs';
   if (error instanceof DiskError) {
@@ -22,7 +22,8 @@ export function adviceFor(error: unknown): string {
     }
     return 'check the disk (see the kernel log), then restart the node; a failed write is never retried';
   }
-  if (error instanceof LogDamageError || error instanceof DivergenceError) return error.advice;
+  if (error instanceof LogDamageError) return error.advice;
+  if (error instanceof DivergenceError) return error.advice(data);
   if (error instanceof NewerFormatError) return 'start the newer version of Lockstep with this data directory';
   if (error instanceof AssertionError)
     return 'this is a bug in Lockstep: report it with this log, then restart the node';

@@ -12,6 +12,8 @@ const SAME_REQUEST_MS = 500;
 
 export interface ShutdownOptions {
   readonly log: ProgramLog;
+  /** The data directory. */
+  readonly data: string;
   /** Writes the buffered lines of the log before the process ends. */
   readonly flush: () => void;
   /** Steps of a clean stop. They run one after another. */
@@ -82,7 +84,7 @@ export class Shutdown {
   fail(error: unknown): void {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
     this.#begun = true;
-    this.#options.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error), stack });
+    this.#options.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#options.data), stack });
     this.#exit(exitCodes.failed);
   }
 

@@ -32,7 +32,7 @@ export async function start(inputs: StartInputs): Promise<void> {
   const settings = await readConfig(config, flags, environment, anonymous);
   const host = await NodeHost.open(settings, await logOutput(settings.log.pretty));
   const { log, logs, reloader } = host;
-  const shutdown = new Shutdown({ log, flush: logs.flush, steps: () => host.closingSteps });
+  const shutdown = new Shutdown({ log, data: settings.data, flush: logs.flush, steps: () => host.closingSteps });
   watchForEnd(shutdown, environment);
   let hosted: HostedNode;
   try {

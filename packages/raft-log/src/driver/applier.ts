@@ -13,8 +13,8 @@ export interface ApplierPorts {
   readonly storage: Storage;
   readonly machine: StateMachine;
   readonly entryPayload: (entry: Entry) => Uint8Array;
-  /** Everything up to `index` has been applied. */
-  readonly applied: (index: number) => void;
+  /** Everything up to `index` has been applied; just now, the first `count` of `entries`. */
+  readonly applied: (index: number, entries: readonly Entry[], count: number) => void;
   /** Called when the state machine has released this record. */
   readonly released: (position: number) => void;
   /** Requests another `step` at the end of a turn, because entries are left. */
@@ -124,7 +124,7 @@ export class Applier {
     const next = commands[applied]?.position;
     const count = next === undefined ? entries.length : next - this.#appliedIndex - 1;
     this.#appliedIndex += count;
-    this.#ports.applied(this.#appliedIndex);
+    this.#ports.applied(this.#appliedIndex, entries, count);
     return count === entries.length ? noEntries : entries.slice(count);
   }
 

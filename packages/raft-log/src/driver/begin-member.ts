@@ -1,4 +1,6 @@
+import { encodeText } from '@lockstep/kernel';
 import type { Logger, NodeId } from '@lockstep/kernel';
+import { entryKind } from '../node/index.ts';
 import type { RaftOptions, Standing } from '../node/index.ts';
 import { RaftNode } from '../node/raft-node.ts';
 import { foundingConfiguration, isWitness } from './membership/founding-configuration.ts';
@@ -8,17 +10,21 @@ import type { StateMachine } from './types.ts';
 import type { Storage } from './storage-types.ts';
 import { makeConfigurationEntry, makeEntry } from './storage/index.ts';
 
-type NodeIdentityOptions = Pick<RaftOptions, 'id' | 'random' | 'founding' | 'recovered' | 'witness' | 'isNewCluster'>;
+type NodeIdentityOptions = Pick<
+  RaftOptions,
+  'id' | 'random' | 'founding' | 'recovered' | 'committedIndex' | 'witness' | 'isNewCluster' | 'makeEntry'
+>;
 
 /**
  * Creates the Raft node of a member from its recovered log. `standing`: the initial standing of a new member; null: the
- * disk holds the standing.
+ * disk holds the standing. `run` identifies this process.
  */
 export function createRaftNode(
   options: ReplicatedLogOptions,
   settings: ReplicatedLogSettings,
-  storage: Storage,
+  { storage, committedIndex }: { readonly storage: Storage; readonly committedIndex: number },
   standing: Standing | null,
+  run: string,
 ): RaftNode {
   const { node: id, random, members, makeNode = (made) => new RaftNode(made) } = options;
   const { recovered: found, identity } = storage;
@@ -28,7 +34,13 @@ export function createRaftNode(
   // Only founding members begin as voters.
   const isNewCluster = standing === 'voter';
   const recovered = { ...found, hardState };
-  return makeNode(raftOptions({ id, random, founding, recovered, witness, isNewCluster }, settings));
+  // The first entry of a term names the leader's process: see `TermStart`.
+  const mark = encodeText(run.slice(0, 16));
+  const own: NodeIdentityOptions = {
+    ...{ id, random, founding, recovered, committedIndex, witness, isNewCluster },
+    makeEntry: (index, term, kind, payload) => makeEntry(index, term, kind, kind === entryKind.noop ? mark : payload),
+  };
+  return makeNode(raftOptions(own, settings));
 }
 
 /** Converts the settings for the Raft node, which measures time in ticks. */
@@ -39,7 +51,6 @@ function raftOptions(identityOptions: NodeIdentityOptions, settings: ReplicatedL
   const electionTicks = ticks(settings.electionMs, 2);
   return {
     ...identityOptions,
-    makeEntry,
     makeConfigurationEntry,
     appendBytesMax,
     inflightBytesMax,

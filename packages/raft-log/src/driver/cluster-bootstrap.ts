@@ -20,6 +20,8 @@ export interface ClusterBootstrapPorts {
   readonly founded: (standing: Standing) => void;
   /** The encoded configuration in use, for announcements; null while there is none. */
   readonly configuration: () => Uint8Array | null;
+  /** See `Announce.history`. */
+  readonly history: () => readonly number[];
   readonly failed: (error: unknown) => void;
 }
 
@@ -270,8 +272,8 @@ export class ClusterBootstrap {
   }
 
   #announceTo(id: NodeId): void {
-    const configuration = this.#ports.configuration();
-    this.#ports.send(id, { type: 'announce', state: this.state, clusterId: this.clusterId, configuration });
+    const [configuration, history] = [this.#ports.configuration(), this.#ports.history()];
+    this.#ports.send(id, { type: 'announce', state: this.state, clusterId: this.clusterId, configuration, history });
   }
 
   #logMissingMembers(): void {

@@ -3,7 +3,9 @@ import type { Configuration, Standing } from '../node/index.ts';
 import { writeStanding } from './begin-member.ts';
 import { ClusterBootstrap, makeClusterId } from './cluster-bootstrap.ts';
 import { DeadMembers } from './dead-members.ts';
+import { DivergentPeers } from './divergent-peers.ts';
 import type { ElectionLogger } from './election-logger.ts';
+import type { History } from './history.ts';
 import { capLevels } from './levels.ts';
 import type { FeatureLevelRange } from './levels.ts';
 import { recoveredConfiguration } from './membership/founding-configuration.ts';
@@ -21,6 +23,7 @@ export type ChannelHandler = (connection: Connection, from: NodeId, kind: Channe
 
 export interface ClusterDriverPorts {
   readonly storage: Storage;
+  readonly history: History;
   readonly electionLogger: ElectionLogger;
   /** Null until this node is a member. */
   readonly loop: () => RaftLoop | null;
@@ -49,9 +52,10 @@ export class ClusterDriver {
   readonly #ports: ClusterDriverPorts;
   readonly #incarnation: string;
   /** Identifies this process. */
-  readonly #run: string;
+  readonly run: string;
   readonly #levels: FeatureLevelRange;
   readonly #peerTraffic: PeerTraffic;
+  readonly #divergent: DivergentPeers;
   #transport: PeerTransport | null = null;
   #onChannel: ChannelHandler | null = null;
 
@@ -61,15 +65,23 @@ export class ClusterDriver {
     this.#ports = ports;
     const { storage, electionLogger, loop } = ports;
     this.#incarnation = storage.identity?.incarnation ?? makeClusterId(options.random);
-    this.#run = makeClusterId(options.random);
+    this.run = makeClusterId(options.random);
     this.#levels = capLevels(options.levelMax ?? null);
     this.members = this.#makeMembers();
     this.dead = new DeadMembers({ electionLogger, input: (input) => loop()?.input(input) });
     this.bootstrap = this.#makeBootstrap();
+    this.#divergent = new DivergentPeers({
+      log: options.log,
+      history: ports.history,
+      configuration: () => this.members.membership.configuration,
+      isServing: () => loop()?.isServing ?? false,
+      failed: ports.failed,
+    });
     this.#peerTraffic = new PeerTraffic({
       members: this.members,
       bootstrap: this.bootstrap,
       dead: this.dead,
+      divergent: this.#divergent,
       loop,
       isUp: (peer) => this.isUp(peer),
       refusedMeansDead: settings.refusedMeansDead,
@@ -136,6 +148,12 @@ export class ClusterDriver {
     this.bootstrap.announce();
   }
 
+  /** Called when a term begins in this member's history, before it sends further entries of that term. */
+  announceHistory(): void {
+    this.#divergent.compareAll();
+    this.bootstrap.announce();
+  }
+
   /** Reports the peers' current connection states to the new Raft loop. */
   reportPeerStates(loop: RaftLoop): void {
     this.#peerTraffic.reportPeerStates(loop);
@@ -154,7 +172,7 @@ export class ClusterDriver {
 
   #local(): LocalIdentity {
     const { clusterId, state } = this.bootstrap;
-    const own = { levels: this.#levels, incarnation: this.#incarnation, run: this.#run };
+    const own = { levels: this.#levels, incarnation: this.#incarnation, run: this.run };
     return localIdentity(this.#options, { clusterId, state, level: this.members.membership.level, ...own });
   }
 
@@ -193,6 +211,7 @@ export class ClusterDriver {
       send: (to, message) => this.#sendImmediately(to, message),
       peers: () => this.members.membership.peers.keys(),
       configuration: () => this.members.encodedConfiguration,
+      history: () => this.#divergent.announcement,
       founded: (standing) => founded(identity?.state === 'founded' ? null : standing),
       failed,
     });

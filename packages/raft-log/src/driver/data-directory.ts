@@ -7,6 +7,7 @@ import { LiveSet } from './live-set.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from './replicated-log-options.ts';
 import { loadState } from './snapshots/load-state.ts';
 import type { Identity, Storage } from './storage-types.ts';
+import { HistoryFile } from './storage/history-file.ts';
 import { openStorage } from './storage/index.ts';
 
 /** Disk space reserved for operations that must continue when the disk is full. */
@@ -17,6 +18,7 @@ export interface DataDirectory {
   readonly disk: ReservedDisk;
   readonly storage: Storage;
   readonly live: LiveSet;
+  readonly history: HistoryFile;
 }
 
 /**
@@ -41,9 +43,12 @@ export async function openDataDirectory(
     levelMax: capLevels(options.levelMax ?? null).max,
     program: options.program ?? null,
   });
+  let history: HistoryFile | null = null;
   try {
-    return { disk, storage, live: await recoverState(options, storage) };
+    history = await HistoryFile.open({ disk, clock, syncs: fsync !== 'never' }, storage.recovered);
+    return { disk, storage, history, live: await recoverState(options, storage) };
   } catch (error) {
+    await history?.close();
     await storage.close();
     throw error;
   }

@@ -1,5 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 import type { DeadMembers } from './dead-members.ts';
+import type { DivergentPeers } from './divergent-peers.ts';
 import type { ClusterBootstrap } from './cluster-bootstrap.ts';
 import type { MembershipDriver } from './membership/membership-driver.ts';
 import type { PeerHello } from './peers/peer-hello.ts';
@@ -11,6 +12,7 @@ export interface PeerTrafficPorts {
   readonly members: MembershipDriver;
   readonly bootstrap: ClusterBootstrap;
   readonly dead: DeadMembers;
+  readonly divergent: DivergentPeers;
   /** Null until this node is a member. */
   readonly loop: () => RaftLoop | null;
   readonly isUp: (peer: NodeId) => boolean;
@@ -34,9 +36,12 @@ export class PeerTraffic {
   }
 
   receive(message: MeaningfulMessage, from: NodeId): void {
-    const { members, bootstrap, dead } = this.#ports;
+    const { members, bootstrap, dead, divergent } = this.#ports;
     const loop = this.#ports.loop();
     dead.markAlive(from);
+    // Each connection begins with an announcement.
+    if (message.type === 'announce') divergent.receive(from, message.history);
+    if (divergent.has(from)) return;
     if (isMemberMessage(message)) {
       if (message.type === 'announce' && message.configuration !== null)
         members.handleConfigurationHint(message.configuration);

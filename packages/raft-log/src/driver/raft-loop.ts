@@ -38,6 +38,8 @@ export interface RaftLoopPorts {
   /** The other members without a state machine. */
   readonly witnesses: () => readonly NodeId[];
   readonly isReachable: (peer: NodeId) => boolean;
+  /** Called when the first `count` of these entries have been applied. */
+  readonly committed: (entries: readonly Entry[], count: number) => void;
   /** Called when another configuration takes effect. */
   readonly configured: (configuration: Configuration) => void;
   readonly levelLogger: LevelLogger;
@@ -95,7 +97,10 @@ export class RaftLoop {
     this.#applier = new Applier(appliedIndex, live, {
       ...ports,
       tail: (from, to) => this.#node.tail(from, to),
-      applied: (index) => this.#node.applied(index),
+      applied: (index, entries, count) => {
+        ports.committed(entries, count);
+        this.#node.applied(index);
+      },
       released: (position) => this.#snapshots.recordReleased(position),
       again: () => this.#schedule(),
       failed: (error) => this.#fail(error),
@@ -144,6 +149,12 @@ export class RaftLoop {
   /** See `RaftNode.isInContact`. */
   get isInContact(): boolean {
     return this.#node.isInContact;
+  }
+
+  /** See `RaftNode.isServing`. Elapsed time is counted first. */
+  get isServing(): boolean {
+    this.#elapse();
+    return this.#node.isServing;
   }
 
   get status(): RaftStatus {

@@ -23,6 +23,7 @@ import type { ReplicatedLogOptions, ReplicatedLogSettings, ReplicatedLogStatus }
 import { ReplicationTimes } from './replication-times.ts';
 import { RetainedRecords } from './retained-records.ts';
 import type { Storage } from './storage-types.ts';
+import type { HistoryFile } from './storage/history-file.ts';
 import { entryPayload } from './storage/index.ts';
 import { TickTimer } from './tick-timer.ts';
 
@@ -35,6 +36,7 @@ export class ReplicatedLog {
   readonly #settings: ReplicatedLogSettings;
   readonly #log: Logger;
   readonly #storage: Storage;
+  readonly #history: HistoryFile;
   /** The records that the recovered state refers to. */
   readonly #recoveredLive: LiveSet;
   readonly #cluster: ClusterDriver;
@@ -54,12 +56,13 @@ export class ReplicatedLog {
   #closed = false;
 
   private constructor(options: ReplicatedLogOptions, settings: ReplicatedLogSettings, directory: DataDirectory) {
-    const { disk, storage, live } = directory;
+    const { disk, storage, live, history } = directory;
     this.#options = options;
     this.#recoveredLive = live;
     this.#settings = settings;
     this.#log = options.log;
     this.#storage = storage;
+    this.#history = history;
     this.#tickedAtMs = options.clock.monotonicMs();
     this.#ticks = new TickTimer(options.clock, settings, () => this.#tick());
     this.#transferWait = new LeadershipTransferWait(options.node, options.clock, settings.electionMs);
@@ -68,6 +71,7 @@ export class ReplicatedLog {
     this.#electionLogger = new ElectionLogger(options.log, options.node, voterCount, this.leaders);
     this.#cluster = new ClusterDriver(options, settings, {
       storage,
+      history,
       electionLogger: this.#electionLogger,
       loop: () => this.#loop,
       leading: () => this.leading,
@@ -86,6 +90,7 @@ export class ReplicatedLog {
       failed: (error) => this.#fail(error),
     });
     storage.onFailure((error) => this.#fail(error));
+    history.onFailure = (error) => this.#fail(error);
   }
 
   /**
@@ -102,6 +107,7 @@ export class ReplicatedLog {
       await replicated.#open();
       return replicated;
     } catch (error) {
+      await directory.history.close();
       await directory.storage.close();
       throw error;
     }
@@ -268,6 +274,7 @@ export class ReplicatedLog {
     this.#transferWait.abort();
     this.#cluster.members.changes.stop();
     await this.#cluster.close();
+    await this.#history.close();
     if (this.#failure !== null) return;
     await this.#diskMaintenance.stop();
     await this.#storage.close();
@@ -302,7 +309,8 @@ export class ReplicatedLog {
     if (this.#closed || this.#failure !== null) return;
     const { node: id, clock, log } = this.#options;
     const found = this.#storage.recovered;
-    const node = createRaftNode(this.#options, this.#settings, this.#storage, standing);
+    const stored = { storage: this.#storage, committedIndex: this.#history.recoveredCommitIndex };
+    const node = createRaftNode(this.#options, this.#settings, stored, standing, this.#cluster.run);
     this.#raft = node;
     this.#cluster.members.membership.use(node.configuration);
     logMemberStart(log, id, this.#cluster.bootstrap.clusterId ?? '', found.lastIndex, standing);
@@ -319,6 +327,9 @@ export class ReplicatedLog {
         replication: new ReplicationTimes(clock, this.#options.onReplicated ?? (() => {})),
         others: () => this.#cluster.members.membership.holders,
         witnesses: () => this.#cluster.members.membership.witnesses,
+        committed: (entries, count) => {
+          if (this.#history.record(entries, count, node)) this.#cluster.announceHistory();
+        },
         configured: (configuration) => this.#cluster.applyConfiguration(configuration),
         isWitness: isStateless(this.#options, this.#storage),
         levelLogger: this.#cluster.members.levelLogger,
@@ -381,6 +392,7 @@ export class ReplicatedLog {
     this.#loop?.stop();
     this.#transferWait.abort();
     this.#cluster.members.changes.stop();
+    this.#history.stop();
     this.#log.error(`this node can't continue: ${this.#failure.message}`);
     void this.#diskMaintenance.stop();
     void this.#cluster.close();

@@ -1,14 +1,22 @@
 import type { NodeId } from '@lockstep/kernel';
 
-/** The leader's log has another entry where this member has a committed one, so another member has lost entries. */
+/** Other members lack entries that this one knows to be committed, so some member has forgotten them. */
 export class DivergenceError extends Error {
   override readonly name = 'DivergenceError';
-  readonly advice =
-    'save the messages of this node with "lockstep export", then move its data directory away and start it with an empty one';
+  /** The logs agree below this entry; null: it is not known where they part. */
+  readonly fromIndex: number | null;
 
-  constructor(index: number, leader: NodeId | null) {
+  constructor(others: readonly NodeId[], fromIndex: number | null) {
+    const names = `${others.length === 1 ? 'node' : 'nodes'} ${others.join(', ')}`;
+    const since = fromIndex === null ? '' : `, from entry ${fromIndex} on`;
     super(
-      `the master${leader === null ? '' : `, node ${leader},`} lacks entry ${index}, which was committed: a node was started with old or incomplete data, and acknowledged messages are missing there`,
+      `this node has committed entries that are missing on ${names}${since}: a member was started with old or incomplete data, and this node may have the only copies of confirmed messages, which \`lockstep export\` saves`,
     );
+    this.fromIndex = fromIndex;
+  }
+
+  advice(directory: string): string {
+    const flag = this.fromIndex === null ? '' : ` --from-entry ${this.fromIndex}`;
+    return `this node has kept its data: save its messages with \`lockstep export ${directory} FILE${flag}\`, bring them into the running broker with \`lockstep import FILE\`, then move the directory away and start this node with an empty one`;
   }
 }

@@ -75,9 +75,10 @@ export class FollowerState {
   onAppend(append: AppendRequest): void {
     const { log, commitIndex } = this.#member;
     const { previousIndex, previousTerm, entries } = append;
-    if (previousIndex <= commitIndex) {
-      this.#checkCommitted(previousIndex, previousTerm);
-      for (const { index, term } of entries) this.#checkCommitted(index, term);
+    this.#checkCommitted(previousIndex, previousTerm, false);
+    if (previousIndex < this.#keptIndex) {
+      const isPreviousKnown = log.termAt(previousIndex) === previousTerm;
+      for (const { index, term } of entries) this.#checkCommitted(index, term, isPreviousKnown);
     }
     // Committed entries match every leader's log, even where this journal no longer knows their terms.
     if (previousIndex > commitIndex && log.termAt(previousIndex) !== previousTerm) {
@@ -110,6 +111,7 @@ export class FollowerState {
   /** Installs a snapshot from the leader of this term. A snapshot contains only committed entries. */
   onSnapshot(index: number, term: number, configuration: ConfigurationAt | null, shape = false): void {
     const { log, commitIndex } = this.#member;
+    this.#checkCommitted(index, term, false);
     if (index > commitIndex) {
       if (log.termAt(index) !== term) {
         log.reset(index, term, configuration, commitIndex);
@@ -201,15 +203,25 @@ export class FollowerState {
     return true;
   }
 
+  /** The entries up to here are known to be committed, from this run or an earlier one. */
+  get #keptIndex(): number {
+    return Math.max(this.#member.commitIndex, this.#member.options.committedIndex ?? 0);
+  }
+
   /**
-   * Every leader has all committed entries (leader completeness), unless a member has lost entries that it had
-   * acknowledged. Following such a leader would leave two states that nobody notices.
+   * Checks an entry of the leader's log. Every leader has all committed entries (leader completeness), unless a member
+   * has lost entries that it had acknowledged. Following such a leader would destroy their last copies. `isFirst`: the
+   * logs agree before this entry.
    */
-  #checkCommitted(index: number, term: number): void {
-    const { log, commitIndex, leader } = this.#member;
-    if (index > commitIndex || term === 0) return;
-    const ownTerm = log.termAt(index);
-    if (ownTerm !== null && ownTerm !== 0 && ownTerm !== term) throw new DivergenceError(index, leader);
+  #checkCommitted(index: number, term: number, isFirst: boolean): void {
+    const { log, leader } = this.#member;
+    if (term === 0) return;
+    const keptIndex = this.#keptIndex;
+    const keptTerm = log.termAt(keptIndex) ?? 0;
+    // Terms never fall within a log, which also judges entries that this member has compacted.
+    const ownTerm = index > keptIndex ? 0 : (log.termAt(index) ?? 0);
+    const isPossible = index > keptIndex ? term >= keptTerm : ownTerm === 0 ? term <= keptTerm : term === ownTerm;
+    if (!isPossible) throw new DivergenceError(leader === null ? [] : [leader], isFirst ? index : null);
   }
 
   #differs(entry: Entry): boolean {

@@ -3,6 +3,7 @@
  * no timers and no randomness of its own, and never reads the content of a record.
  */
 export { DivergenceError } from './divergence-error.ts';
+export { Majorities } from './majorities.ts';
 export { RaftNode } from './raft-node.ts';
 export { SafetyRules } from './safety-rules.ts';
 export { configurationOf, isConfiguration, isJoint, membersOf } from './configuration.ts';

@@ -259,6 +259,11 @@ export interface RaftOptions {
   readonly random: Random;
   readonly recovered: RecoveredLog;
   /**
+   * Before its restart, the member knew that the recovered log is committed up to here. It never replaces these
+   * entries, but applies them only when a leader says so. Default 0.
+   */
+  readonly committedIndex?: number;
+  /**
    * Ticks without a leader before a member campaigns: chosen at random from [electionTicks, 2 × electionTicks). Also
    * the time after which a leader steps down if no majority responds.
    */

@@ -15,6 +15,7 @@ export { readSnapshotChunks, surveyData } from './survey.ts';
 export type { Survey, SurveyedSnapshot } from './survey.ts';
 export type { Damage, DamageKind, OnProgress, ReadableDisk } from './types.ts';
 export { checkStoredFormats } from '../driver/storage/check-formats.ts';
+export { historyPath } from '../driver/storage/history-file.ts';
 export { openStorage } from '../driver/storage/open-storage.ts';
 export { SnapshotWriter } from '../driver/storage/snapshot-format.ts';
 export { entryPayload, makeEntry, recordHeaderBytes } from '../driver/storage/record.ts';

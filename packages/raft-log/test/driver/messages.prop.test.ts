@@ -102,12 +102,13 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
     configuration: fc.record({ index: count, configuration }),
   }),
   fc.constant<PeerMessage>({ type: 'alive' }),
-  fc.constant<PeerMessage>({ type: 'announce', state: 'blank', clusterId: null, configuration: null }),
+  fc.constant<PeerMessage>({ type: 'announce', state: 'blank', clusterId: null, configuration: null, history: [] }),
   fc.record({
     type: fc.constant('announce' as const),
     state: fc.constant('founded' as const),
     clusterId,
     configuration: fc.option(fc.uint8Array({ maxLength: 100 }), { nil: null }),
+    history: fc.array(fc.maxSafeNat()),
   }),
   fc.record({
     type: fc.constant('prepare' as const),

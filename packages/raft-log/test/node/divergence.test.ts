@@ -13,11 +13,11 @@ function entryOf(index: number, term: number): Entry {
 }
 
 /** A follower with entries 1 to 10 of term 1, of which its snapshot covers 8. */
-function follower(): RaftNode {
+function follower(committedIndex = 0): RaftNode {
   return new RaftNode({
     ...{ id: a!, founding, random: new SimRandom(1), electionTicks: 10, heartbeatTicks: 2 },
     ...{ appendBytesMax: 100, inflightBytesMax: 100, inflightAppendsMax: 4, turnEntriesMax: 10, turnBytesMax: 1000 },
-    ...{ uncommittedBytesMax: 1000, tailBytesMax: 100 },
+    ...{ uncommittedBytesMax: 1000, tailBytesMax: 100, committedIndex },
     recovered: {
       hardState: { term: 1, votedFor: null, standing: 'voter' },
       ...{ snapshotIndex: 8, snapshotTerm: 1, firstIndex: 3, lastIndex: 10, terms: [{ index: 3, term: 1 }] },
@@ -41,5 +41,20 @@ t.test('a member stops if its leader has other entries than those that were comm
   t.throws(() => append(7, 1, [entryOf(8, 2)]), DivergenceError);
   t.doesNotThrow(() => append(7, 1, [entryOf(8, 1), entryOf(9, 2)]), 'entry 9 may not have been committed');
   t.doesNotThrow(() => append(1, 1, [entryOf(2, 1)]), 'the term of entry 2 is no longer known');
+  t.end();
+});
+
+t.test('a member keeps the entries that it knew to be committed before its restart', (t) => {
+  const append = (previousIndex: number, previousTerm: number, entries: readonly Entry[]): void =>
+    follower(9).step({
+      type: 'receive',
+      message: { type: 'append', from: b!, to: a!, term: 2, previousIndex, previousTerm, entries, commitIndex: 0 },
+    });
+  t.throws(() => append(8, 1, [entryOf(9, 2)]), { message: /missing on node b, from entry 9 on/ });
+  t.throws(() => append(1, 1, [entryOf(2, 2)]), DivergenceError, 'a compacted entry has no later term than entry 9');
+  t.doesNotThrow(() => append(9, 1, [entryOf(10, 2)]));
+  const snapshot = { type: 'snapshotReceived', from: b!, term: 2, snapshotTerm: 2, configuration: null } as const;
+  t.throws(() => follower(9).step({ ...snapshot, index: 9 }), DivergenceError);
+  t.doesNotThrow(() => follower(9).step({ ...snapshot, index: 10 }));
   t.end();
 });

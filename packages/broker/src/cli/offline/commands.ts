@@ -28,6 +28,7 @@ export function addOfflineCommands(program: Command): void {
     .argument('<data>', 'the data directory')
     .argument('<file>', 'the new file; - for standard output')
     .option('--partial', 'omit damaged data instead of refusing the export')
+    .option('--from-entry <number>', 'only the messages that were stored from this entry of the log on')
     .option('--json', 'print one line of JSON')
     .action(async (data: string, file: string, flags: ExportFlags) => {
       const { exportMessages } = await import('./export.ts');

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
+import { inspectCommand } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import { entryPayload, RecordFinder } from '@lockstep/raft-log/offline';
 
@@ -17,6 +18,8 @@ export interface ExportFlags {
   readonly json?: boolean;
   /** Omits lost messages instead of refusing the export. */
   readonly partial?: boolean;
+  /** Omits messages that were stored before this entry of the log. */
+  readonly fromEntry?: string;
 }
 
 /**
@@ -28,7 +31,8 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const path = toOutput ? 'standard output' : resolve(file);
   if (!toOutput && existsSync(path))
     throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);
-  const survey = await surveyOfflineData(data, flags.json === true);
+  const fromEntry = readEntry(flags.fromEntry ?? '1');
+  const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
   const losses = survey.damages.filter(
     ({ weight, kind }) => weight === 'lost' || ['snapshot', 'missing', 'newer'].includes(kind),
   );
@@ -55,6 +59,22 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   print(`${formatCount(messages, 'message')} written to ${path}${omission}`);
 }
 
+function readEntry(text: string): number {
+  if (/^[1-9]\d{0,14}$/.test(text)) return Number(text);
+  throw new CommandError(exitCodes.usage, `--from-entry: '${text}' is not the number of a log entry, such as 4711`);
+}
+
+interface ExportedData extends OfflineData {
+  readonly fromEntry: number;
+}
+
+/** A message of a transaction takes effect with a later entry. If in doubt, it is exported. */
+function isEarlier({ state, survey, fromEntry }: ExportedData, position: number, command: Uint8Array): boolean {
+  if (position >= fromEntry) return false;
+  if (state.earlier !== null) return state.earlier.has(position);
+  return fromEntry > survey.log.lastIndex || inspectCommand(command)?.kind !== 'part';
+}
+
 function damageError({ directory, state }: OfflineData): CommandError {
   const hint = state.rootless
     ? 'its snapshot is damaged, so only newer messages are known: `--partial` exports them'
@@ -62,7 +82,7 @@ function damageError({ directory, state }: OfflineData): CommandError {
   return new CommandError(exitCodes.failed, `${directory} is damaged, and ${hint}`);
 }
 
-async function writeFile(data: OfflineData, path: string, quiet: boolean): Promise<number> {
+async function writeFile(data: ExportedData, path: string, quiet: boolean): Promise<number> {
   const temporary = `${path}.part`;
   try {
     const output = await open(temporary, 'wx', 0o600);
@@ -82,10 +102,11 @@ async function writeFile(data: OfflineData, path: string, quiet: boolean): Promi
 }
 
 async function writeExport(
-  { survey, state, disk, directory }: OfflineData,
+  data: ExportedData,
   write: (text: string) => Promise<void>,
   quiet: boolean,
 ): Promise<number> {
+  const { survey, state, disk, directory } = data;
   const finder = new RecordFinder(disk, survey);
   try {
     const total = state.broker.status.queues().reduce((sum, { depth }) => sum + depth, 0);
@@ -94,7 +115,8 @@ async function writeExport(
       const records: (Uint8Array | null)[] = [];
       for (const position of positions) {
         const entry = await finder.read(position);
-        records.push(entry === null ? null : entryPayload(entry));
+        const command = entry === null ? null : entryPayload(entry);
+        records.push(command === null || isEarlier(data, position, command) ? null : command);
       }
       return records;
     };

@@ -59,8 +59,8 @@ export async function requireKnownFormats(directory: string): Promise<void> {
   }
 }
 
-/** Surveys all data, read-only. @throws CommandError */
-export async function surveyOfflineData(path: string, quiet: boolean): Promise<OfflineData> {
+/** Surveys all data, read-only. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
+export async function surveyOfflineData(path: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const directory = await requireStoppedNode(path);
   const disk: ReadableDisk = new NodeDisk(directory);
   try {
@@ -73,7 +73,7 @@ export async function surveyOfflineData(path: string, quiet: boolean): Promise<O
     const survey = await surveyData(disk, surveyBar.update);
     surveyBar.end();
     const replayBar = new ProgressBar('applying', quiet);
-    const state = await loadOfflineState(disk, survey, replayBar.update);
+    const state = await loadOfflineState(disk, survey, replayBar.update, fromEntry);
     replayBar.end();
     // A node that was started in the meantime would have changed the data.
     await requireStoppedNode(directory);

@@ -28,6 +28,8 @@ export interface OfflineState {
   readonly abandoned: readonly AbandonedEntry[];
   /** Intact messages to topics that nobody receives, because the entries that created their subscriptions are lost. */
   readonly unsubscribed: readonly UnsubscribedMessage[];
+  /** Positions of the messages that were live just before `fromEntry`; null: the snapshot is newer than that. */
+  readonly earlier: ReadonlySet<number> | null;
 }
 
 export interface UnsubscribedMessage {
@@ -48,6 +50,7 @@ export async function loadOfflineState(
   disk: ReadableDisk,
   survey: Survey,
   onProgress: OnProgress,
+  fromEntry = 0,
 ): Promise<OfflineState> {
   const { snapshot, log } = survey;
   const broker = new Broker(defaultBrokerOptions);
@@ -61,7 +64,9 @@ export async function loadOfflineState(
   if (lacksBeginning) broker.replica.loseBeginning(log.firstIndex as LogPosition);
   const replacements = await repairImports(broker, survey, reader, lacksBeginning);
   const replay = new Replay(broker, replacements, lacksBeginning);
+  let earlier: ReadonlySet<number> | null = null;
   for (let index = log.firstIndex; index <= log.lastIndex; index++) {
+    if (index === fromEntry) earlier = new Set(Array.from(broker.replica.messages(), ({ position }) => position));
     const row = log.row(index);
     if (row === null) replay.lose(index);
     else {
@@ -93,6 +98,7 @@ export async function loadOfflineState(
     abandoned,
     unsubscribed,
     bodiless,
+    earlier,
   };
 }
 

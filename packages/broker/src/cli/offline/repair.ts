@@ -7,6 +7,7 @@ import type { Disk } from '@lockstep/kernel';
 import {
   acceptMissingSegments,
   createMissingSegments,
+  historyPath,
   rewriteRecords,
   rewriteSegments,
   resetHardState,
@@ -110,6 +111,8 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       // The new file replaces this name; the link preserves the old bytes.
       await link(join(directory, path), join(backupDirectory, path));
     };
+    // It describes the entries as they were before the repair.
+    await disk.remove(historyPath);
     let { survey, state } = found;
     const { replacements: known } = state;
     if (await createMissingSegments(disk, survey, (index) => known.get(index) ?? lostCommand)) {

@@ -51,6 +51,10 @@ export class EnvelopeFields {
     this.isValid = false;
     return [];
   }
+  /** Like `counts`, for a field that older members do not send. */
+  countsOrNone(at: number): readonly number[] {
+    return at >= this.#values.length ? [] : this.counts(at);
+  }
   flag(at: number): boolean {
     const value = this.#values[at];
     if (typeof value !== 'boolean') this.isValid = false;

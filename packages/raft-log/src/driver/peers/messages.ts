@@ -13,6 +13,8 @@ export interface Announce {
   readonly clusterId: string | null;
   /** The encoded configuration in use, from which a joining node learns the other members. Null: none, or not sent. */
   readonly configuration: Uint8Array | null;
+  /** The sender's committed history (`DivergentPeers`). Versions up to 0.2 send none, and ignore it. */
+  readonly history: readonly number[];
 }
 /** The founding node asks the others to store the state `founding` with this cluster id. */
 export interface Prepare {
@@ -239,7 +241,10 @@ function envelopeOf(message: PeerMessage): EncodedMessage {
     case 'alive':
       return { envelope: [tag.alive], raw: [] };
     case 'announce':
-      return { envelope: [tag.announce, message.state, message.clusterId, message.configuration], raw: [] };
+      return {
+        envelope: [tag.announce, message.state, message.clusterId, message.configuration, message.history],
+        raw: [],
+      };
     case 'prepare':
       return { envelope: [tag.prepare, message.clusterId, message.witnesses], raw: [] };
     case 'prepared':
@@ -335,7 +340,7 @@ function readDriverMessage(type: number, fields: EnvelopeFields, raw: Uint8Array
       if (state !== 'blank' && state !== 'founding' && state !== 'founded') return null;
       const configuration = fields.bytesOrNull(3);
       return (clusterId === null) === (state === 'blank')
-        ? { type: 'announce', state, clusterId, configuration }
+        ? { type: 'announce', state, clusterId, configuration, history: fields.countsOrNone(4) }
         : null;
     }
     case tag.prepare:

@@ -1,0 +1,189 @@
+import { Buffer } from 'node:buffer';
+import { crc32 } from 'node:zlib';
+import { DiskError, isOutOfSpace } from '@lockstep/kernel';
+import type { Clock, Disk, DiskFile, Timer } from '@lockstep/kernel';
+import { entryKind } from '../../node/index.ts';
+import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
+import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
+import type { History, HistoryPoint, TermStart } from '../history.ts';
+import { readOpenFile } from './files.ts';
+
+/*
+ * Two blocks, each overwritten in place. A damaged block counts as empty: the log does not depend on this file.
+ *
+ *    0  magic "LSHI"
+ *    4  crc32          u32  of the rest of the block
+ *    8  format version u32
+ *   12  count          u32
+ *   16  numbers        u64 each
+ *
+ * The block at offset 0 holds index and term of the last committed entry, and the node's term when it learned of the
+ * commit. The block at offset 512 holds four numbers for each `TermStart`.
+ */
+export const historyPath = 'history';
+const blockMagic = 0x4948_534c;
+const blockVersion = 1;
+const startsOffset = 512;
+
+/** A commit is written at once, unless another one was written this recently. A killed process forgets only those. */
+const writeEveryMs = 10;
+/** A power failure forgets the commits of this time. */
+const syncEveryMs = 1000;
+
+function encodeBlock(numbers: readonly number[]): Buffer {
+  const bytes = Buffer.alloc(16 + 8 * numbers.length);
+  bytes.writeUInt32LE(blockMagic, 0);
+  bytes.writeUInt32LE(blockVersion, 8);
+  bytes.writeUInt32LE(numbers.length, 12);
+  for (const [i, value] of numbers.entries()) bytes.writeBigUInt64LE(BigInt(value), 16 + 8 * i);
+  bytes.writeUInt32LE(crc32(bytes.subarray(8)), 4);
+  return bytes;
+}
+
+function decodeBlock(bytes: Buffer): readonly number[] {
+  if (bytes.length < 16 || bytes.readUInt32LE(0) !== blockMagic || bytes.readUInt32LE(8) !== blockVersion) return [];
+  const length = bytes.readUInt32LE(12);
+  const end = 16 + 8 * length;
+  if (end > bytes.length || crc32(bytes.subarray(8, end)) !== bytes.readUInt32LE(4)) return [];
+  return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
+}
+
+export interface HistoryFileOptions {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  /** False: the file is never synced, like the journal. */
+  readonly syncs: boolean;
+}
+
+/** Keeps this member's `History` across restarts. No receipt waits for its writes. */
+export class HistoryFile implements History {
+  last: HistoryPoint;
+  starts: readonly TermStart[];
+  /** See `RaftOptions.committedIndex`. */
+  readonly recoveredCommitIndex: number;
+  onFailure: (error: unknown) => void = () => {};
+  readonly #options: HistoryFileOptions;
+  #file: DiskFile | null;
+  #learnedInTerm: number;
+  #writtenLast: HistoryPoint;
+  #writtenStarts: readonly TermStart[];
+  #writtenAtMs = Number.NEGATIVE_INFINITY;
+  #writeTimer: Timer | null = null;
+  #syncTimer: Timer | null = null;
+  /** The last operation on the file; each waits for the one before. Never rejects. */
+  #work: Promise<void> = Promise.resolve();
+  #isWriteQueued = false;
+  #isNameSynced = false;
+  #isStopped = false;
+
+  private constructor(options: HistoryFileOptions, file: DiskFile | null, bytes: Buffer, log: RecoveredLog) {
+    this.#options = options;
+    this.#file = file;
+    const [index = 0, term = 0, learnedInTerm = 0] = decodeBlock(bytes);
+    const stored = { last: { index, term }, starts: decodeStarts(decodeBlock(bytes.subarray(startsOffset))) };
+    ({ last: this.last, starts: this.starts } = limitToLog(stored, log));
+    this.#writtenLast = this.last;
+    this.#writtenStarts = stored.starts.length === this.starts.length ? this.starts : stored.starts;
+    this.#learnedInTerm = learnedInTerm;
+    // The leader of an earlier term may lack entries that were committed later, and this node would still follow it.
+    this.recoveredCommitIndex = learnedInTerm <= log.hardState.term && index > 0 ? Math.min(index, this.last.index) : 0;
+  }
+
+  /** @throws DiskError */
+  static async open(options: HistoryFileOptions, log: RecoveredLog): Promise<HistoryFile> {
+    const { disk } = options;
+    const file = (await disk.list('.')).includes(historyPath) ? await disk.open(historyPath, 'update') : null;
+    let bytes: Buffer = Buffer.alloc(0);
+    try {
+      if (file !== null) bytes = await readOpenFile(file);
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
+    }
+    return new HistoryFile(options, file, bytes, log);
+  }
+
+  /** Records the first `count` of these committed entries. Returns whether a term begins among them. */
+  record(entries: readonly Entry[], count: number, node: Pick<RaftNode, 'term' | 'termAt'>): boolean {
+    const last = entries[count - 1];
+    if (last === undefined) return false;
+    const before = this.starts;
+    if (last.term !== node.termAt(entries[0]!.index - 1)) this.#addStarts(entries.slice(0, count), node);
+    if (last.index > this.last.index) {
+      this.last = { index: last.index, term: last.term };
+      this.#learnedInTerm = node.term;
+    }
+    this.#writeSoon();
+    return this.starts !== before;
+  }
+
+  /** Ends all writes. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#writeTimer?.cancel();
+    this.#syncTimer?.cancel();
+  }
+
+  /** Writes what is left. Never rejects. */
+  async close(): Promise<void> {
+    if (!this.#isStopped) {
+      this.stop();
+      this.#enqueue(() => this.#write());
+      if (this.#options.syncs) this.#enqueue(() => this.#sync());
+    }
+    this.#enqueue(async () => this.#file?.close());
+    await this.#work;
+  }
+
+  #addStarts(entries: readonly Entry[], node: Pick<RaftNode, 'termAt'>): void {
+    for (const { index, term, kind, record } of entries) {
+      if (kind !== entryKind.noop || term <= (this.starts.at(-1)?.term ?? 0)) continue;
+      const previousTerm = node.termAt(index - 1);
+      if (previousTerm === null || previousTerm === term) continue;
+      const start = { index, term, previousTerm, checksum: crc32(record.subarray(8)) };
+      this.starts = [...this.starts, start].slice(-termStartsMax);
+    }
+  }
+
+  #writeSoon(): void {
+    if (this.#isWriteQueued || this.#isStopped) return;
+    this.#isWriteQueued = true;
+    const { clock } = this.#options;
+    const write = (): void => this.#enqueue(() => this.#write());
+    const waitMs = this.#writtenAtMs + writeEveryMs - clock.monotonicMs();
+    if (waitMs <= 0) write();
+    else this.#writeTimer = clock.setTimer(waitMs, write);
+  }
+
+  async #write(): Promise<void> {
+    const { disk, clock, syncs } = this.#options;
+    const { last, starts } = this;
+    const lastBlock = encodeBlock([last.index, last.term, this.#learnedInTerm]);
+    this.#isWriteQueued = false;
+    if (last === this.#writtenLast && starts === this.#writtenStarts) return;
+    this.#writtenAtMs = clock.monotonicMs();
+    this.#file ??= await disk.open(historyPath, 'create');
+    const padding = startsOffset - lastBlock.length;
+    const rest = starts === this.#writtenStarts ? [] : [Buffer.alloc(padding), encodeBlock(encodeStarts(starts))];
+    await this.#file.write([lastBlock, ...rest], 0);
+    [this.#writtenLast, this.#writtenStarts] = [last, starts];
+    if (!syncs || this.#isStopped) return;
+    this.#syncTimer ??= clock.setTimer(syncEveryMs, () => {
+      this.#syncTimer = null;
+      this.#enqueue(() => this.#sync());
+    });
+  }
+
+  async #sync(): Promise<void> {
+    if (this.#file === null) return;
+    await this.#file.sync();
+    if (!this.#isNameSynced) await this.#options.disk.syncDirectory('.');
+    this.#isNameSynced = true;
+  }
+
+  #enqueue(operation: () => Promise<void>): void {
+    this.#work = this.#work.then(operation).catch((error: unknown) => {
+      // On a full disk, the next commit tries again.
+      if (!isOutOfSpace(error)) this.onFailure(error);
+    });
+  }
+}
