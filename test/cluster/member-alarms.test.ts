@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 
 import { AlarmWatch } from '../harness/alarm-watch.ts';
+import { freePorts } from '../harness/free-ports.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -38,9 +39,34 @@ t.test('an alarm reports a member whose network is too slow, until it has caught
 
 t.test('an alarm reports a dead member, until it is back', async (t) => {
   await cluster.kill(slave);
+  const { members } = (await (await fetch(`http://127.0.0.1:${adminPort}/api/v1/members`)).json()) as {
+    members: { id: string; alive: boolean }[];
+  };
+  t.same(
+    members.filter(({ alive }) => !alive).map(({ id }) => id),
+    [slave.id],
+    'the list of members shows it at once',
+  );
   t.match(await alarms.raised('member-down'), { about: slave.id });
   cluster.revive(slave);
   await alarms.resolved('member-down');
+});
+
+t.test('both sides report a second process with the id of a member', async (t) => {
+  const [ownStomp, wsPort, ownAdmin, peerPort] = (await freePorts(4)) as [number, number, number, number];
+  const ports = { stompPort: ownStomp, wsPort, adminPort: ownAdmin, peerPort };
+  const second: ProcessNode = { ...other, ...ports, data: `${other.data}-second`, process: null };
+  cluster.revive(second);
+  t.teardown(() => cluster.kill(second));
+  t.match(await alarms.raised('member-twice'), { about: other.id, reason: /^two processes run as node .: the second/ });
+  const own = await until('the alarm of the second process', async () => {
+    const response = await fetch(`http://127.0.0.1:${ownAdmin}/api/v1/alarms`).catch(() => null);
+    const found = response?.ok === true ? ((await response.json()) as { code: string }[]) : [];
+    return found.some(({ code }) => code === 'member-twice') ? found : null;
+  });
+  t.match(own, { length: 1, 0: { severity: 'critical', remedy: /^stop this process/ } });
+  await cluster.kill(second);
+  await alarms.resolved('member-twice');
 });
 
 t.test('an alarm reports a missing majority, until it is back', async (t) => {

@@ -50,7 +50,7 @@ class PeerNode {
         },
       },
       {
-        ...{ reachable() {}, connectionRefused() {}, removed() {} },
+        ...{ reachable() {}, connectionRefused() {}, removed() {}, duplicate() {}, hasLeft: () => false },
         message: (message) => void this.messages.push(message),
         authenticated: () => void this.authenticated++,
         identified: () => void this.authenticated++,

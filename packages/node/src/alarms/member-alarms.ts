@@ -27,7 +27,22 @@ export interface MemberAlarmInput {
 }
 
 /** Alarms for members. The master reports unreachable and slow members; each node reports a missing master itself. */
-export function memberAlarms({
+export function memberAlarms(input: MemberAlarmInput): readonly AlarmCondition[] {
+  const duplicates = input.members.flatMap(({ id, duplicate }) =>
+    duplicate === undefined ? [] : [runsTwice(id, duplicate, id === input.node)],
+  );
+  // To the refused process, all other members seem to be down.
+  const isRefused = duplicates.some(({ about }) => about === input.node);
+  return isRefused ? duplicates : [...duplicates, ...availabilityAlarms(input)];
+}
+
+function runsTwice(id: NodeId, detail: string, isRefused: boolean): AlarmCondition {
+  const reason = `two processes run as node ${id}: ${detail}`;
+  const remedy = `stop ${isRefused ? 'this' : 'the second'} process; a further node needs an id of its own (\`--node\`) and an empty data directory`;
+  return { code: 'member-twice', severity: isRefused ? 'critical' : 'warning', about: id, reason, remedy };
+}
+
+function availabilityAlarms({
   node,
   isMaster,
   members,

@@ -6,6 +6,7 @@ export type AlarmCode =
   | 'removed'
   | 'member-down'
   | 'member-behind'
+  | 'member-twice'
   | 'disk-filling'
   | 'disk-full'
   | 'store-full'

@@ -100,6 +100,8 @@ export class ClusterDriver {
       connectionRefused: (peer) => this.#peerTraffic.connectionRefused(peer),
       authenticated: (hello) => this.#peerTraffic.authenticated(hello),
       identified: (hello) => this.members.identified(hello),
+      duplicate: (node, text) => this.members.handleDuplicate(node, text),
+      hasLeft: (node) => membership.hasLeft(node),
       removed: (by) => this.members.handleRemovalNotice(by),
       acceptsChannels: () => this.#ports.leading() && this.#onChannel !== null,
       channel: (connection, from, kind) => this.#onChannel?.(connection, from, kind),

@@ -44,7 +44,7 @@ export class PeerTraffic {
     if (divergent.has(from)) return;
     if (isMemberMessage(message)) {
       if (message.type === 'announce' && message.configuration !== null)
-        members.handleConfigurationHint(message.configuration);
+        members.handleConfigurationHint(message.configuration, from);
       bootstrap.receive(message, from);
     } else if (isRequestMessage(message)) members.changes.receive(message, from);
     else if (isSnapshotMessage(message) || isRecordsMessage(message)) loop?.receiveTransfer(message, from);

@@ -166,7 +166,7 @@ export interface MemberStatus {
   readonly part: MemberRole;
   /** A connection to it is up; true for this node itself. */
   readonly reachable: boolean;
-  /** On the leader: it has replied recently. On other members: it is reachable. */
+  /** It is reachable and, on the leader, has replied recently. */
   readonly alive: boolean;
   /** `abstaining`: it has no vote until it has caught up. Null when this node does not know. */
   readonly standing: Standing | null;
@@ -179,4 +179,6 @@ export interface MemberStatus {
    * problem is known.
    */
   readonly obstacle?: string;
+  /** Two processes run as this member: says which one is refused. Left out: only one is known. */
+  readonly duplicate?: string;
 }

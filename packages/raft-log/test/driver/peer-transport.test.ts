@@ -76,6 +76,8 @@ class TestPeer {
         connectionRefused: (peer) => this.refusals.push({ peer, atMs: this.process.host.world.simulation.nowMs }),
         authenticated: (hello) => this.hellos.push(hello),
         identified: () => {},
+        duplicate: () => {},
+        hasLeft: () => false,
         removed: (by) => this.removedBy.push(by),
         acceptsChannels: () => this.leading,
         channel: (connection, from) => this.channels.push({ connection, from }),

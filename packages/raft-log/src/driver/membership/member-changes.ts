@@ -50,7 +50,7 @@ interface Pending {
 }
 
 interface MembershipQuestion {
-  readonly type: 'change' | 'transfer' | 'members';
+  readonly type: 'change' | 'transfer' | 'members' | 'ping';
   readonly change?: MembershipChange;
   readonly to?: NodeId | null;
 }
@@ -59,6 +59,7 @@ type Question = MembershipQuestion | ApplicationQuestion;
 
 const answerMs = 10_000;
 const readMs = 2000;
+const pingMs = 1000;
 const retryMs = 50;
 const busyMs = 5000;
 
@@ -196,6 +197,7 @@ export class MemberChanges implements MemberControl {
    * Handles another member's request; never rejects. It is not forwarded again: a member that does not lead says so.
    */
   async #serve(question: Question | null): Promise<unknown> {
+    if (question?.type === 'ping') return true;
     if (question?.type === 'members') return this.#viewHere();
     if (question?.type === 'own') return this.#applicationQuestions.serve(question);
     if (!this.#leads) return noLeader;
@@ -251,8 +253,25 @@ export class MemberChanges implements MemberControl {
 
   async #viewHere(): Promise<MembersView> {
     const { node, members, confirmRead } = this.#ports;
-    const confirmed = await confirmRead();
-    return { by: node, confirmed, members: members() };
+    const [confirmed, silent] = await Promise.all([confirmRead(), this.#findSilentMembers()]);
+    return {
+      by: node,
+      confirmed,
+      members: members().map((one) => (silent.has(one.id) ? { ...one, alive: false } : one)),
+    };
+  }
+
+  /** A reply from before the request does not show that a member is alive. Any answer does, also a refusal. */
+  async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
+    const { node, members, level } = this.#ports;
+    const silent = new Set<NodeId>();
+    // Members of the first level answer no questions.
+    if (level() < configurationLevel) return silent;
+    const asked = members().filter(({ id, alive }) => id !== node && alive);
+    await Promise.all(
+      asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs).catch(() => silent.add(id))),
+    );
+    return silent;
   }
 }
 

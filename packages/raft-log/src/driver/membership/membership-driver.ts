@@ -34,6 +34,8 @@ export interface MembershipDriverPorts {
 
 /** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
 const upgradeEveryMs = 500;
+/** A refused process connects again within this time, unless it has been stopped. */
+const duplicateMs = 5000;
 
 /**
  * Connects the parts of membership with the driver: `Membership` tracks the members, and `MemberChanges` changes them.
@@ -53,6 +55,8 @@ export class MembershipDriver {
   readonly #about = new Map<NodeId, string>();
   /** Members that have reported the removal of this node. */
   readonly #removalReportedBy: Set<NodeId> = new Set();
+  /** Members that run as two processes. */
+  readonly #duplicates = new Map<NodeId, { readonly text: string; readonly seenAtMs: number }>();
   readonly #removalListeners: ((removed: boolean) => void)[] = [];
   #reportedRemoved = false;
   /** The entry of the newest configuration known to be committed. */
@@ -77,7 +81,18 @@ export class MembershipDriver {
 
   get statuses(): readonly MemberStatus[] {
     const obstacle = (id: NodeId): string | null => this.#obstacle(id);
-    return memberStatuses(this.#node, this.membership.members, this.#ports.raft(), this.#ports.isUp, obstacle);
+    const statuses = memberStatuses(
+      this.#node,
+      this.membership.members,
+      this.#ports.raft(),
+      this.#ports.isUp,
+      obstacle,
+    );
+    if (this.#duplicates.size === 0) return statuses;
+    return statuses.map((status) => {
+      const duplicate = this.#duplicates.get(status.id)?.text;
+      return duplicate === undefined ? status : { ...status, duplicate };
+    });
   }
 
   /** Returns the reason why the node, member or not, can't take part; null: none is known. */
@@ -123,18 +138,25 @@ export class MembershipDriver {
     this.#removalReportedBy.delete(peer);
   }
 
+  /** See `PeerEvents.duplicate`. */
+  handleDuplicate(node: NodeId, text: string): void {
+    this.#duplicates.set(node, { text, seenAtMs: this.#ports.clock.monotonicMs() });
+  }
+
   handleRemovalNotice(by: NodeId): void {
     this.#removalReportedBy.add(by);
   }
 
   /** Handles the configuration that another member announces. */
-  handleConfigurationHint(encoded: Uint8Array): void {
+  handleConfigurationHint(encoded: Uint8Array, from: NodeId): void {
     const configuration: Configuration | null = decodeConfiguration(encoded);
-    if (configuration !== null) this.membership.hint(configuration);
+    if (configuration !== null) this.membership.hint(configuration, from);
   }
 
   tick(): void {
     this.changes.tick();
+    for (const [id, { seenAtMs }] of this.#duplicates)
+      if (this.#ports.clock.monotonicMs() - seenAtMs > duplicateMs) this.#duplicates.delete(id);
     const raft = this.#ports.raft();
     this.membership.tick(raft);
     if (raft !== null) this.#reportCommitted(raft);
@@ -200,6 +222,7 @@ function peerStatus(id: NodeId, raft: RaftStatus | null, reachable: boolean): Om
   if (raft === null || progress === undefined) {
     return { reachable, alive: reachable, standing: null, matchIndex: null, lag: null };
   }
-  const { alive, standing, matchIndex } = progress;
+  const { standing, matchIndex } = progress;
+  const alive = progress.alive && reachable;
   return { reachable, alive, standing, matchIndex, lag: Math.max(0, raft.lastIndex - matchIndex) };
 }

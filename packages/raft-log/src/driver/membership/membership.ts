@@ -84,6 +84,8 @@ export class Membership {
   #wasMember = false;
   /** Whether the configuration in use contains this node. */
   #isMember = true;
+  /** Whether the configuration in use is known to be committed. */
+  #isCommitted = false;
 
   constructor(options: MembershipOptions, ports: MembershipPorts) {
     this.#options = options;
@@ -157,8 +159,17 @@ export class Membership {
     this.#update();
   }
 
+  /**
+   * Whether the node is a peer only so that its open connections tell it of its removal. A new connection is refused,
+   * which tells a node that was down meanwhile.
+   */
+  hasLeft(id: NodeId): boolean {
+    return this.#isCommitted && this.#parting.has(id) && !this.#hinted.has(id);
+  }
+
   /** Sets the configuration in use. */
   use(configuration: Configuration): void {
+    this.#isCommitted = false;
     const sinceMs = this.#ports.clock.monotonicMs();
     const before = this.#configuration === null ? [] : membersOf(this.#configuration);
     for (const id of before) {
@@ -178,9 +189,10 @@ export class Membership {
   /**
    * Handles a configuration announced by another member. The leader may have joined while this node was down, and this
    * node must accept its entries although its own configuration lacks the leader (thesis §4.2.2). Once this node has a
-   * configuration, it ignores those that do not contain this node.
+   * configuration, it ignores those that do not contain this node, and those from a removed member.
    */
-  hint(configuration: Configuration): void {
+  hint(configuration: Configuration, from: NodeId): void {
+    if (this.#parting.has(from) && !this.#hinted.has(from)) return;
     if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
     for (const [id, text] of Object.entries(configuration.addresses)) {
       const address = parsePeerAddress(text);
@@ -191,7 +203,11 @@ export class Membership {
 
   tick(raft: RaftStatus | null): void {
     if (this.#parting.size > 0) this.#part();
-    if (raft !== null) this.#judgeRemoval(raft);
+    if (raft === null) return;
+    this.#isCommitted = raft.configurationCommitted;
+    // No member has a newer configuration than the leader. The hints of members that are behind name removed nodes.
+    if (raft.role === 'leader') this.#dropHintsOfNonMembers();
+    this.#judgeRemoval(raft);
   }
 
   /** Call it after each change. */
@@ -231,6 +247,12 @@ export class Membership {
     for (const { id, address } of members) if (address !== null) peers.set(id, address);
     peers.delete(this.#options.node);
     return peers;
+  }
+
+  #dropHintsOfNonMembers(): void {
+    const { size } = this.#hinted;
+    for (const id of this.#hinted.keys()) if (!this.members.some((member) => member.id === id)) this.#hinted.delete(id);
+    if (this.#hinted.size < size) this.#update();
   }
 
   #part(): void {

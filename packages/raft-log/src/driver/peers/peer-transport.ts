@@ -61,6 +61,10 @@ export interface PeerEvents {
   identified(hello: PeerHello): void;
   /** A member reports that this node is no longer a member. Called at every attempt. */
   removed(by: NodeId): void;
+  /** Two processes run as `node`, and one is refused, perhaps this one. `text` says which. Called at every attempt. */
+  duplicate(node: NodeId, text: string): void;
+  /** Whether this peer has been removed, so that it may keep its connections but not open new ones. */
+  hasLeft(peer: NodeId): boolean;
   /** Whether this node accepts channels. */
   acceptsChannels(): boolean;
   /** A node has opened a channel. The handler must start the connection, now or later. */
@@ -82,6 +86,8 @@ const silentMs = 3000;
 const runsMax = 8;
 /** Limit of connections whose other side is not authenticated yet. */
 const unauthenticatedMax = 1024;
+/** All versions begin this refusal so. It has no code of its own. */
+const duplicateRefusal = 'another process already runs as node';
 
 interface Peer {
   readonly id: NodeId;
@@ -281,6 +287,9 @@ export class PeerTransport {
 
   #handleRejection(id: NodeId, address: Address, refusal: HelloRefusal, byPeer: boolean): void {
     if (byPeer && refusal.code === 'removed') this.#events.removed(id);
+    if (byPeer && refusal.text.startsWith(duplicateRefusal)) {
+      this.#events.duplicate(this.#options.local().node, 'this is the second one, and the other members refuse it');
+    }
     const text = byPeer
       ? `node ${id} at ${formatAddress(address)} refuses this node: ${refusal.text}`
       : `node ${id} at ${formatAddress(address)} is refused: ${refusal.text}`;
@@ -308,12 +317,13 @@ export class PeerTransport {
   /** `expected`: the node that this node dialled; null for incoming connections. */
   #validate(hello: PeerHello, connection: Connection, expected: NodeId | null): HelloRefusal | null {
     const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
-    const refusal = validateHello({ hello, names, expected }, this.#options.local(), this.#peers);
+    const isPeer = this.#peers.has(hello.node) && !this.#events.hasLeft(hello.node);
+    const refusal = validateHello({ hello, names, expected }, this.#options.local(), isPeer);
     // These refusals mean that the certificate, if required, is valid.
     const isKnown = refusal === null || refusal.code === 'version' || refusal.code === 'node';
     if (isKnown && hello.kind === 'raft') this.#events.identified(hello);
     if (refusal !== null || expected !== null) return refusal;
-    if (hello.kind === 'raft') return this.#detectDuplicate(hello);
+    if (hello.kind === 'raft') return this.#detectDuplicate(hello, connection.remote);
     return this.#events.acceptsChannels() ? null : { code: 'not-leading', text: 'it does not lead' };
   }
 
@@ -321,14 +331,14 @@ export class PeerTransport {
    * A process that connects again after another had replaced it was running all the time: two processes run as one
    * node.
    */
-  #detectDuplicate({ node, run }: PeerHello): HelloRefusal | null {
+  #detectDuplicate({ node, run }: PeerHello, remote: Address): HelloRefusal | null {
     const peer = this.#peers.get(node);
     if (peer === undefined || run === '') return null;
     if (peer.incoming === null) peer.original = null;
     else if (peer.original === null && peer.runs.at(-1) !== run && peer.runs.includes(run)) peer.original = run;
     if (peer.original === null || peer.original === run) return null;
-    const text = `another process already runs as node ${node}: one of the two must be stopped`;
-    return { code: 'node', text };
+    this.#events.duplicate(node, `the second one connects from ${remote.host}, and is refused`);
+    return { code: 'node', text: `${duplicateRefusal} ${node}: one of the two must be stopped` };
   }
 
   #accepted(connection: Connection, result: HandshakeResult): void {

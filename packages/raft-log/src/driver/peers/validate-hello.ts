@@ -15,7 +15,7 @@ export interface HelloValidation {
 export function validateHello(
   { hello, names, expected }: HelloValidation,
   local: LocalIdentity,
-  peers: ReadonlyMap<NodeId, unknown>,
+  isPeer: boolean,
 ): HelloRefusal | null {
   if (hello.broker !== local.broker) {
     return { code: 'broker', text: `it belongs to the logical broker ${hello.broker}, this node to ${local.broker}` };
@@ -28,7 +28,7 @@ export function validateHello(
   if (expected !== null && hello.node !== expected) {
     return { code: 'node', text: `it is node ${hello.node}, but node ${expected} is expected at this address` };
   }
-  if (!peers.has(hello.node)) return refuseNonMember(hello, local);
+  if (!isPeer) return refuseNonMember(hello, local);
   const levels = explainLevelRefusal(hello.levels, local.levels, local.level);
   if (levels !== null) return { code: 'version', text: levels };
   const bothFounded = hello.state === 'founded' && local.state === 'founded';

@@ -31,9 +31,9 @@ const d = 'd' as NodeId;
 t.test('a returning member learns of new peers from a configuration that still contains it', (t) => {
   const membership = membershipOfC([a, b, c]);
   const now = { ...configurationOf([a, d]), addresses: { d: 'd:7000' } };
-  membership.hint(now);
+  membership.hint(now, a);
   t.notOk(membership.peers.has(d), 'a configuration without this node is ignored');
-  membership.hint({ ...now, voters: [a, c, d] });
+  membership.hint({ ...now, voters: [a, c, d] }, a);
   t.same(membership.peers.get(d), { host: 'd', port: 7000 });
   t.end();
 });
