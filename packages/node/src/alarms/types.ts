@@ -7,6 +7,7 @@ export type AlarmCode =
   | 'member-down'
   | 'member-behind'
   | 'member-twice'
+  | 'name-lookup'
   | 'disk-filling'
   | 'disk-full'
   | 'store-full'
