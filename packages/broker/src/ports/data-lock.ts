@@ -1,5 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { futimesSync, readFileSync } from 'node:fs';
+import { futimesSync, readFileSync, watch } from 'node:fs';
+import type { FSWatcher } from 'node:fs';
 import { link, open, readdir, readFile, rename, rm, unlink } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -50,6 +51,7 @@ export class DataLock {
   readonly #file: FileHandle;
   readonly #content: string;
   readonly #timer: NodeJS.Timeout;
+  readonly #watcher: FSWatcher | null = null;
   /** By the wall clock, because the monotonic one stands still while a machine sleeps. */
   #renewedMs = 0;
   #state: 'held' | 'lost' | 'released' = 'held';
@@ -61,6 +63,16 @@ export class DataLock {
     this.#content = content;
     // `#ifHeld` makes up for a renewal that fails.
     this.#timer = setInterval(() => void this.#renew().catch(() => {}), renewEveryMs).unref();
+    // A version up to 0.2 in another container replaces the lock without a wait. Only Linux has such containers.
+    if (process.platform !== 'linux') return;
+    try {
+      this.#watcher = watch(this.#path, { persistent: false }, () => this.#verify(this.#renewedMs)).on(
+        'error',
+        () => {},
+      );
+    } catch {
+      // The next renewal notices it too.
+    }
   }
 
   /**
@@ -101,12 +113,7 @@ export class DataLock {
       } catch {
         // A network file system refuses this when the file has been replaced, which the content shows.
       }
-      try {
-        this.#recordRenewal(nowMs, readFileSync(this.#path, 'utf8'));
-      } catch (error) {
-        // Another user's lock has replaced this one. Other errors are no sign of a successor.
-        this.#recordRenewal(nowMs, (error as NodeJS.ErrnoException).code === 'EACCES' ? '' : this.#content);
-      }
+      this.#verify(nowMs);
     }
     return this.#state === 'lost' ? Promise.reject(new DataLockLostError(this.#directory)) : change();
   }
@@ -118,6 +125,7 @@ export class DataLock {
     // If this fails, the next start of the node names the file that it cannot read.
     await returnFilesToOwner(this.#directory).catch(() => {});
     clearInterval(this.#timer);
+    this.#watcher?.close();
     const isOwn = (await readFile(this.#path, 'utf8').catch(() => null)) === this.#content;
     try {
       if (isOwn) await unlink(this.#path);
@@ -130,6 +138,15 @@ export class DataLock {
     const nowMs = Date.now();
     await this.#file.utimes(nowMs / 1000, nowMs / 1000);
     this.#recordRenewal(nowMs, await readFile(this.#path, 'utf8'));
+  }
+
+  #verify(renewedMs: number): void {
+    try {
+      this.#recordRenewal(renewedMs, readFileSync(this.#path, 'utf8'));
+    } catch (error) {
+      // Another user's lock has replaced this one. Other errors are no sign of a successor.
+      this.#recordRenewal(renewedMs, (error as NodeJS.ErrnoException).code === 'EACCES' ? '' : this.#content);
+    }
   }
 
   #recordRenewal(atMs: number, content: string): void {

@@ -1,11 +1,13 @@
 import { spawn } from 'node:child_process';
 import { lstat, open, readdir, readFile, readlink } from 'node:fs/promises';
 import { hostname, uptime } from 'node:os';
+import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** A lock whose holder cannot be examined from here is free when it has not been renewed for this long. */
 export const leaseMs = 10_000;
 const watchEveryMs = 200;
+const journalWatchMs = 1000;
 
 /** The content of a lock file, one field in each line. Versions up to 0.2 write and read only the first four. */
 interface Holder {
@@ -70,6 +72,20 @@ async function isRunningInContainer({ pid, started }: Holder): Promise<boolean> 
     if (new RegExp(`^NSpid:.*\\t${pid}$`, 'm').test(await readOrEmpty(`/proc/${name}/status`))) return true;
   }
   return false;
+}
+
+/** The only sign of life of a version up to 0.2 in a container that this one cannot look into. */
+async function isJournalGrowing(directory: string): Promise<boolean> {
+  const journal = join(directory, 'journal');
+  const measure = async (): Promise<string> => {
+    const names = await readdir(journal).catch(() => []);
+    const files = await Promise.all(names.map((name) => lstat(join(journal, name)).catch(() => null)));
+    return files.map((file) => file?.size).join();
+  };
+  const before = await measure();
+  if (before === '') return false;
+  await delay(journalWatchMs);
+  return (await measure()) !== before;
 }
 
 export async function describeThisProcess(): Promise<Omit<Holder, 'unique' | 'hasFlock'>> {
@@ -162,7 +178,10 @@ async function probeFlock(path: string): ReturnType<typeof flock> {
 async function examine(path: string, holder: Holder, renewedMs: number): Promise<boolean | null> {
   const self = await describeThisProcess();
   const { pid, started, boot, host } = holder;
-  if (host === null) return boot === self.boot && ((await isRunning(pid, started)) || isRunningInContainer(holder));
+  if (host === null) {
+    if (boot !== self.boot) return false;
+    return (await isRunning(pid, started)) || (await isRunningInContainer(holder)) || isJournalGrowing(dirname(path));
+  }
   const isFromEarlierBoot = renewedMs < Date.now() - Math.max(uptime() * 1000, leaseMs);
   if (boot === '' || boot !== self.boot) {
     if (host !== self.host) return null;

@@ -1,5 +1,14 @@
 import { createHash } from 'node:crypto';
-import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname } from 'node:os';
 
 import { DataLockedError, lockDataDirectory, NodeDisk } from '@lockstep/broker';
@@ -114,6 +123,15 @@ t.test('the lock of a released version is respected while its process runs', asy
   await lock.release();
   writeFileSync(`${directory}/lock`, `${released.join('\n')}\n`);
   await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
+});
+
+t.test('a released version in a container that is not visible is recognised by its growing journal', async (t) => {
+  const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+  const directory = t.testdir({ lock: `${UNUSED_PID}\n1\n${boot}\nx\n`, journal: { '1.log': '' } });
+  const writer = setInterval(() => appendFileSync(`${directory}/journal/1.log`, 'x'), 10);
+  await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
+  clearInterval(writer);
+  await (await lockDataDirectory(directory)).release();
 });
 
 t.test('the lock from before a restart of this machine is replaced without a wait', async (t) => {
