@@ -10,6 +10,8 @@ export interface Place {
 export interface Dialect {
   /** Of CONNECT. */
   readonly connect: string;
+  /** The authority that clients trust, as PEM and as a file. Absent: they use no TLS. */
+  readonly tls?: { readonly ca: string; readonly caFile: string };
   /** Of SEND and SUBSCRIBE: what makes a queue as safe as the broker can. */
   readonly queue: string;
   /** Of SUBSCRIBE. */
@@ -20,8 +22,8 @@ export interface Dialect {
   readonly isExpectedError: (message: string) => boolean;
 }
 
-/** `transactions`: they are atomic, whatever fails. */
-export type Feature = 'duplicate-id' | 'groups' | 'durable' | 'ttl' | 'transactions';
+/** `transactions`: they are atomic, whatever fails. `topics`: plain subscribers miss nothing, or get an ERROR. */
+export type Feature = 'duplicate-id' | 'groups' | 'durable' | 'ttl' | 'transactions' | 'topics';
 
 /** A process that can be struck. */
 export interface SystemNode {
