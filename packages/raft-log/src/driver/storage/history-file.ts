@@ -20,7 +20,7 @@ import { readOpenFile } from './files.ts';
  * The block at offset 0 holds index and term of the last committed entry, and the node's term when it learned of the
  * commit. The block at offset 512 holds four numbers for each `TermStart`.
  */
-export const historyPath = 'history';
+export const historyPath = 'committed';
 const blockMagic = 0x4948_534c;
 const blockVersion = 1;
 const startsOffset = 512;
