@@ -65,6 +65,12 @@ export class EdgeSessions {
   handle(request: Request, effects: BrokerEffect[]): void {
     if (this.#closed.has(request.session)) return;
     const session = this.#findOrAddSession(request.session);
+    this.#handle(session, request, effects);
+    const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
+    if (!canWait) this.#stream.publications.markAwaited(session);
+  }
+
+  #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     switch (request.type) {
       case 'endSession':
         return this.#endSession(session, request.how);
@@ -109,7 +115,7 @@ export class EdgeSessions {
     while (outstanding.number <= through) {
       const { number, unit, session, token } = outstanding;
       outstanding.shift();
-      const sends = unit === null ? noSends : this.#completeUnit(number, unit, refusal === null, parts);
+      const sends = unit === null ? noSends : this.#completeUnit(number, unit, refusal === null, parts, effects);
       if (session === null) continue;
       session.applied++;
       if (refusal !== null) session.isRefused = true;
@@ -118,6 +124,7 @@ export class EdgeSessions {
       else this.#reply(session, token, refusal, effects);
       for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
         this.#runStep(session, step, effects);
+      this.#stream.publications.markAwaited(session);
     }
   }
 
@@ -128,7 +135,7 @@ export class EdgeSessions {
     while (outstanding.number <= through) {
       const { number, unit, session } = outstanding;
       outstanding.shift();
-      if (unit !== null) this.#completeUnit(number, unit, false, []);
+      if (unit !== null) this.#completeUnit(number, unit, false, [], effects);
       if (session === null) continue;
       session.applied++;
       asked.add(session);
@@ -147,9 +154,17 @@ export class EdgeSessions {
     }
   }
 
-  /** Registers the owners of temporary queues again. Other nodes may have considered this node's clients gone. */
-  registerOwnersAgain(): void {
-    for (const { owner } of this.#sessions.values()) if (owner !== '') this.#stream.proposeOwner(null, 0, owner, true);
+  /**
+   * Other nodes may have considered this node's clients gone since that log position. Abandons the sessions that have
+   * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
+   */
+  handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
+    const { bindings, temporaryQueues } = this.#parts.state();
+    for (const session of this.#sessions.values()) {
+      if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(bindings, position))
+        this.#abandon(session, effects);
+      else if (session.owner !== '') this.#stream.proposeOwner(null, 0, session.owner, true);
+    }
   }
 
   /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
@@ -160,7 +175,7 @@ export class EdgeSessions {
 
   /** Closes the session of a topic subscription that is too slow. */
   closeSlow(consumer: TopicSubscription, effects: BrokerEffect[]): void {
-    const message = `${consumer.backlogBytes} bytes wait for subscription ${consumer.subscription} to a topic: it does not keep up`;
+    const message = `${consumer.backlogBytes} bytes wait for the subscription to ${consumer.destination}: it does not keep up`;
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
@@ -374,10 +389,12 @@ export class EdgeSessions {
     unit: InFlightCommand,
     accepted: boolean,
     parts: readonly TransactionPart[],
+    effects: BrokerEffect[],
   ): readonly PendingTopicSend[] {
     this.#stream.release(unit);
     if (unit instanceof InFlightSettlements || unit instanceof InFlightTransaction) {
-      this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state());
+      const onEnded = (consumer: QueueSubscription): void => this.answer(consumer, null, effects);
+      this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
     }
     if (!(unit instanceof InFlightTransaction)) return noSends;
     if (!accepted) {

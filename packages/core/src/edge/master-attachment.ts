@@ -226,7 +226,7 @@ export class MasterAttachment {
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
     if (leaseExpired) {
       consumers.expireLease();
-      sessions.registerOwnersAgain();
+      sessions.handleLeaseExpiry(state.streams.get(this.#options.node)?.leaseExpiredAt ?? 0, effects);
       const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
       if (state.links.hasLinked) sessions.closeSubscribers(topics.subscribers(), reason, effects);
     }
@@ -243,7 +243,8 @@ export class MasterAttachment {
     const consumer = consumers.get(message.consumer);
     if (consumer === undefined) return;
     if (message.type === 'unsubscribed') {
-      sessions.answer(consumer, null, effects);
+      // The receipt waits until the log has returned the client's messages.
+      if (consumer.outstanding.length === 0) sessions.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
       const isLost = message.refusal !== null && consumer.token === null;
