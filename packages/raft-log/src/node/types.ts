@@ -77,8 +77,9 @@ export type RaftInput =
   /**
    * Transfers leadership to that member; null: to the best one. Learners, witnesses and members that are being removed
    * are never chosen. The leader refuses proposals in the meantime. The attempt ends after an election timeout, or when
-   * the successor dies and was named here or has no replacement. No effect if this member does not lead, or no such
-   * voter is alive; `role` shows the result.
+   * the successor dies and was named here or has no replacement. If it times out after the successor was told to
+   * campaign, the leader steps down and campaigns itself. No effect if this member does not lead, or no such voter is
+   * alive; `role` shows the result.
    */
   | { readonly type: 'transfer'; readonly to: NodeId | null }
   /**
@@ -257,6 +258,11 @@ export interface RaftOptions {
   readonly witness?: boolean;
   readonly random: Random;
   readonly recovered: RecoveredLog;
+  /**
+   * Before its restart, the member knew that the recovered log is committed up to here. It never replaces these
+   * entries, but applies them only when a leader says so. Default 0.
+   */
+  readonly committedIndex?: number;
   /**
    * Ticks without a leader before a member campaigns: chosen at random from [electionTicks, 2 × electionTicks). Also
    * the time after which a leader steps down if no majority responds.
