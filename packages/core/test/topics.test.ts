@@ -94,7 +94,7 @@ t.test('the prefetch window applies to topics, with ACKs in any order', async (t
 });
 
 t.test('a topic subscriber that exceeds its backlog limit is disconnected', async (t) => {
-  const bench = new Bench({ topicBacklogBytesMax: 500 });
+  const bench = new Bench({ topicBacklogBytesMax: 1500 });
   bench.do(
     subscribe('slow', 1, '/topic/t', 1),
     subscribe('slow', 2, '/queue/q'),
@@ -119,6 +119,16 @@ t.test('a topic subscriber that exceeds its backlog limit is disconnected', asyn
   );
   t.same(bench.do(subscribe('slow', 3, '/queue/q'), send('slow', '/queue/q', 'late'), end('slow', 'lost')), []);
   t.same(deliveries(bench.do(send('p', '/topic/t', 'on'))), ['quick/1 on']);
+});
+
+t.test('empty messages count for the backlog limit with the memory that they take', async (t) => {
+  const bench = new Bench({ topicBacklogBytesMax: 4200 });
+  bench.do(subscribe('slow', 1, '/topic/t', 1));
+  const effects = bench.do(...Array.from({ length: 12 }, () => send('p', '/topic/t', '')));
+  t.match(
+    effects.filter(({ type }) => type === 'closeSession'),
+    [{ session: 'slow', code: 'slow-consumer' }],
+  );
 });
 
 t.test('the backlog limit does not apply to messages that fit into the prefetch window', async (t) => {
@@ -222,7 +232,7 @@ t.test('a policy can drop messages of a slow topic subscriber, which is reported
     ['drop-oldest', ['5', '6']],
     ['drop-newest', ['2', '3']],
   ] as const) {
-    const bench = new Bench({ topicBacklogBytesMax: 14, ...everywhere({ whenSlow }) });
+    const bench = new Bench({ topicBacklogBytesMax: 1000, ...everywhere({ whenSlow }) });
     bench.do(subscribe('slow', 1, '/topic/>', 1), subscribe('quick', 1, '/topic/t'));
     const effects: BrokerEffect[] = [];
     const delivered = bench.do(send('p', '/topic/t', '1'));

@@ -267,7 +267,7 @@ const limits = sectionKey(
     ).prefault('30m'),
     topicBacklogBytes: bytesKey(
       '1KiB',
-      'Maximum backlog of a topic subscription. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.',
+      'Maximum backlog of a topic subscription. Each message counts with its headers, its body and 420 bytes of memory. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.',
     ).prefault('16MiB'),
   },
 );

@@ -843,7 +843,7 @@ export interface CreateBrokerOptions {
      */
     transactionAge?: string | number;
     /**
-     * Maximum backlog of a topic subscription. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.
+     * Maximum backlog of a topic subscription. Each message counts with its headers, its body and 420 bytes of memory. A client that exceeds it is too slow, and is disconnected unless `slowSubscriber` of the destination says otherwise.
      *
      * Allowed: a size of at least 1KiB, such as 64MiB, or a number of bytes.
      *

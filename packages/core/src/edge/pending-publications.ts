@@ -1,5 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Message } from '../model/effects.ts';
+import { memoryBytesOf } from '../state/costs.ts';
 import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
@@ -48,7 +49,7 @@ export class PendingPublications {
     const message = toTopicDelivery(epoch, number, send);
     const publication = { number, stored, destination, timestampMs, message, from, sender, session, token, after };
     this.#waiting.push(publication);
-    this.#bytes += messageBytes(message);
+    this.#bytes += memoryBytesOf(message);
     return publication;
   }
 
@@ -57,7 +58,7 @@ export class PendingPublications {
     const first = this.#waiting.peek();
     if (first === undefined || first.number > number) return null;
     this.#waiting.shift();
-    this.#bytes -= messageBytes(first.message);
+    this.#bytes -= memoryBytesOf(first.message);
     return first;
   }
 
@@ -76,8 +77,4 @@ export class PendingPublications {
     this.#lastNumber = 0;
     this.#bytes = 0;
   }
-}
-
-function messageBytes({ headerBlock, body }: Message): number {
-  return headerBlock.length + body.length;
 }

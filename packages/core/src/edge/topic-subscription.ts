@@ -5,6 +5,7 @@ import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { Fifo } from '../model/fifo.ts';
 import { PrefetchWindow } from '../model/prefetch-window.ts';
 import type { SubscriptionOptions } from '../model/requests.ts';
+import { memoryBytesOf } from '../state/costs.ts';
 import type { SessionKey } from '../stream/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { RetainedReplay } from './retained-replay.ts';
@@ -111,6 +112,7 @@ export class TopicSubscription {
     this.#window = new PrefetchWindow(consumerOptions.prefetchMessages, consumerOptions.prefetchBytes);
   }
 
+  /** Memory that the waiting messages take. */
   get backlogBytes(): number {
     return this.#backlogBytes;
   }
@@ -162,7 +164,7 @@ export class TopicSubscription {
   /** Drops the oldest or newest waiting messages until at most `bytesMax` bytes remain. */
   drop(which: 'oldest' | 'newest', bytesMax: number): void {
     while (this.#backlogBytes > bytesMax) {
-      this.#backlogBytes -= messageBytes((which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!);
+      this.#backlogBytes -= memoryBytesOf((which === 'oldest' ? this.#backlog.shift() : this.#backlog.pop())!);
       this.#dropped++;
     }
   }
@@ -170,7 +172,7 @@ export class TopicSubscription {
   publish(message: Message): void {
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
     this.#backlog.push(message);
-    this.#backlogBytes += messageBytes(message);
+    this.#backlogBytes += memoryBytesOf(message);
   }
 
   /**
@@ -193,13 +195,12 @@ export class TopicSubscription {
       const returned = this.#returned.shift();
       const message = returned?.message ?? this.#backlog.shift();
       if (message === undefined) return;
-      const size = messageBytes(message);
-      if (returned === undefined) this.#backlogBytes -= size;
+      if (returned === undefined) this.#backlogBytes -= memoryBytesOf(message);
       const expiresAtMs = message.attributes?.expiresAtMs ?? 0;
       if (expiresAtMs !== 0 && expiresAtMs <= now()) continue;
       const deliveryCount = returned?.count ?? 1;
       const tag = this.#delivered.add(message, deliveryCount);
-      this.#window.add(size);
+      this.#window.add(messageBytes(message));
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1;
       effects.push({ type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount });

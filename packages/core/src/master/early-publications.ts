@@ -1,3 +1,4 @@
+import { memoryBytesOf } from '../state/costs.ts';
 import type { MasterMessage } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 
@@ -50,9 +51,8 @@ export class EarlyPublications {
    * The message's bytes must not change afterwards. If the messages exceed the memory limit, all of them are discarded.
    */
   keep(publication: Publication): void {
-    const { headerBlock, body } = publication.message;
     this.#messages.push(publication);
-    this.#bytes += headerBlock.length + body.length;
+    this.#bytes += memoryBytesOf(publication.message);
     if (this.#bytes > this.#options.topicBacklogBytesMax) this.#discard();
   }
 

@@ -7,7 +7,7 @@ import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { Message } from '../model/effects.ts';
 import type { MessageOrigin } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
-import { recordOverheadBytes } from '../state/costs.ts';
+import { memoryOverheadBytes } from '../state/costs.ts';
 import { traitsOf } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
 import { memoryPosition, sequenceMax } from '../state/queue-position.ts';
@@ -67,7 +67,8 @@ export class MemoryMessages {
   }
 
   get totals(): MessageTotals {
-    return { messages: this.#messages.size, bytes: this.#bytes };
+    const messages = this.#messages.size;
+    return { messages, bytes: this.#bytes - messages * memoryOverheadBytes };
   }
 
   /** Returns the message at that position; undefined: it is settled. */
@@ -91,7 +92,7 @@ export class MemoryMessages {
     const position = this.#nextPosition();
     const size = messageSize(message);
     this.#messages.set(position, message);
-    this.#bytes += size + recordOverheadBytes;
+    this.#bytes += size + memoryOverheadBytes;
     const priority = attributes?.priority ?? defaultPriority;
     const traits = traitsOf(attributes, message.timestampMs);
     const queue = this.#state.messages.queue(destination);
@@ -178,7 +179,7 @@ export class MemoryMessages {
   }
 
   #removeFound(queue: Queue, position: number): void {
-    this.#bytes -= queue.list.size + recordOverheadBytes;
+    this.#bytes -= queue.list.size + memoryOverheadBytes;
     this.#messages.delete(position);
     queue.removeFound();
   }

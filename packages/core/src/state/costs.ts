@@ -3,6 +3,14 @@
  */
 export const recordOverheadBytes = 64;
 
+/** Memory for the objects of a message that waits outside the log, besides its header block and body. */
+export const memoryOverheadBytes = 420;
+
+/** Approximate memory in bytes for a message that waits outside the log. Every limit on such messages counts this. */
+export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; readonly body: Uint8Array }): number {
+  return message.headerBlock.length + message.body.length + memoryOverheadBytes;
+}
+
 /** 14 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
 const queueIndexBytes = 1536;
