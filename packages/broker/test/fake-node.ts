@@ -148,14 +148,16 @@ export class FakeNode implements RunningNode {
     },
   };
   readonly clients: RunningNode['clients'] = {
-    connections: async () => ({ items: [connection], missing: this.missing }),
-    subscriptions: async () => ({ items: [subscription], missing: this.missing }),
-    topics: async () => ({ items: [{ name: '/topic/t', consumers: 2, ...waiting }], missing: this.missing }),
+    all: async (what) => {
+      const topic = { name: '/topic/t', consumers: 2, ...waiting };
+      const row = { connections: connection, subscriptions: subscription, topics: topic }[what];
+      return { items: [row as never], missing: this.missing };
+    },
     list: async (what, query) => {
       this.asked.push(JSON.stringify({ what, ...query }));
       return { page: { items: [], matched: 0, next: null }, missing: this.missing };
     },
-    own: () => ({
+    own: async () => ({
       connections: [connection],
       topics: { items: [{ name: '/topic/t', consumers: 2, ...waiting }], matched: 1, next: null },
     }),

@@ -99,7 +99,7 @@ export class Broker {
 
   /** Starts another turn of the event loop, which renews the work limits of `flush`. */
   beginTurn(): void {
-    this.edge.turnBudget.renew();
+    this.edge.beginTurn();
     this.master.beginTurn();
   }
 
@@ -108,7 +108,7 @@ export class Broker {
    * `flush`.
    */
   get needsTurn(): boolean {
-    return this.edge.turnBudget.isLow || this.master.needsTurn;
+    return this.edge.needsTurn || this.master.needsTurn;
   }
 
   /**

@@ -71,6 +71,7 @@ export {
   hasInnerMultiLevelWildcard,
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
+export { DestinationIndex } from './model/destinations/destination-index.ts';
 export { isVirtualTopicQueue, virtualTopicOf } from './edge/bound-queue.ts';
 export {
   endsWithConsumers,

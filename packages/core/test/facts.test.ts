@@ -201,7 +201,7 @@ t.test('the edge lists its subscriptions with their unacknowledged and waiting m
   const none = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
   const first = { session: 'c', destination: queue, subscription: 4, consumer: 1, unsettled: 1, ...none };
   t.same(bench.broker.edge.subscriptions(queue), [first]);
-  const bytes = 'h:22\n'.length + 2 + 'h:333\n'.length + 3;
+  const bytes = 'h:22\n'.length + 2 + 'h:333\n'.length + 3 + 2 * 420;
   t.same(bench.broker.edge.subscriptions('/topic/t'), [
     {
       ...none,

@@ -24,8 +24,9 @@ export type {
   NetworkErrorCode,
 } from './network.ts';
 export type { Random } from './random.ts';
-export { TurnBudget } from './turn-budget.ts';
+export { runInTurns, sortInSteps, stepCostPerTurn, TurnBudget, TurnQueue } from './turn-budget.ts';
+export type { Steps } from './turn-budget.ts';
 export { escapeControls, escapeControlsInJson, escapeControlsInLines, withoutCredentials } from './shown-text.ts';
-export { decodeText, decodeTextStrictly, encodeText } from './text.ts';
+export { compareNames, decodeText, decodeTextStrictly, encodeText } from './text.ts';
 export { suggestName } from './suggest-name.ts';
 export { matchVarint, readVarint, skipVarint, varintBytesMax, writeVarint } from './varint.ts';

@@ -26,3 +26,8 @@ export function decodeTextStrictly(bytes: Uint8Array): string | null {
     return null;
   }
 }
+
+/** Orders names as `Array.prototype.sort` does by default. */
+export function compareNames(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}

@@ -41,6 +41,8 @@ export class ClientServer {
   readonly #listeners: ClientListeners;
   readonly #heartBeatTimers: GroupedTimers;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
+  /** The failover URIs of this turn, in which many clients may connect. */
+  readonly #failovers = new Map<ListenerKind, string>();
   #reportedUnfitReason: string | null = null;
 
   constructor(options: BrokerNodeOptions, parts: ClientServerParts) {
@@ -87,6 +89,13 @@ export class ClientServer {
     return failoverUri(kind, listenerUris(this.listeners), this.#parts.otherListeners());
   }
 
+  #failoverOfTurn(kind: ListenerKind): string {
+    if (this.#failovers.size === 0) this.#options.clock.atTurnEnd(() => this.#failovers.clear());
+    const uri = this.#failovers.get(kind) ?? this.failover(kind);
+    this.#failovers.set(kind, uri);
+    return uri;
+  }
+
   /**
    * Opens or closes the listeners. A witness has no state from which to serve clients, and a removed node has no
    * master. A slave serves clients unless the configuration forbids it.
@@ -108,7 +117,7 @@ export class ClientServer {
     const { host, turns, sessionIds, onLink } = this.#parts;
     new StompConnection(connection, host, {
       session: sessionIds.next(),
-      self: { broker, server: `lockstep/${version}`, failover: () => this.failover(kind) },
+      self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
       ...{ budget: this.budget, heartBeatTimers: this.#heartBeatTimers },
       ...{ flow: defaultFlowOptions, producers: this.producers, turns, clock, log },

@@ -67,10 +67,9 @@ export class ClientSessions {
   }
 
   /** Connections of this node's clients, in no particular order. */
-  connections(): readonly { session: SessionId; client: string; user: string | null; unsentBytes: number }[] {
-    return [...this.#outboxes.values()].map(({ session, endpoint: { client, user, unsentBytes } }) => {
-      return { session, client, user, unsentBytes };
-    });
+  *connections(): Generator<{ session: SessionId; client: string; user: string | null; unsentBytes: number }, void> {
+    for (const { session, endpoint } of this.#outboxes.values())
+      yield { session, client: endpoint.client, user: endpoint.user, unsentBytes: endpoint.unsentBytes };
   }
 
   /** Address of the session's client and the bytes that it has not received yet; null if there is no such session. */

@@ -1,11 +1,11 @@
 /** One node of a logical broker, on the kernel's ports: nothing here is specific to Node.js. */
 export type { Backup } from './admin/backup-service.ts';
-export { clientRowKinds } from './admin/client-service.ts';
 export type { ConnectionView, SubscriptionView, TopicView } from './admin/client-service.ts';
 export type { ClockOutcome, ClockView } from './admin/clock-service.ts';
 export type { ImportOutcome } from './admin/import-service.ts';
 export type { JobOutcome, JobView } from './admin/job-service.ts';
-export { PageMaker, makePage, readCursor } from './admin/paging.ts';
+export { PageMaker, readCursor } from './admin/paging.ts';
+export { sortQueueBy } from './admin/queue-service.ts';
 export type { ListQuery, Page, RowDescription } from './admin/paging.ts';
 export type {
   MessageView,

@@ -32,7 +32,7 @@ export interface RunningNode {
   /** Shows and changes queues for operators. Works on any node. */
   readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listOwn' | 'queue' | 'page'>;
   /** The clients of all nodes. */
-  readonly clients: Pick<ClientService, 'connections' | 'subscriptions' | 'topics' | 'list' | 'own' | 'close'>;
+  readonly clients: Pick<ClientService, 'all' | 'list' | 'own' | 'close'>;
   /** Backs up all messages of the broker. Works on any node. */
   readonly backups: Pick<BackupService, 'begin'>;
   /** Imports messages into the running broker. Works on any node. */

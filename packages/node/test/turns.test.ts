@@ -135,7 +135,7 @@ t.test('changes of access and the end of all sessions are spread over turns', as
     t.notOk(isClosed);
   });
   t.ok(closed <= 128, `${closed} were closed in one turn`);
-  t.equal(bench.host.sessions.connections().length, 0);
+  t.equal(bench.host.sessions.outboxes.size, 0);
   t.ok(endpoints.every(({ accessChanges, abandoned }) => accessChanges === 1 && abandoned === 1));
   await bench.settle();
   t.ok(isClosed);

@@ -61,6 +61,8 @@ export interface Access {
    * destinations (`temporaryName`); absent: it has none.
    */
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null;
+  /** Each queue in `/queue/` that the client may see starts with one of these texts. Absent or null: not known. */
+  grantedPrefixes?(): readonly string[] | null;
 }
 
 /**

@@ -1,11 +1,8 @@
 import { z } from 'zod';
 
-import type { Access } from '@lockstep/stomp-server';
-
-import { clientRowKinds, makePage } from '@lockstep/node';
-import type { ConnectionView, RowDescription, SubscriptionView, TopicView } from '@lockstep/node';
+import type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
 import { connectionView, subscriptionView, topicView } from './answers/clients.ts';
-import { listAnswer } from './answers/lists.ts';
+import { inSlices, listAnswer, listText } from './answers/lists.ts';
 import { done } from './answers/outcomes.ts';
 import { listQuery } from './list-query.ts';
 import { inputOf } from './openapi/check-input.ts';
@@ -13,14 +10,7 @@ import type { TypedServer } from './openapi/typed-server.ts';
 import { refuseCrossOriginRequests } from './page-guard.ts';
 import { sees, seesAll } from './visible.ts';
 
-/** Removes the subscriptions and topics that the user may not see. */
-function visibleClients(
-  access: Access,
-  rows: readonly (ConnectionView | SubscriptionView | TopicView)[],
-): readonly object[] {
-  if (seesAll(access)) return rows;
-  return rows.filter((row) => 'user' in row || sees(access, 'name' in row ? row.name : row.destination));
-}
+type ClientRow = ConnectionView | SubscriptionView | TopicView;
 
 /** Header with the members that did not answer, separated by commas. The list is then incomplete. */
 export const missingMembersHeader = 'lockstep-missing';
@@ -45,22 +35,16 @@ export function addClientRoutes(server: TypedServer): void {
     const { summary, row } = lists[kind];
     const schema = { summary, description, querystring: listQuery(kind), answers: { 200: listAnswer<object>(row) } };
     server.get(`/api/v1/${kind}`, { schema }, async ({ query: listRequest, access, node }, reply) => {
-      const list = async (): Promise<{ readonly answer: object; readonly missing: readonly string[] }> => {
-        if (listRequest !== null && (kind === 'connections' || seesAll(access))) {
-          const { page, missing } = await node.clients.list(kind, listRequest);
-          return { answer: page, missing };
-        }
-        const { items: all, missing } = await node.clients[kind]();
-        const items = visibleClients(access, all);
-        return {
-          answer:
-            listRequest === null ? items : makePage(listRequest, clientRowKinds[kind] as RowDescription<object>, items),
-          missing,
-        };
-      };
-      const { answer, missing } = await list();
-      if (missing.length > 0) reply.header(missingMembersHeader, missing.join(','));
-      return reply.send(answer);
+      const isVisible =
+        kind === 'connections' || seesAll(access)
+          ? undefined
+          : (one: ClientRow) => 'user' in one || sees(access, 'name' in one ? one.name : one.destination);
+      const found = await (listRequest === null
+        ? node.clients.all(kind)
+        : node.clients.list(kind, listRequest, isVisible));
+      if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
+      if ('page' in found) return reply.send(found.page);
+      return reply.type('application/json').send(listText(inSlices(found.items, isVisible)));
     });
   }
 

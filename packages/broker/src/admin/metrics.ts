@@ -65,7 +65,7 @@ export function addMetricsRoute(server: TypedServer, { failedLogins, refused, ti
     addQueues(registry, await node.queueAdmin.listOwn(largestFirst('depth')));
     const { counts, times: ofNode, amounts, expired, refused: byNode } = node.measurements();
     addAmounts(registry, amounts);
-    const { connections, topics } = node.clients.own(largestFirst('waitingMessages'));
+    const { connections, topics } = await node.clients.own(largestFirst('waitingMessages'));
     addClients(registry, connections);
     addTopics(registry, topics);
     addLinks(registry, node.links.details);

@@ -1,7 +1,5 @@
-import type { QueueStatus } from '@lockstep/core';
-
 import { messagesPage, queueStatus, queueView } from './answers/queues.ts';
-import { listAnswer } from './answers/lists.ts';
+import { listAnswer, listText } from './answers/lists.ts';
 import { numberFrom, queueName } from './inputs.ts';
 import { listQuery } from './list-query.ts';
 import { inputOf } from './openapi/check-input.ts';
@@ -37,22 +35,11 @@ const messages = {
   answers: { 200: messagesPage },
 };
 
-/** Encodes the list as JSON, page by page. */
-async function* listText(pages: AsyncIterable<readonly QueueStatus[]>): AsyncGenerator<string, void> {
-  let before = '[';
-  for await (const items of pages) {
-    if (items.length === 0) continue;
-    yield before + JSON.stringify(items).slice(1, -1);
-    before = ',';
-  }
-  yield before === '[' ? '[]' : ']';
-}
-
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
 export function addQueueRoutes(server: TypedServer): void {
   server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
     if (listRequest !== null) return reply.send(await visibleQueuesPage(node.queueAdmin, access, listRequest));
-    return reply.type('application/json').send(ReadableStream.from(listText(visibleQueues(node.queueAdmin, access))));
+    return reply.type('application/json').send(listText(visibleQueues(node.queueAdmin, access)));
   });
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {

@@ -2,15 +2,25 @@ import type { QueueStatus } from '@lockstep/core';
 import type { Access } from '@lockstep/stomp-server';
 
 import type { Alarm, Explanation, ListQuery, Page, RowDescription } from '@lockstep/node';
-import { PageMaker } from '@lockstep/node';
+import { PageMaker, sortQueueBy } from '@lockstep/node';
 import type { AdminNode } from './admin-server.ts';
 
 /** Request for one page of the complete list. */
-const pageRequest: ListQuery = { limit: 2000, after: null, search: '', sort: 'name', descending: false };
+const pageRequest: ListQuery = {
+  limit: 2000,
+  after: null,
+  search: '',
+  sort: 'name',
+  descending: false,
+  readsAll: true,
+};
+/** A longer list of `ListQuery.prefixes` would cost the master more than it saves. */
+const prefixesMax = 200;
 
 const queueRows: RowDescription<QueueStatus> = {
   keyOf: ({ name }) => name,
   textsOf: ({ name, topic }) => [name, topic],
+  sortedBy: sortQueueBy,
 };
 
 /** Returns whether the user may see everything. */
@@ -23,8 +33,7 @@ export function sees(access: Access, destination: string): boolean {
 }
 
 /**
- * Returns all queues that the user may see and that match `search` (`ListQuery`), page by page: neither the master nor
- * this node holds the complete list in memory.
+ * Returns all queues that the user may see and that match `search` (`ListQuery`), page by page.
  */
 export async function* visibleQueues(
   queueAdmin: Pick<AdminNode['queueAdmin'], 'list'>,
@@ -32,8 +41,10 @@ export async function* visibleQueues(
   search = '',
 ): AsyncGenerator<readonly QueueStatus[], void> {
   const isComplete = seesAll(access);
+  const prefixes = isComplete ? null : (access.grantedPrefixes?.() ?? null);
+  const narrowed = prefixes === null || prefixes.length > prefixesMax ? {} : { prefixes };
   for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {
-    const { items, next } = await queueAdmin.list({ ...pageRequest, search, after });
+    const { items, next } = await queueAdmin.list({ ...pageRequest, ...narrowed, search, after });
     yield isComplete ? items : items.filter(({ name }) => sees(access, name));
     after = next;
   }

@@ -179,6 +179,11 @@ export class NodeSecurity implements NodeAccess {
     return decideAccess({ ...who, groups: this.#groupsOf(who.user) }, action, destination, basis);
   }
 
+  /** See `Access.grantedPrefixes`. */
+  grantedPrefixes(user: string | null): readonly string[] | null {
+    return this.#rules?.grantedPrefixes(this.#groupsOf(user)) ?? null;
+  }
+
   #take({ users, permissions, hosts }: SecuritySettings): void {
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
@@ -354,6 +359,10 @@ class ClientAccess implements Access {
     if (this.#entry === 'freely') return null;
     const who = { user: this.user, temporaryOwner: temporaryOwner ?? null };
     return this.#security.denies(who, action, destination);
+  }
+
+  grantedPrefixes(): readonly string[] | null {
+    return this.#entry === 'freely' ? null : this.#security.grantedPrefixes(this.user);
   }
 }
 

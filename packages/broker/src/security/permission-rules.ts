@@ -1,6 +1,6 @@
 import type { Permission } from '@lockstep/stomp-server';
 
-import { DestinationPattern, hasWildcard, isVirtualTopicQueue } from '@lockstep/core';
+import { DestinationIndex, DestinationPattern, hasWildcard, isVirtualTopicQueue } from '@lockstep/core';
 
 /** An entry of `permissions`: the groups that have each permission. `*` is every admitted client. */
 export interface PermissionRule {
@@ -33,6 +33,8 @@ interface CompiledRule extends PermissionRule {
 }
 
 const EVERY_GROUP = '*';
+/** The index remembers recent names, and a client can send very long ones. */
+const INDEXED_LENGTH_MAX = 1024;
 
 /**
  * Evaluates the permission entries. The first rule that matches a destination applies; without a match, access is
@@ -41,6 +43,12 @@ const EVERY_GROUP = '*';
  */
 export class PermissionRules {
   readonly #rules: readonly CompiledRule[];
+  /** The places of the rules in the list, by pattern. */
+  readonly #index = new DestinationIndex<number>();
+  /** The place of the first rule for all destinations; beyond the list if there is none. */
+  readonly #ofBroker: number;
+  /** Groups with write permission for some destination. */
+  readonly #writers: ReadonlySet<string>;
 
   /** The patterns must be valid. */
   constructor(rules: readonly PermissionRule[]) {
@@ -48,6 +56,10 @@ export class PermissionRules {
       const pattern = DestinationPattern.parse(rule.match);
       return pattern === undefined ? [] : [{ ...rule, pattern }];
     });
+    for (const [place, { match }] of this.#rules.entries()) if (match !== '>') this.#index.add(match, place);
+    const ofBroker = this.#rules.findIndex(({ match }) => match === '>');
+    this.#ofBroker = ofBroker === -1 ? this.#rules.length : ofBroker;
+    this.#writers = new Set(this.#rules.flatMap(({ write }) => write));
   }
 
   /**
@@ -62,7 +74,7 @@ export class PermissionRules {
   ): Permission | null {
     const isWild = hasWildcard(destination);
     const permission = wanted === 'moveTo' ? 'write' : wanted;
-    for (const rule of this.#rules) {
+    for (const rule of this.#candidatesFor(destination)) {
       const covers = rule.pattern.covers(destination);
       if (!covers && !(isWild && rule.pattern.overlaps(destination))) continue;
       const isAllowed = allows(rule[permission], groups) || (wanted === 'moveTo' && allows(rule.admin, groups));
@@ -79,9 +91,10 @@ export class PermissionRules {
 
   /** Returns whether `groups` have admin permission for the destination, or with null for the whole broker. */
   isAdmin(groups: readonly string[], destination: string | null): boolean {
-    const rule = this.#rules.find(({ match, pattern }) =>
-      destination === null ? match === '>' : pattern.covers(destination),
-    );
+    const rule =
+      destination === null
+        ? this.#rules[this.#ofBroker]
+        : this.#candidatesFor(destination).find(({ pattern }) => pattern.covers(destination));
     return rule !== undefined && allows(rule.admin, groups);
   }
 
@@ -96,7 +109,21 @@ export class PermissionRules {
 
   /** Returns whether `groups` have write permission for any destination. */
   canWriteSomewhere(groups: readonly string[]): boolean {
-    return this.#rules.some(({ write }) => allows(write, groups));
+    return this.#writers.has(EVERY_GROUP) || groups.some((group) => this.#writers.has(group));
+  }
+
+  /** See `Access.grantedPrefixes`. */
+  grantedPrefixes(groups: readonly string[]): readonly string[] {
+    const granting = this.#rules.filter(({ read, write, admin }) => allows([...read, ...write, ...admin], groups));
+    return granting.map(({ pattern }) => pattern.prefix);
+  }
+
+  /** The rules that may apply, in order: for a name the first that matches it, for a pattern all. */
+  #candidatesFor(destination: string): readonly CompiledRule[] {
+    if (destination.length > INDEXED_LENGTH_MAX || hasWildcard(destination)) return this.#rules;
+    let first = this.#ofBroker;
+    for (const place of this.#index.find(destination)) first = Math.min(first, place);
+    return this.#rules.slice(first, first + 1);
   }
 }
 

@@ -12,7 +12,7 @@ t.test('topics, subscriptions and connections are listed, with the nodes that di
   const server = serverOf(node);
   for (const what of ['topics', 'subscriptions', 'connections'] as const) {
     const answer = await server.inject(`/api/v1/${what}`);
-    t.same([answer.statusCode, answer.json()], [200, (await node.clients[what]()).items]);
+    t.same([answer.statusCode, answer.json()], [200, (await node.clients.all(what)).items]);
     t.notOk('lockstep-missing' in answer.headers);
     t.equal((await serverOf(null).inject(`/api/v1/${what}`)).statusCode, 503);
   }

@@ -5,7 +5,7 @@ import type { Access } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { visibleAlarms, visibleExplanation, visibleQueuesPage } from '../../src/admin/visible.ts';
-import { makePage } from '@lockstep/node';
+import { PageMaker } from '@lockstep/node';
 import type { Explanation, Reason } from '@lockstep/node';
 import { FakeNode } from '../fake-node.ts';
 
@@ -21,8 +21,14 @@ const names = Array.from({ length: 9 }, (_, i) => `/queue/${i % 3 === 0 ? 'secre
 const queues = names.map((name) => ({ ...template, name }));
 
 t.test('pages and row counts include only queues that the user may see', async (t) => {
-  const list: FakeNode['queueAdmin']['list'] = async (query) =>
-    makePage({ ...query, limit: 4 }, { keyOf: ({ name }) => name, textsOf: ({ name }) => [name] }, queues);
+  const list: FakeNode['queueAdmin']['list'] = async (query) => {
+    const maker = new PageMaker<QueueStatus>(
+      { ...query, limit: 4 },
+      { keyOf: ({ name }) => name, textsOf: ({ name }) => [name] },
+    );
+    for (const queue of queues) maker.add(queue);
+    return maker.page();
+  };
   const query = { limit: 4, after: null, search: '', sort: 'name', descending: false };
   const first = await visibleQueuesPage({ list }, bob, query);
   const second = await visibleQueuesPage({ list }, bob, { ...query, after: first.next });

@@ -1,3 +1,4 @@
+import type { Steps } from '@lockstep/kernel';
 import { priorityMax } from '../model/attributes.ts';
 import type { MessageReference } from '../model/effects.ts';
 import type { CopiedMessage, CopySource } from './local-copy-subscription.ts';
@@ -10,59 +11,51 @@ import type { QueueLookup } from './queue-subscriptions.ts';
 export class BrowsedQueues implements CopySource {
   readonly #state: () => QueueLookup;
   readonly #now: () => number;
-  /** Resolved at the first call of `next`. */
-  #queueNames: readonly string[] | null = null;
-  readonly #resolveNames: (queues: QueueLookup) => readonly string[];
-  #lastPosition = 0;
-  #queueIndex = 0;
-  #priority = priorityMax;
-  #nextPosition = 0;
+  readonly #isAllowed: (queue: string) => boolean;
+  /** The messages, and between them the costs of steps that found none. */
+  readonly #messages: Generator<CopiedMessage | number, void>;
 
-  /** `namesOf` returns the queues to browse; it is called once, at the start. */
-  constructor(state: () => QueueLookup, now: () => number, namesOf: (queues: QueueLookup) => readonly string[]) {
+  /** `namesOf` finds the queues to browse; it is called once, at the start. */
+  constructor(
+    state: () => QueueLookup,
+    now: () => number,
+    namesOf: (queues: QueueLookup) => Steps<Iterable<string>>,
+    isAllowed: (queue: string) => boolean = () => true,
+  ) {
     this.#state = state;
     this.#now = now;
-    this.#resolveNames = namesOf;
+    this.#isAllowed = isAllowed;
+    this.#messages = this.#browse(namesOf);
   }
 
-  next(): CopiedMessage | null {
-    const state = this.#state();
-    if (this.#queueNames === null) {
-      this.#queueNames = this.#resolveNames(state);
-      this.#lastPosition = state.applied;
-    }
-    for (
-      let name = this.#queueNames[this.#queueIndex];
-      name !== undefined;
-      name = this.#queueNames[++this.#queueIndex]
-    ) {
-      const found = this.#findNextIn(name, state);
-      if (found !== null) return found;
-      this.#priority = priorityMax;
-      this.#nextPosition = 0;
-    }
-    return null;
+  next(): CopiedMessage | number | null {
+    const step = this.#messages.next();
+    return step.done === true ? null : step.value;
   }
 
   has({ destination, position }: MessageReference): boolean {
     return this.#state().queues.get(destination)?.list.find(position) === true;
   }
 
-  #findNextIn(destination: string, { queues }: QueueLookup): CopiedMessage | null {
-    const queue = queues.get(destination);
-    if (queue === undefined) return null;
-    const { list } = queue;
-    for (; this.#priority >= 0; this.#priority--, this.#nextPosition = 0) {
-      while (list.findStoredFromOf(this.#priority, this.#nextPosition) && list.position <= this.#lastPosition) {
-        const { position, size, priority, count, deadLetter, expiresAtMs, notBeforeMs } = list;
-        this.#nextPosition = position + 1;
-        const now = this.#now();
-        if (notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now)) continue;
-        const { foundWasDelivered: redelivered } = queue;
-        const delivery = { position, destination, deadLetter, size, priority, expiresAtMs };
-        return { ...delivery, redelivered, deliveryCount: count + 1 };
-      }
+  *#browse(namesOf: (queues: QueueLookup) => Steps<Iterable<string>>): Generator<CopiedMessage | number, void> {
+    const lastPosition = this.#state().applied;
+    for (const name of yield* namesOf(this.#state())) {
+      yield priorityMax;
+      if (!this.#isAllowed(name)) continue;
+      for (let priority = priorityMax; priority >= 0; priority--) yield* this.#messagesOf(name, priority, lastPosition);
     }
-    return null;
+  }
+
+  *#messagesOf(destination: string, priority: number, lastPosition: number): Generator<CopiedMessage | number, void> {
+    for (let from = 0; ;) {
+      const queue = this.#state().queues.get(destination);
+      if (queue?.list.findStoredFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
+      const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;
+      from = position + 1;
+      const now = this.#now();
+      const isLeftOut = notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
+      const delivery = { position, destination, deadLetter, size, priority, expiresAtMs };
+      yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
+    }
   }
 }

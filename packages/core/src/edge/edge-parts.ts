@@ -49,7 +49,12 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox);
   const unbindings = new DurableUnsubscribes(outbox);
-  const multiQueue = new MultiQueueSubscriptions(consumers, state, mayRead);
+  const multiQueue = new MultiQueueSubscriptions({
+    consumers,
+    state,
+    mayRead,
+    whenSynced: (callback) => localCopies.whenSynced(callback),
+  });
   const advisories = new AdvisoryEvents(outbox);
   const subscriptions = new SessionSubscriptions({
     names,

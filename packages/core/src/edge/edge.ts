@@ -1,4 +1,4 @@
-import type { LogPosition, SessionId, TurnBudget } from '@lockstep/kernel';
+import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories/fact.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -149,8 +149,8 @@ export class Edge {
 
   /** Requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
-    const { stream, sessions } = this.#parts;
-    return stream.outstanding.size + stream.publications.size + sessions.gatheredRequests;
+    const { stream, sessions, multiQueue } = this.#parts;
+    return stream.outstanding.size + stream.publications.size + sessions.gatheredRequests + multiQueue.unfinishedTasks;
   }
 
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
@@ -168,16 +168,22 @@ export class Edge {
     this.#attachment.handleMessage(message, effects);
   }
 
-  /** Messages that clients may still receive in this turn of the event loop. */
-  get turnBudget(): TurnBudget {
-    return this.#parts.turnBudget;
+  /** See `Broker.beginTurn`. */
+  beginTurn(): void {
+    this.#parts.turnBudget.renew();
+    this.#parts.multiQueue.turnBudget.renew();
+  }
+
+  /** See `Broker.needsTurn`. */
+  get needsTurn(): boolean {
+    return this.#parts.turnBudget.isLow || this.#parts.multiQueue.turnBudget.isLow;
   }
 
   /** Ends a turn: handles waiting messages, proposes the turn's settlements and delivers topic messages. */
   flush(effects: BrokerEffect[]): void {
     const { multiQueue, localCopies, topics, sessions, consumers, turnBudget } = this.#parts;
     this.#attachment.handleWaitingMessages(effects);
-    multiQueue.serveFilledQueues();
+    multiQueue.flush();
     localCopies.dispatch(effects, turnBudget);
     topics.dispatch(effects, this.#options.wallMs, turnBudget);
     const slow = this.#slowSubscribers.applyPolicies(topics.takeBehind(), effects);
@@ -237,7 +243,7 @@ export class Edge {
     const stream = state.streams.get(this.#options.node);
     this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
     if (stream !== undefined && stream.epoch === own.epoch) sessions.abandonSkipped(stream.number, effects);
-    if (hasMissed) sessions.abandonSubscribers(topics.describe(null), effects);
+    if (hasMissed) sessions.abandonSubscribers([...topics.describe(null)], effects);
   }
 
   /**
@@ -253,7 +259,13 @@ export class Edge {
 
   /** Describes the subscriptions of this node's sessions to that destination (null: to any), in no particular order. */
   subscriptions(destination: string | null): readonly SubscriptionDetails[] {
-    return [...this.#parts.consumers.describe(destination), ...this.#parts.topics.describe(destination)];
+    return [...this.eachSubscription(destination)];
+  }
+
+  /** Like `subscriptions`, but one at a time. The caller can pause between them. */
+  *eachSubscription(destination: string | null): Generator<SubscriptionDetails, void> {
+    yield* this.#parts.consumers.describe(destination);
+    yield* this.#parts.topics.describe(destination);
   }
 
   /** Describes the topics with subscriptions on this node, in no particular order. */

@@ -1,3 +1,4 @@
+import type { TurnBudget } from '@lockstep/kernel';
 import { PrefetchWindow } from '../model/prefetch-window.ts';
 import type { BrokerEffect, MessageReference, StoredDelivery } from '../model/effects.ts';
 import type { MessageFilter } from '../model/message-filter.ts';
@@ -6,6 +7,9 @@ import type { EdgeSession } from './edge-session.ts';
 
 /** `StoredDelivery.attachment` of deliveries that come from the node's own state and not from a master. */
 export const localAttachment = 0;
+
+/** Steps of this cost take as long as one delivery. */
+const deliveryCost = 20;
 
 /** A message in the node's own state, with the values that its client receives. */
 export interface CopiedMessage extends MessageReference {
@@ -20,8 +24,8 @@ export interface CopiedMessage extends MessageReference {
 
 /** Source of the messages for a local copy subscription. It reads the node's current state at each call. */
 export interface CopySource {
-  /** Null: there are no more messages. */
-  next(): CopiedMessage | null;
+  /** A number: the cost of a step that has found no message yet (`Steps`). Null: there are no more messages. */
+  next(): CopiedMessage | number | null;
   /** True if the message is still stored. */
   has(message: MessageReference): boolean;
 }
@@ -70,19 +74,26 @@ export class LocalCopySubscription {
     this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);
   }
 
-  /** Delivers messages until the window is full. */
-  dispatch(effects: BrokerEffect[]): void {
+  /** Delivers messages until the window is full. False: the turn's share of deliveries was spent before that. */
+  dispatch(effects: BrokerEffect[], share: TurnBudget): boolean {
     const { source, onEnded } = this.#request;
     if (this.#next !== null && !source.has(this.#next)) this.#next = null;
     while (!this.#isEnded) {
+      if (share.isSpent) return false;
       // The end is reported even if the client has not settled any message yet.
-      const message = (this.#next ??= source.next());
+      const message = this.#next ?? source.next();
+      if (typeof message === 'number') {
+        share.spend(message / deliveryCost);
+        continue;
+      }
+      this.#next = message;
       if (message === null) {
         this.#isEnded = true;
         onEnded(effects);
-        return;
+        break;
       }
-      if (!this.#window.hasCapacity) return;
+      if (!this.#window.hasCapacity) break;
+      share.spend();
       this.#next = null;
       const tag = ++this.#lastTag;
       this.#window.add(message.size);
@@ -91,6 +102,7 @@ export class LocalCopySubscription {
       const recipient = { session: session.id, subscription, tag, consumer, attachment: localAttachment };
       effects.push({ type: 'deliverStored', ...recipient, ...message });
     }
+    return true;
   }
 
   /**

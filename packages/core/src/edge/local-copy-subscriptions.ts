@@ -5,7 +5,6 @@ import type { CopyRequest } from './local-copy-subscription.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
 import type { EdgeSession } from './edge-session.ts';
-import type { PendingTopicRequest } from './pending-topic-requests.ts';
 
 /**
  * The local copy subscriptions of this node's sessions. Each starts once the node has applied everything that the master
@@ -16,8 +15,8 @@ export class LocalCopySubscriptions {
   readonly #byKey = new Map<number, LocalCopySubscription>();
   /** Subscriptions waiting for the master's `synced` message, ordered by key. */
   #unsynced: LocalCopySubscription[] = [];
-  /** Requests that are answered by the master's `synced` message, ordered by key. */
-  #waitingRequests: (PendingTopicRequest & { readonly key: number })[] = [];
+  /** Callbacks that wait for the master's `synced` message, ordered by key. */
+  #waiting: { readonly key: number; readonly callback: (effects: BrokerEffect[]) => void }[] = [];
   #awake: LocalCopySubscription[] = [];
   #lastKey = 0;
 
@@ -39,8 +38,15 @@ export class LocalCopySubscriptions {
     const { session, token } = consumer;
     if (token === null) return;
     consumer.token = null;
+    this.whenSynced((effects) => {
+      if (!session.hasEnded) effects.push({ type: 'reply', session: session.id, token, refusal: null });
+    });
+  }
+
+  /** Calls back once the master has handled this node's messages so far, and the node has applied as much as it. */
+  whenSynced(callback: (effects: BrokerEffect[]) => void): void {
     const key = ++this.#lastKey;
-    this.#waitingRequests.push({ session, token, key });
+    this.#waiting.push({ key, callback });
     this.#outbox.send({ type: 'sync', number: key });
   }
 
@@ -53,15 +59,12 @@ export class LocalCopySubscriptions {
     for (const subscription of this.#byKey.values()) subscription.isGone = true;
     this.#byKey.clear();
     this.#unsynced = [];
-    this.#waitingRequests = [];
+    this.#waiting = [];
   }
 
   /** The node has caught up for all subscriptions and requests with keys up to `number`. */
   handleSynced(number: number, effects: BrokerEffect[]): void {
-    while (this.#waitingRequests.length > 0 && this.#waitingRequests[0]!.key <= number) {
-      const { session, token } = this.#waitingRequests.shift()!;
-      if (!session.hasEnded) effects.push({ type: 'reply', session: session.id, token, refusal: null });
-    }
+    while (this.#waiting.length > 0 && this.#waiting[0]!.key <= number) this.#waiting.shift()!.callback(effects);
     while (this.#unsynced.length > 0 && this.#unsynced[0]!.key <= number) {
       const subscription = this.#unsynced.shift()!;
       const { session, token } = subscription;
@@ -104,9 +107,7 @@ export class LocalCopySubscriptions {
         return;
       }
       subscription.isAwake = false;
-      const before = effects.length;
-      if (!subscription.isGone) subscription.dispatch(effects);
-      share.spend(effects.length - before);
+      if (!subscription.isGone && !subscription.dispatch(effects, share)) this.#wake(subscription);
     }
   }
 

@@ -8,7 +8,7 @@ interface Delivered {
 }
 
 /** From this number of consumers on, idle ones of empty queues are removed. */
-const idleMin = 1000;
+export const idleMin = 1000;
 
 /**
  * A subscription to several queues, and perhaps topics. The node and the master keep a consumer for each queue; all
@@ -28,8 +28,12 @@ export class MultiQueueSubscription {
   readonly patterns: readonly string[];
   /** The consumer of all its topics; null: it has none. */
   topic: TopicSubscription | null = null;
+  /** False once the subscription has ended. Its consumers receive nothing from then on, and end one by one. */
+  isOpen = true;
   /** Number of consumers at which idle ones are searched for. */
   sweepAt: number = idleMin;
+  /** Queues whose consumers the last search has ended. */
+  swept: Set<string> = new Set();
   /** Unacknowledged messages by tag, in the order in which they were written to the client. */
   readonly #delivered = new Map<number, Delivered>();
   #lastTag = 0;
@@ -82,14 +86,9 @@ export class MultiQueueSubscription {
     return undefined;
   }
 
-  /** Removes and returns consumers of empty queues with no message at the client or in flight. */
-  takeIdle(isEmpty: (queue: string) => boolean): readonly QueueSubscription[] {
-    if (this.consumers.size < this.sweepAt) return [];
-    const idle = [...this.consumers.values()].filter(
-      ({ destination, isIdle }) => isIdle && !this.names.has(destination) && isEmpty(destination),
-    );
-    for (const { destination } of idle) this.consumers.delete(destination);
-    this.sweepAt = Math.max(idleMin, this.consumers.size * 2);
-    return idle;
+  /** The consumers, those with a message at the client first. A consumer may occur more than once. */
+  *holdersFirst(): Generator<QueueSubscription, void> {
+    for (const { consumer } of this.#delivered.values()) yield consumer;
+    yield* this.consumers.values();
   }
 }

@@ -1,35 +1,61 @@
-import type { SessionId } from '@lockstep/kernel';
+import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
+import type { SessionId, Steps } from '@lockstep/kernel';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
+import { Fifo } from '../model/fifo.ts';
 import type { Settlement } from '../model/requests.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
 import type { QueueSubscriptions, QueueLookup } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
-import { MultiQueueSubscription } from './multi-queue-subscription.ts';
+import { idleMin, MultiQueueSubscription } from './multi-queue-subscription.ts';
 
-/** This node's subscriptions to several queues. Each gets a consumer for every queue that has messages for it. */
+/** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
+const checkCost = 4;
+const consumerCost = 40;
+
+export interface MultiQueuePorts {
+  readonly consumers: QueueSubscriptions;
+  readonly state: () => QueueLookup;
+  /** See `BrokerOptions`. */
+  readonly mayRead: (session: SessionId, queue: string) => boolean;
+  /** Calls back once the master has handled this node's messages so far. */
+  readonly whenSynced: (callback: () => void) => void;
+}
+
+/**
+ * This node's subscriptions to several queues. Each gets a consumer for every queue that has messages for it. A pattern
+ * can match any number of queues, so consumers are added and ended in steps.
+ */
 export class MultiQueueSubscriptions {
+  readonly turnBudget: TurnBudget = new TurnBudget(stepCostPerTurn);
   readonly #consumers: QueueSubscriptions;
   readonly #state: () => QueueLookup;
-  readonly #mayRead: (session: SessionId, queue: string) => boolean;
+  readonly #ports: MultiQueuePorts;
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
   /** Number of subscriptions by pattern. */
   readonly #patterns = new Map<string, number>();
   #lastWindow = 0;
+  /** Unfinished tasks, which take turns. */
+  #tasks = new Fifo<Steps>();
+  #isServingFilled = false;
+  /**
+   * The steps of a turn are on their way to the master. Without this wait, those of many turns would reach it together,
+   * and the requests of other clients would queue behind them.
+   */
+  #awaitsMaster = false;
 
-  /** `mayRead`: see `BrokerOptions`. */
-  constructor(
-    consumers: QueueSubscriptions,
-    state: () => QueueLookup,
-    mayRead: (session: SessionId, queue: string) => boolean,
-  ) {
-    this.#consumers = consumers;
-    this.#state = state;
-    this.#mayRead = mayRead;
+  constructor(ports: MultiQueuePorts) {
+    this.#consumers = ports.consumers;
+    this.#state = ports.state;
+    this.#ports = ports;
+  }
+
+  get unfinishedTasks(): number {
+    return this.#tasks.size;
   }
 
   /** `queues` contains names and patterns. */
@@ -39,27 +65,27 @@ export class MultiQueueSubscriptions {
     const subscription = new MultiQueueSubscription(session, request, ++this.#lastWindow, { names, patterns });
     for (const name of names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
-    const state = this.#state();
-    state.messages.filledQueues ??= new Set();
+    this.#state().messages.filledQueues ??= new Set();
     for (const pattern of patterns) {
       this.#index.add(pattern, subscription);
       this.#patterns.set(pattern, (this.#patterns.get(pattern) ?? 0) + 1);
     }
-    for (const name of expandQueues(patterns, state)) this.#addConsumer(subscription, name);
+    this.#start(this.#addMatching(subscription));
     return subscription;
   }
 
-  /** Ends the subscription and returns its client's messages. `lost`: the message held longest counts a delivery. */
-  end(subscription: MultiQueueSubscription, how: 'clean' | 'lost'): void {
+  /**
+   * Ends the subscription and returns its client's messages. `lost`: the message held longest counts a delivery.
+   * `token`: the request that the master's answer about the last consumer completes.
+   */
+  end(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): void {
     const state = this.#state();
     const isHeld = (consumer: QueueSubscription, position: number): boolean => {
       const list = state.queues.get(consumer.destination)?.list;
       return list?.find(position) === true && consumer.isStillOwn(position, list.count);
     };
     const longest = how === 'lost' ? subscription.findOldestHolder(isHeld) : undefined;
-    for (const consumer of subscription.consumers.values()) {
-      this.#consumers.end(consumer, consumer === longest ? 'lost' : 'clean', state);
-    }
+    subscription.isOpen = false;
     for (const pattern of subscription.patterns) {
       this.#index.delete(pattern, subscription);
       const left = this.#patterns.get(pattern)! - 1;
@@ -67,17 +93,12 @@ export class MultiQueueSubscriptions {
       else this.#patterns.delete(pattern);
     }
     if (this.#patterns.size === 0) state.messages.filledQueues = null;
+    this.#start(this.#endConsumers(subscription, longest, token));
   }
 
   /** The client's read permissions have changed. */
   recheckAccess(subscription: MultiQueueSubscription): void {
-    const state = this.#state();
-    for (const [queue, consumer] of subscription.consumers) {
-      if (subscription.names.has(queue) || this.#mayRead(subscription.session.id, queue)) continue;
-      subscription.consumers.delete(queue);
-      this.#consumers.end(consumer, 'clean', state);
-    }
-    for (const name of expandQueues(subscription.patterns, state)) this.#addConsumer(subscription, name);
+    this.#start(this.#followAccess(subscription));
   }
 
   /** Interest for the master, which also has messages in memory that the replicated state does not show. */
@@ -99,20 +120,18 @@ export class MultiQueueSubscriptions {
     return settled;
   }
 
-  /** Ends a turn: adds consumers for queues that have received messages. */
-  serveFilledQueues(): void {
-    const { filledQueues } = this.#state().messages;
-    if (filledQueues === null || filledQueues.size === 0) return;
-    for (const name of filledQueues)
-      for (const subscription of this.#index.find(name)) this.#addConsumer(subscription, name);
-    filledQueues.clear();
+  /** Ends a turn: adds consumers for queues that have received messages, and continues unfinished tasks. */
+  flush(): void {
+    if (this.#isServingFilled || (this.#filled?.size ?? 0) === 0) return this.#runTasks();
+    this.#isServingFilled = true;
+    this.#start(this.#serveFilledQueues());
   }
 
   /** A snapshot has replaced the state, so all queues are checked again. */
   checkAllQueues(): void {
     if (this.#patterns.size === 0) return;
-    const state = this.#state();
-    state.messages.filledQueues = new Set([...state.queues.keys()].filter((name) => !isEmpty(state, name)));
+    this.#state().messages.filledQueues = new Set();
+    this.#tasks.push(this.#serveAllQueues());
   }
 
   /** Ends all subscriptions. */
@@ -120,33 +139,158 @@ export class MultiQueueSubscriptions {
     this.#index.clear();
     this.#patterns.clear();
     this.#state().messages.filledQueues = null;
+    this.#tasks = new Fifo();
+    this.#isServingFilled = false;
+    this.#awaitsMaster = false;
   }
 
-  #addConsumer(subscription: MultiQueueSubscription, queue: string): void {
-    if (subscription.consumers.has(queue)) return;
-    if (!subscription.names.has(queue) && !this.#mayRead(subscription.session.id, queue)) return;
-    const state = this.#state();
-    if (isLockedFor(subscription.session.owner, state.bindings.get(queue))) return;
-    for (const idle of subscription.takeIdle((name) => isEmpty(state, name))) this.#consumers.end(idle, 'clean', state);
-    const { session, request, window } = subscription;
+  get #filled(): Set<string> | null {
+    return this.#state().messages.filledQueues;
+  }
+
+  #start(task: Steps): void {
+    this.#tasks.push(task);
+    this.#runTasks();
+  }
+
+  #runTasks(): void {
+    const { turnBudget } = this;
+    if (this.#tasks.size === 0 || this.#awaitsMaster || turnBudget.isSpent) return;
+    for (let task = this.#tasks.shift(); task !== undefined; task = this.#tasks.shift()) {
+      const step = task.next();
+      if (step.done === true) continue;
+      this.#tasks.push(task);
+      turnBudget.spend(step.value);
+      if (!turnBudget.isSpent) continue;
+      this.#awaitsMaster = true;
+      return this.#ports.whenSynced(() => (this.#awaitsMaster = false));
+    }
+  }
+
+  *#addMatching(subscription: MultiQueueSubscription): Steps {
+    const search = expandQueues(subscription.patterns, this.#state());
+    let step = search.next();
+    for (; step.done !== true; step = search.next()) {
+      yield step.value;
+      if (!subscription.isOpen) return;
+    }
+    for (const name of step.value) {
+      if (!subscription.isOpen) return;
+      yield this.#addConsumer(subscription, name);
+    }
+  }
+
+  *#serveFilledQueues(): Steps {
+    // A snapshot replaces the set.
+    for (let filled = this.#filled; filled !== null && filled.size > 0; filled = this.#filled) {
+      for (const name of filled) {
+        filled.delete(name);
+        yield* this.#serve(name);
+      }
+    }
+    this.#isServingFilled = false;
+  }
+
+  *#serveAllQueues(): Steps {
+    for (const [name, { list }] of this.#state().queues) {
+      if (list.length > 0) yield* this.#serve(name);
+      else yield 1;
+    }
+  }
+
+  *#serve(queue: string): Steps {
+    for (const subscription of this.#index.find(queue)) yield this.#addConsumer(subscription, queue);
+    yield 1;
+  }
+
+  *#followAccess(subscription: MultiQueueSubscription): Steps {
+    for (const [queue, consumer] of subscription.consumers) {
+      if (!subscription.isOpen) return;
+      yield this.#mayConsume(subscription, queue) ? checkCost : this.#endConsumer(subscription, consumer, 'clean');
+    }
+    if (subscription.patterns.length > 0) yield* this.#addMatching(subscription);
+  }
+
+  *#endConsumers(
+    subscription: MultiQueueSubscription,
+    lost: QueueSubscription | undefined,
+    token: number | null,
+  ): Steps {
+    const { consumers } = subscription;
+    for (const consumer of subscription.holdersFirst()) {
+      const isEnded = consumers.get(consumer.destination) !== consumer;
+      if (!isEnded && consumers.size === 1) consumer.token = token;
+      yield isEnded ? 1 : this.#endConsumer(subscription, consumer, consumer === lost ? 'lost' : 'clean');
+    }
+  }
+
+  /** Ends the consumers of empty queues with no message at the client or in flight. */
+  *#sweep(subscription: MultiQueueSubscription): Steps {
+    const swept = new Set<string>();
+    const before = subscription.consumers.size;
+    subscription.swept = swept;
+    for (const [queue, consumer] of subscription.consumers) {
+      if (!subscription.isOpen) return;
+      const isEmpty = (this.#state().queues.get(queue)?.list.total ?? 0) === 0;
+      // The consumer of a queue that was announced again is at the end of the map.
+      const isIdle = isEmpty && consumer.isIdle && !subscription.names.has(queue) && !swept.has(queue);
+      if (isIdle) swept.add(queue);
+      yield isIdle ? this.#endConsumer(subscription, consumer, 'clean') : checkCost;
+    }
+    subscription.sweepAt = Math.max(idleMin, (before - swept.size) * 2);
+  }
+
+  #mayConsume({ names, session }: MultiQueueSubscription, queue: string): boolean {
+    return names.has(queue) || this.#ports.mayRead(session.id, queue);
+  }
+
+  /** Returns the cost. */
+  #addConsumer(subscription: MultiQueueSubscription, queue: string): number {
+    const { consumers, session, request, window } = subscription;
+    if (!subscription.isOpen || consumers.has(queue)) return 1;
+    if (!this.#mayConsume(subscription, queue)) return checkCost;
+    if (isLockedFor(session.owner, this.#state().bindings.get(queue))) return checkCost;
     const part = { ...request, destination: queue };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
-    subscription.consumers.set(queue, consumer);
+    consumers.set(queue, consumer);
+    // A slave takes a queue for empty whose messages are in the master's memory. Its return must not cause a sweep.
+    if (subscription.swept.has(queue)) subscription.sweepAt += 2;
+    if (consumers.size > subscription.sweepAt) {
+      subscription.sweepAt = Infinity;
+      this.#tasks.push(this.#sweep(subscription));
+    }
+    return consumerCost;
+  }
+
+  /** Returns the cost. */
+  #endConsumer({ consumers }: MultiQueueSubscription, consumer: QueueSubscription, how: 'clean' | 'lost'): number {
+    consumers.delete(consumer.destination);
+    this.#consumers.end(consumer, how, this.#state());
+    return consumerCost;
   }
 }
 
-function isEmpty({ queues }: QueueLookup, name: string): boolean {
-  return (queues.get(name)?.list.length ?? 0) === 0;
-}
-
 /** Resolves names and patterns to queues without duplicates. A pattern yields its non-empty queues, sorted by name. */
-export function expandQueues(queues: readonly string[], state: QueueLookup): readonly string[] {
-  const found = queues.flatMap((one) => {
+export function* expandQueues(queues: readonly string[], state: QueueLookup): Steps<ReadonlySet<string>> {
+  const found = new Set<string>();
+  for (const one of queues) {
     const pattern = hasWildcard(one) ? DestinationPattern.parse(one) : undefined;
-    if (pattern === undefined) return [one];
-    return [...state.queues.keys()].filter((name) => pattern.covers(name) && !isEmpty(state, name)).toSorted();
-  });
-  return [...new Set(found)];
+    if (pattern === undefined) {
+      found.add(one);
+      continue;
+    }
+    const names: string[] = [];
+    for (const [name, { list }] of state.queues) {
+      const mayMatch = list.length > 0 && name.startsWith(pattern.prefix);
+      if (mayMatch && pattern.covers(name)) names.push(name);
+      yield mayMatch ? checkCost : 1;
+    }
+    for (const name of yield* sortInSteps(names, compareNames)) {
+      found.add(name);
+      yield 1;
+    }
+  }
+  return found;
 }

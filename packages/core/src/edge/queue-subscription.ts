@@ -11,7 +11,7 @@ import type { MultiQueueSubscription } from './multi-queue-subscription.ts';
 /** Settlements of one consumer that are in the log and not yet applied. */
 export interface InFlightSettlementGroup extends SettlementGroup {
   /** The positions among them that had already been returned to the queue when the client settled them. */
-  late: readonly number[];
+  late: ReadonlySet<number>;
   /** True for settlements of a transaction. If it is refused, the client holds the messages as before. */
   readonly inTransaction: boolean;
 }
@@ -22,9 +22,7 @@ interface NewestByPriority {
 }
 
 const noPositions: readonly number[] = [];
-const noMemoryPositions: ReadonlySet<number> = new Set();
-/** Marks a settled entry of `#written`. It is not a valid position. */
-const settledMark = 0;
+const emptySet: ReadonlySet<number> = new Set();
 const compactAt = 64;
 
 /** A subscription to a queue on its client's node, with the client's unacknowledged messages. */
@@ -42,8 +40,7 @@ export class QueueSubscription {
   readonly binding: BindingOptions | null;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
-  /** False once the client has unsubscribed or its session has ended. */
-  isOpen = true;
+  #isOpen = true;
   /** How the session ended, while a pending transaction still prevents the return of the client's messages. */
   pendingEnd: 'clean' | 'lost' | null = null;
   /** The master knows, or learns with the next attachment, that the subscription has ended. */
@@ -58,10 +55,10 @@ export class QueueSubscription {
   hasGatheredSettlements = false;
   /** Settlements of this turn, by outcome. */
   readonly #gathered: number[][] = Array.from({ length: outcomeCount }, () => []);
-  #gatheredLate: number[] = [];
+  #gatheredLate: Set<number> | null = null;
   /** Delayed messages of this turn, by delay in milliseconds; null: no message was delayed yet. */
   #gatheredDelays: Map<number, number[]> | null = null;
-  /** Positions in the order in which they were written to the client. Settled ones are 0 or stand before `#head`. */
+  /** Positions in the order in which they were written to the client. Settled ones are negated or stand before `#head`. */
   #written: number[] = [];
   #head = 0;
   #settled = 0;
@@ -75,7 +72,7 @@ export class QueueSubscription {
   /** Kept only if the master may take messages back after an acknowledgement timeout. */
   readonly #deliveryCounts: DeliveryCounts | null;
   /** Written and unsettled messages that were returned to the queue since. No node counts them as this consumer's. */
-  #late: number[] = [];
+  #late: Set<number> | null = null;
 
   constructor(key: number, session: EdgeSession, subscription: number, request: Omit<ConsumerRequest, 'consumer'>) {
     this.key = key;
@@ -89,6 +86,15 @@ export class QueueSubscription {
     this.binding = request.binding;
     const hasAckTimeout = request.attributes !== null && request.attributes.ackTimeoutMs > 0;
     this.#deliveryCounts = hasAckTimeout ? new DeliveryCounts(() => this.#unsettled()) : null;
+  }
+
+  /** False once the client has unsubscribed or its session has ended. */
+  get isOpen(): boolean {
+    return this.#isOpen && this.parent?.isOpen !== false;
+  }
+
+  close(): void {
+    this.#isOpen = false;
   }
 
   /** `deliveryCount` is the value that the client receives. */
@@ -127,7 +133,7 @@ export class QueueSubscription {
 
   /** Unacknowledged messages that only the master's memory holds; usually empty. */
   get heldInMemory(): ReadonlySet<number> {
-    return this.#inMemory ?? noMemoryPositions;
+    return this.#inMemory ?? emptySet;
   }
 
   /** Removes and returns those of the positions that belong to unacknowledged messages in the master's memory. */
@@ -147,8 +153,8 @@ export class QueueSubscription {
   /** Settles a message; false: the client does not hold it. `delayMs` applies to the outcome `delay` alone. */
   settle(position: number, outcome: OutcomeCode, delayMs: number = 0): boolean {
     const isWritten = this.#removeWritten(position);
-    if (!isWritten && !this.#removeLate(position)) return false;
-    if (!isWritten) this.#gatheredLate.push(position);
+    if (!isWritten && this.#late?.delete(position) !== true) return false;
+    if (!isWritten) (this.#gatheredLate ??= new Set()).add(position);
     if (outcome === outcomeCode.delay) this.#gatherDelay(position, delayMs);
     else this.#gathered[outcome]!.push(position);
     return true;
@@ -163,28 +169,31 @@ export class QueueSubscription {
    * Removes positions from the client's unacknowledged messages, all of them or (null) none. Returns those that had
    * been returned to the queue already.
    */
-  removeAll(positions: readonly number[]): readonly number[] | null {
-    let late = noPositions;
-    // Keep the order for a rollback: a lost connection counts a delivery of the message that was held longest.
-    const written = this.unacknowledged.slice();
-    const lateBefore = this.#late.slice();
+  removeAll(positions: readonly number[]): ReadonlySet<number> | null {
+    const written = this.#written;
+    const marked: number[] = [];
+    let late: Set<number> | null = null;
     for (const position of positions) {
-      if (this.#removeWritten(position)) continue;
-      if (this.#removeLate(position)) late = [...late, position];
+      const at = this.#findWritten(position, (marked.at(-1) ?? this.#head - 1) + 1);
+      if (at !== -1) {
+        written[at] = -position;
+        marked.push(at);
+      } else if (this.#late?.delete(position) === true) (late ??= new Set()).add(position);
       else {
-        this.#clearWritten();
-        this.#written = written;
-        this.#late = lateBefore;
+        // The order must stay: a lost connection counts a delivery of the message that was held longest.
+        for (const index of marked) written[index] = -written[index]!;
+        for (const one of late ?? []) this.#late?.add(one);
         return null;
       }
     }
-    return late;
+    this.#dropSettled(marked.length);
+    return late ?? emptySet;
   }
 
   /** Returns the messages to the client's unacknowledged ones. */
-  restore(positions: readonly number[], late: readonly number[]): void {
+  restore(positions: readonly number[], late: ReadonlySet<number>): void {
     for (const position of positions) {
-      if (late.includes(position)) this.#late.push(position);
+      if (late.has(position)) (this.#late ??= new Set()).add(position);
       else this.#written.push(position);
     }
   }
@@ -222,7 +231,7 @@ export class QueueSubscription {
   ): InFlightSettlementGroup {
     const late = this.#gatheredLate;
     const { key: consumer, destination } = this;
-    const lateOnes = late.length === 0 ? noPositions : positions.filter((position) => late.includes(position));
+    const lateOnes = late === null ? emptySet : new Set(positions.filter((position) => late.has(position)));
     const settled = { consumer, destination, outcome, positions, late: lateOnes, inTransaction: false };
     const group = outcome === 'delay' ? { ...settled, delayMs } : settled;
     this.outstanding.push(group);
@@ -232,7 +241,7 @@ export class QueueSubscription {
   /** Ends the collection of this turn's settlements. */
   finishGathering(): void {
     this.hasGatheredSettlements = false;
-    if (this.#gatheredLate.length > 0) this.#gatheredLate = [];
+    this.#gatheredLate = null;
   }
 
   /** Removes a group whose settlements have been applied or refused. */
@@ -263,10 +272,11 @@ export class QueueSubscription {
    * them count as late.
    */
   expireLease(): void {
-    for (const position of this.unacknowledged) this.#late.push(position);
+    for (const position of this.unacknowledged) (this.#late ??= new Set()).add(position);
     this.#clearWritten();
-    for (const group of this.outstanding) group.late = group.positions;
-    this.#gatheredLate = [...this.#gathered, ...(this.#gatheredDelays?.values() ?? [])].flat();
+    for (const group of this.outstanding) group.late = new Set(group.positions);
+    const gathered = [...this.#gathered, ...(this.#gatheredDelays?.values() ?? [])].flat();
+    this.#gatheredLate = gathered.length === 0 ? null : new Set(gathered);
   }
 
   /**
@@ -276,7 +286,7 @@ export class QueueSubscription {
   drain(): readonly number[] {
     const { unacknowledged } = this;
     this.#clearWritten();
-    this.#late = [];
+    this.#late = null;
     return unacknowledged;
   }
 
@@ -299,29 +309,35 @@ export class QueueSubscription {
     else gathered.push(position);
   }
 
-  #removeWritten(position: number): boolean {
+  /** Returns the index of an unsettled position in `#written`, or -1. `expected`: the most likely index. */
+  #findWritten(position: number, expected: number): number {
     const written = this.#written;
-    if (written[this.#head] === position) this.#head++;
-    else {
-      const at = position > 0 ? written.indexOf(position, this.#head) : -1;
-      if (at === -1) return false;
-      written[at] = settledMark;
-      this.#settled++;
+    if (position <= 0) return -1;
+    if (written[expected] === position) return expected;
+    // Positions ascend, except for redelivered messages and those with a priority, a group or a delay.
+    let low = this.#head;
+    for (let high = written.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (Math.abs(written[middle]!) < position) low = middle + 1;
+      else high = middle;
     }
-    while (this.#settled > 0 && written[this.#head] === settledMark) {
-      this.#head++;
-      this.#settled--;
-    }
-    const empty = this.#head + this.#settled;
-    if (empty >= compactAt && empty * 2 >= written.length) this.#compact();
+    return written[low] === position ? low : written.indexOf(position, this.#head);
+  }
+
+  #removeWritten(position: number): boolean {
+    const at = this.#findWritten(position, this.#head);
+    if (at === -1) return false;
+    this.#written[at] = -position;
+    this.#dropSettled(1);
     return true;
   }
 
-  #removeLate(position: number): boolean {
-    const at = this.#late.length === 0 ? -1 : this.#late.indexOf(position);
-    if (at === -1) return false;
-    this.#late.splice(at, 1);
-    return true;
+  /** That many more entries of `#written` have been marked as settled. */
+  #dropSettled(count: number): void {
+    const written = this.#written;
+    for (this.#settled += count; this.#settled > 0 && written[this.#head]! < 0; this.#settled--) this.#head++;
+    const empty = this.#head + this.#settled;
+    if (empty >= compactAt && empty * 2 >= written.length) this.#compact();
   }
 
   #compact(): void {
@@ -329,7 +345,7 @@ export class QueueSubscription {
     const written = this.#written;
     if (this.#head === written.length) written.length = 0;
     else if (this.#settled === 0) this.#written = written.slice(this.#head);
-    else this.#written = written.filter((position, index) => index >= this.#head && position !== settledMark);
+    else this.#written = written.filter((position, index) => index >= this.#head && position > 0);
     this.#head = 0;
     this.#settled = 0;
   }

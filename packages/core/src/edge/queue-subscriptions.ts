@@ -137,7 +137,7 @@ export class QueueSubscriptions {
    * held longest counts a delivery. If a transaction is pending, `QueueSubscriptions.settled` completes the end.
    */
   end(consumer: QueueSubscription, how: 'clean' | 'lost', queues: QueueLookup): void {
-    consumer.isOpen = false;
+    consumer.close();
     if (consumer.isInTransaction) {
       consumer.pendingEnd = how;
       return;
@@ -327,16 +327,15 @@ export class QueueSubscriptions {
   }
 
   /** Describes the open subscriptions to that queue; null: to all queues. */
-  describe(queue: string | null): readonly SubscriptionDetails[] {
-    const facts: SubscriptionDetails[] = [];
-    for (const { destination, isOpen, key, session, subscription, unacknowledged } of this.#byKey.values()) {
+  *describe(queue: string | null): Generator<SubscriptionDetails, void> {
+    for (const consumer of this.#byKey.values()) {
+      const { destination, isOpen, key, session, subscription } = consumer;
       if ((queue !== null && destination !== queue) || !isOpen) continue;
       if (isClientDestination(destination) || isOwnerRecord(destination)) continue;
       const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
       const about = { session: session.id, destination, subscription, consumer: key };
-      facts.push({ ...about, unsettled: unacknowledged.length, ...waiting });
+      yield { ...about, unsettled: consumer.unacknowledged.length, ...waiting };
     }
-    return facts;
   }
 
   #listHeld(consumer: QueueSubscription, { queues }: QueueLookup): number[] {
@@ -346,7 +345,7 @@ export class QueueSubscriptions {
     const held = this.#holdsSettling(false) ? consumer.unacknowledged.filter(isHeld) : [];
     if (!this.#holdsSettling(true)) return held;
     for (const { positions, late } of consumer.outstanding) {
-      for (const position of positions) if (isHeld(position) && !late.includes(position)) held.push(position);
+      for (const position of positions) if (isHeld(position) && !late.has(position)) held.push(position);
     }
     return held;
   }

@@ -1,3 +1,5 @@
+import { compareNames, sortInSteps } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isRetainedQueue } from '../model/destinations/topic-route.ts';
@@ -19,14 +21,13 @@ export class RetainedReplay implements CopySource {
     this.#retained = retained;
   }
 
-  next(): CopiedMessage | null {
-    for (let message = this.#retained.next(); message !== null; message = this.#retained.next()) {
-      if (this.#seen.has(message.position)) continue;
-      this.#seen.add(message.position);
-      return message;
-    }
-    this.#hasEnded = true;
-    return null;
+  next(): CopiedMessage | number | null {
+    const message = this.#retained.next();
+    if (message === null) this.#hasEnded = true;
+    if (message === null || typeof message === 'number') return message;
+    if (this.#seen.has(message.position)) return 1;
+    this.#seen.add(message.position);
+    return message;
   }
 
   has(message: MessageReference): boolean {
@@ -43,11 +44,12 @@ export class RetainedReplay implements CopySource {
 }
 
 /** Returns the queues that retain messages of these topics. `topics`: a name, a pattern or a composite. */
-export function findRetainedQueues(topics: string, { bindings }: QueueLookup): readonly string[] {
+export function* findRetainedQueues(topics: string, { bindings }: QueueLookup): Steps<readonly string[]> {
   const patterns = splitComposite(topics).flatMap((topic) => DestinationPattern.parse(topic) ?? []);
   const queues: string[] = [];
   for (const { queue, topic } of bindings.all()) {
     if (isRetainedQueue(queue) && patterns.some((pattern) => pattern.covers(topic))) queues.push(queue);
+    yield patterns.length;
   }
-  return queues.toSorted();
+  return yield* sortInSteps(queues, compareNames);
 }

@@ -291,13 +291,12 @@ export class SessionSubscriptions {
 
   /** `token` belongs to the request that ends the subscription. Returns the same as `unsubscribe`. */
   #endMultiQueue(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): number | null {
-    const consumers = [...subscription.consumers.values()];
-    const begun = consumers.find((consumer) => consumer.token !== null);
-    const answered = consumers.length === 0 ? token : (begun?.token ?? null);
+    const { consumers, patterns } = subscription;
+    const begun = patterns.length > 0 ? undefined : [...consumers.values()].find((one) => one.token !== null);
+    const answered = consumers.size === 0 ? token : (begun?.token ?? null);
     if (begun !== undefined) begun.token = null;
-    if (consumers.length > 0) consumers.at(-1)!.token = token;
     if (subscription.topic !== null) this.#leaveTopics(subscription.topic, null);
-    this.#parts.multiQueue.end(subscription, how);
+    this.#parts.multiQueue.end(subscription, how, token);
     this.#sendPatternInterest(subscription, null);
     return answered;
   }
@@ -315,12 +314,13 @@ export class SessionSubscriptions {
       prefetchBytes,
       onEnded: ended,
       filter: selector === '' ? null : filterOf(selector),
-      source: new BrowsedQueues(state, now, (served) =>
-        expandQueues(queues, served).filter(
-          (queue) =>
-            !isLockedFor(session.owner, served.bindings.get(queue)) &&
-            (queues.includes(queue) || mayRead(session.id, queue)),
-        ),
+      source: new BrowsedQueues(
+        state,
+        now,
+        (served) => expandQueues(queues, served),
+        (queue) =>
+          !isLockedFor(session.owner, state().bindings.get(queue)) &&
+          (queues.includes(queue) || mayRead(session.id, queue)),
       ),
     });
   }

@@ -69,7 +69,8 @@ function takeFromMemory(
   if (positions.length === 0) return tags;
   const group = { consumer: consumer.key, outcome, positions };
   taken.push(delayMs === undefined ? group : { ...group, delayMs });
-  return tags.filter((tag) => !positions.includes(tag));
+  const inMemory = new Set(positions);
+  return tags.filter((tag) => !inMemory.has(tag));
 }
 
 /** Returns the messages to their consumers' unacknowledged lists. */

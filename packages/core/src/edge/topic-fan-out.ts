@@ -146,18 +146,19 @@ export class TopicFanOut {
   }
 
   /** Describes the subscriptions that receive the topic's messages; for a pattern, those to exactly that pattern. */
-  describe(topic: string | null): readonly SubscriptionDetails[] {
-    return [...this.#consumersOf(topic)].map((consumer) => {
+  *describe(topic: string | null): Generator<SubscriptionDetails, void> {
+    for (const consumer of this.#consumersOf(topic)) {
       const { session, destination, subscription, unsettled, backlogMessages, backlogBytes, droppedMessages } =
         consumer;
       const waiting = { waitingMessages: backlogMessages, waitingBytes: backlogBytes, droppedMessages };
-      return { session, destination, subscription, consumer: null, unsettled, ...waiting };
-    });
+      yield { session, destination, subscription, consumer: null, unsettled, ...waiting };
+    }
   }
 
-  #consumersOf(topic: string | null): Iterable<TopicSubscription> {
-    if (topic === null) return [...this.#topics.values()].flatMap((consumers) => [...consumers]);
-    return hasWildcard(topic) ? (this.#topics.get(topic) ?? []) : this.#index.find(topic);
+  *#consumersOf(topic: string | null): Iterable<TopicSubscription> {
+    if (topic !== null) return yield* hasWildcard(topic) ? (this.#topics.get(topic) ?? []) : this.#index.find(topic);
+    for (const [name, consumers] of this.#topics)
+      for (const consumer of consumers) if (splitComposite(consumer.destination)[0] === name) yield consumer;
   }
 
   statuses(): readonly TopicStatus[] {

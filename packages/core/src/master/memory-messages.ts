@@ -47,6 +47,8 @@ export class MemoryMessages {
   readonly #ports: MemoryMessagesPorts;
   readonly #log: ProposalPosition;
   readonly #messages = new Map<number, MemoryMessage>();
+  /** Queues with at least one of these messages. */
+  readonly queues: Set<Queue> = new Set();
   /** Place of the last message: the log position that it follows, and its sequence number there. */
   #precedingPosition = 0;
   #sequence = 0;
@@ -97,6 +99,7 @@ export class MemoryMessages {
     const traits = traitsOf(attributes, message.timestampMs);
     const queue = this.#state.messages.queue(destination);
     queue.addInMemory(priority, position, size, traits);
+    this.queues.add(queue);
     if (deliveries > 0 && queue.list.find(position)) queue.list.setCount(deliveries);
     if (traits !== null && traits.expiresAtMs !== 0 && !this.#isSweepScheduled) this.#scheduleSweep();
   }
@@ -149,6 +152,7 @@ export class MemoryMessages {
     }
     for (const [name, of] of bytes) this.#state.queues.get(name)?.dropMemory(of);
     this.#messages.clear();
+    this.queues.clear();
     this.#bytes = 0;
   }
 
@@ -182,6 +186,7 @@ export class MemoryMessages {
     this.#bytes -= queue.list.size + memoryOverheadBytes;
     this.#messages.delete(position);
     queue.removeFound();
+    if (queue.list.total === queue.list.length) this.queues.delete(queue);
   }
 
   /**

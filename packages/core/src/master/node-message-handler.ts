@@ -3,7 +3,7 @@ import { writeOpenStream } from '../model/commands/stream-encoder.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { NodeMessage } from '../stream/messages.ts';
+import type { ConsumerKey, NodeMessage } from '../stream/messages.ts';
 import type { Advisories } from './advisories.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { Attachments } from './attachments.ts';
@@ -68,10 +68,7 @@ export class NodeMessageHandler {
         this.#parts.topicBacklogs.consumers.unbind(connection, message);
         return 'accepted';
       case 'unsubscribe':
-        this.#parts.topicBacklogs.consumers.unsubscribe(attachedNode, message.consumer);
-        this.#parts.attachments.unsubscribe(attachedNode, message.consumer);
-        connection.send({ type: 'unsubscribed', consumer: message.consumer });
-        return 'accepted';
+        return this.#unsubscribe(connection, attachedNode, message.consumer);
       case 'living': {
         const owner = attachedNode.consumers.get(message.consumer);
         if (owner !== undefined) this.#parts.clientIds.confirmOwner(owner);
@@ -85,7 +82,7 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'interest':
         if (isTopic(message.topic)) this.#parts.advisories.updateInterest(connection, message);
-        else this.#parts.topicDispatcher.updatePatternInterest(connection, message, this.#parts.state.queues.values());
+        else this.#parts.topicDispatcher.updatePatternInterest(connection, message, this.#parts.memory.queues);
         connection.send({ type: 'interested', topic: message.topic });
         return 'accepted';
       case 'publish':
@@ -130,6 +127,17 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  #unsubscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumer: ConsumerKey): ProposalAcceptance {
+    const queue = attachedNode.consumers.get(consumer)?.queue.queue;
+    this.#parts.topicBacklogs.consumers.unsubscribe(attachedNode, consumer);
+    this.#parts.attachments.unsubscribe(attachedNode, consumer);
+    connection.send({ type: 'unsubscribed', consumer });
+    // A node ends the consumers of a pattern whose queues look empty to it.
+    if (queue !== undefined && this.#parts.memory.queues.has(queue))
+      this.#parts.topicDispatcher.announceMemoryMessage(queue.name);
+    return 'accepted';
+  }
+
   #attach(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'attach' }>): ProposalAcceptance {
     const { epoch, topics } = message;
     // The node has applied more than its master, or its lease expiry is in flight, which decides what it holds.
@@ -158,7 +166,7 @@ export class NodeMessageHandler {
     this.#parts.sendLimits.sendTo(connection);
     for (const interest of topics) {
       if (isTopic(interest.topic)) this.#parts.topicDispatcher.updateInterest(connection, interest);
-      else this.#parts.topicDispatcher.updatePatternInterest(connection, interest, this.#parts.state.queues.values());
+      else this.#parts.topicDispatcher.updatePatternInterest(connection, interest, this.#parts.memory.queues);
     }
     this.#parts.topicDispatcher.handleAttached(connection);
     this.#parts.advisories.handleAttached(connection);

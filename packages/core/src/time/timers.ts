@@ -1,5 +1,8 @@
 import { alignedDelay } from '@lockstep/kernel';
 
+/** Each queue and each consumer can have a timer, and all of them can be due together. */
+const timersPerRun = 1000;
+
 interface Timer {
   readonly dueMs: number;
   /** Null: the timer was cancelled. It stays in the heap until it is due, but holds nothing. */
@@ -42,12 +45,12 @@ export class Timers {
     return first === undefined ? Infinity : Math.max(0, first.dueMs - this.#monotonicMs());
   }
 
-  /** Runs the timers that are due. Timers that they start wait for the next call. */
+  /** Runs the timers that are due. Those beyond `timersPerRun`, and timers that they start, wait for the next call. */
   run(): void {
     if (this.#heap.length === 0) return;
     const nowMs = this.#monotonicMs();
     const due: Timer[] = [];
-    while (this.#heap.length > 0 && this.#heap[0]!.dueMs <= nowMs) due.push(this.#pop());
+    while (due.length < timersPerRun && this.#heap.length > 0 && this.#heap[0]!.dueMs <= nowMs) due.push(this.#pop());
     for (const timer of due) timer.run?.();
   }
 

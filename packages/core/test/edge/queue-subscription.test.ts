@@ -44,9 +44,9 @@ t.test('a transaction removes all its messages or none, and returns them when it
     [...one.unacknowledged].sort((a, b) => a - b),
     [1, 2, 3],
   );
-  t.same(one.removeAll([1, 3]), []);
+  t.same(one.removeAll([1, 3]), new Set());
   t.same(one.unacknowledged, [2]);
-  one.restore([1, 3], []);
+  one.restore([1, 3], new Set());
   t.same(one.unacknowledged, [2, 1, 3]);
   t.end();
 });
@@ -57,11 +57,11 @@ t.test('settlements that are gathered or in flight when the lease expires are ma
   const inFlight = one.takeGathered(ack, 'ack', 10)!;
   one.settle(2, requeue);
   one.expireLease();
-  t.same(inFlight.late, [1]);
+  t.same(inFlight.late, new Set([1]));
   t.same(one.unacknowledged, []);
   t.ok(one.settle(3, ack), 'the client can still settle its messages');
-  t.same(one.takeGathered(requeue, 'requeue', 10)!.late, [2]);
-  t.same(one.takeGathered(ack, 'ack', 10)!.late, [3]);
+  t.same(one.takeGathered(requeue, 'requeue', 10)!.late, new Set([2]));
+  t.same(one.takeGathered(ack, 'ack', 10)!.late, new Set([3]));
   t.end();
 });
 
@@ -80,7 +80,7 @@ t.test('a transaction that names a message twice leaves the unacknowledged messa
   one.settle(2, ack);
   t.equal(one.removeAll([1, 3, 1]), null);
   t.same(one.unacknowledged, [1, 3, 4]);
-  t.same(one.removeAll([3]), []);
+  t.same(one.removeAll([3]), new Set());
   t.same(one.unacknowledged, [1, 4]);
   t.end();
 });

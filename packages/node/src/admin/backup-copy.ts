@@ -42,6 +42,8 @@ export async function* backupCopy(
   }
   restore.finish();
   const read = async (positions: readonly LogPosition[]): Promise<(Uint8Array | null)[]> => {
+    // Records in memory are returned within the same turn.
+    await pause(0);
     const found = await records.readPayloads(positions);
     return found.map((record, i) => {
       if (record === 'lost') throw new Error(`message ${positions[i]} is damaged on all members and can't be read`);

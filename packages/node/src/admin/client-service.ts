@@ -1,10 +1,11 @@
 import type { SubscriptionDetails } from '@lockstep/core';
-import type { NodeId, SessionId } from '@lockstep/kernel';
+import { runInTurns } from '@lockstep/kernel';
+import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
 import { askNodes } from '../ask-nodes.ts';
 import type { AskingNode, NodeAnswers } from '../ask-nodes.ts';
-import { PageMaker } from './paging.ts';
-import type { ListQuery, Page, RowDescription } from './paging.ts';
+import { PageMaker, withCost } from './paging.ts';
+import type { ListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
 
 /** A client's connection to a node. */
 export interface ConnectionView {
@@ -64,15 +65,18 @@ interface OwnConnection {
 }
 
 export interface ClientServicePorts extends AskingNode {
-  /** Connections of this node's clients. */
-  readonly connections: () => readonly OwnConnection[];
-  readonly subscriptions: () => readonly SubscriptionDetails[];
+  readonly clock: Clock;
+  readonly pager: Pager;
+  /** Connections of this node's clients. Both lists are read over several turns. */
+  readonly connections: () => Iterable<OwnConnection>;
+  readonly subscriptions: () => Iterable<SubscriptionDetails>;
   /** Returns false if this node has no such session. */
   readonly close: (session: SessionId) => boolean;
 }
 
 type ListKind = 'connections' | 'subscriptions' | 'topics';
 
+/** Earlier versions ask for a list by its name alone, and get its beginning. */
 type ClientQuestion =
   | 'connections'
   | 'subscriptions'
@@ -85,13 +89,16 @@ interface RowTypes {
   readonly topics: TopicView;
 }
 
-/** Maximum number of items that one node returns. */
-const itemsMax = 10_000;
+/** The cost of a row in the units of `Steps`. */
+const rowCost = 8;
+const allRows: ListQuery = { limit: 2000, after: null, search: '', sort: '', descending: false, readsAll: true };
+const unpagedRowsMax = 10_000;
 
-export const clientRowKinds: { readonly [What in ListKind]: RowDescription<RowTypes[What]> } = {
+const clientRowKinds: { readonly [What in ListKind]: RowDescription<RowTypes[What]> } = {
   connections: { keyOf: ({ id }) => id, textsOf: ({ id, client, user }) => [id, client, user] },
   subscriptions: {
-    keyOf: ({ connection, subscription }) => `${connection} ${subscription}`,
+    // A subscription to several queues has a row for each.
+    keyOf: ({ connection, subscription, destination }) => `${connection} ${subscription} ${destination}`,
     textsOf: ({ connection, destination, client }) => [connection, destination, client],
   },
   topics: { keyOf: ({ name }) => name, textsOf: ({ name }) => [name] },
@@ -109,37 +116,55 @@ export class ClientService {
     });
   }
 
-  connections(): Promise<NodeAnswers<ConnectionView>> {
-    return this.#askAll<ConnectionView>('connections');
+  /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
+  async all<What extends ListKind>(what: What, search: string = ''): Promise<NodeAnswers<RowTypes[What]>> {
+    const { node, members, clock } = this.#ports;
+    const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
+    const asked = [{ id: node, alive: true }, ...others];
+    const lists = await Promise.all(
+      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, what, search) : null)),
+    );
+    const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
+    const pages = lists.flatMap((list) => list ?? []);
+    const items = await runInTurns(clock, what === 'topics' ? mergeTopics(pages as TopicView[][]) : joinPages(pages));
+    return { items: items as readonly RowTypes[What][], missing };
   }
 
-  subscriptions(): Promise<NodeAnswers<SubscriptionView>> {
-    return this.#askAll<SubscriptionView>('subscriptions');
-  }
-
-  /** Topics and topic patterns with subscribers. */
-  async topics(): Promise<NodeAnswers<TopicView>> {
-    const { items, missing } = await this.subscriptions();
-    return { items: topicsOf(items), missing };
-  }
-
-  /** Returns a page of one of these lists. If topics have subscribers on several nodes, `matched` is a lower bound. */
-  async list<What extends ListKind>(what: What, query: ListQuery): Promise<NodePageAnswers<RowTypes[What]>> {
+  /**
+   * Returns a page of one of these lists, with only the rows that are `isVisible`. If topics have subscribers on several
+   * nodes, `matched` may be a lower bound.
+   */
+  async list<What extends ListKind>(
+    what: What,
+    query: ListQuery,
+    isVisible?: (row: RowTypes[What]) => boolean,
+  ): Promise<NodePageAnswers<RowTypes[What]>> {
+    const kind: RowDescription<RowTypes[What]> = clientRowKinds[what];
     // The figures of a topic must be added up over all nodes before the topic can be sorted.
-    const nodeQuery = what === 'topics' && query.sort !== 'name' ? { ...query, after: null, limit: itemsMax } : query;
-    const { items: pages, missing } = await this.#askAll<Page<RowTypes[What]>>({ list: what, wish: nodeQuery });
-    const rows = pages.flatMap(({ items }) => items);
-    const merged = what === 'topics' ? mergeTopics(rows as readonly TopicView[]) : rows;
-    const maker = new PageMaker(query, clientRowKinds[what] as RowDescription<object>);
-    for (const row of merged) maker.add(row);
+    if (isVisible !== undefined || (what === 'topics' && query.sort !== 'name')) {
+      const { items, missing } = await this.all(what, query.search);
+      return { page: await this.#ports.pager.page(query, kind, withCost(items, rowCost, isVisible)), missing };
+    }
+    const { items: pages, missing } = await this.#askAll<Page<RowTypes[What]>>({ list: what, wish: query });
+    const rows = pages.map(({ items }) => items);
+    const merged = await runInTurns(
+      this.#ports.clock,
+      what === 'topics' ? mergeTopics(rows as (readonly TopicView[])[]) : joinPages(rows),
+    );
+    const maker = new PageMaker(query, kind);
+    for (const row of merged) maker.add(row as RowTypes[What]);
     const counts = pages.map(({ matched }) => matched);
     const matched = what === 'topics' ? Math.max(merged.length, ...counts) : counts.reduce((sum, one) => sum + one, 0);
-    return { page: maker.page(matched) as Page<RowTypes[What]>, missing };
+    const page = maker.page(matched);
+    // If one node has all rows of the page, only its own page shows that more follow.
+    const next = page.next ?? pages.find((one) => one.next !== null)?.next ?? null;
+    return { page: { ...page, next }, missing };
   }
 
   /** Connections and the requested page of topics of this node only. */
-  own(topics: ListQuery): OwnClients {
-    return { connections: this.#connections(), topics: this.#page('topics', topics) as Page<TopicView> };
+  async own(topics: ListQuery): Promise<OwnClients> {
+    const { items } = await this.#page('connections', { ...allRows, limit: Infinity });
+    return { connections: items as ConnectionView[], topics: (await this.#page('topics', topics)) as Page<TopicView> };
   }
 
   /**
@@ -152,68 +177,118 @@ export class ClientService {
   }
 
   async #askAll<Item>(question: ClientQuestion): Promise<NodeAnswers<Item>> {
-    const { items, missing } = await askNodes<Item>(this.#ports, { clients: question });
-    return { items: [...(this.#answer(question) as readonly Item[]), ...items], missing };
+    const [own, { items, missing }] = await Promise.all([
+      this.#answer(question),
+      askNodes<Item>(this.#ports, { clients: question }),
+    ]);
+    return { items: [...(own as readonly Item[]), ...items], missing };
   }
 
-  #answer(question: ClientQuestion): readonly (ConnectionView | SubscriptionView | Page<object> | true)[] {
-    if (question === 'connections') return this.#connections().slice(0, itemsMax);
-    if (question === 'subscriptions') return this.#subscriptions().slice(0, itemsMax);
-    if ('list' in question) return [this.#page(question.list, question.wish)];
+  /** Returns the rows of all pages of one node; null if it has not answered. */
+  async #readPages(from: NodeId, list: ListKind, search: string): Promise<(readonly object[])[] | null> {
+    const { node, questions, clock } = this.#ports;
+    const pages: (readonly object[])[] = [];
+    for (let after: string | null = null; ;) {
+      const question: ClientQuestion = { list, wish: { ...allRows, search, after } };
+      const answer: unknown = await (from === node
+        ? this.#answer(question)
+        : questions.ask(from, { clients: question }));
+      const page: Page<object> | undefined = Array.isArray(answer)
+        ? (answer[0] as Page<object> | undefined)
+        : undefined;
+      if (page === undefined) return null;
+      pages.push(page.items);
+      if (page.next === null) return pages;
+      after = page.next;
+      await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+    }
+  }
+
+  async #answer(question: ClientQuestion): Promise<readonly (object | true)[]> {
+    if (typeof question === 'string') return (await this.#page(question, { ...allRows, limit: unpagedRowsMax })).items;
+    if ('list' in question) return [await this.#page(question.list, question.wish)];
     return this.#ports.close(question.close as SessionId) ? [true] : [];
   }
 
-  #page(what: ListKind, query: ListQuery): Page<object> {
-    const maker = new PageMaker<object>(query, clientRowKinds[what] as RowDescription<object>);
-    const rows = what === 'connections' ? this.#connections() : this.#subscriptions();
-    for (const row of what === 'topics' ? topicsOf(rows as readonly SubscriptionView[]) : rows) maker.add(row);
-    return maker.page();
+  #page(what: ListKind, query: ListQuery): Promise<Page<object>> {
+    const rows =
+      what === 'topics' ? this.#topics() : what === 'connections' ? this.#connections() : this.#subscriptions();
+    return this.#ports.pager.page<object>(query, clientRowKinds[what] as RowDescription<object>, rows);
   }
 
-  #connections(): readonly ConnectionView[] {
+  *#connections(): RowSource<ConnectionView> {
     const { node, connections, subscriptions } = this.#ports;
     const bySession = new Map<SessionId, { subscriptions: number; unsettled: number }>();
     for (const { session, unsettled } of subscriptions()) {
       const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
       bySession.set(session, { subscriptions: totals.subscriptions + 1, unsettled: totals.unsettled + unsettled });
+      yield rowCost;
     }
-    return connections().map(({ session, client, user, unsentBytes }) => {
+    for (const { session, client, user, unsentBytes } of connections()) {
       const own = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
-      return { id: session, node, client, user, ...own, unsentBytes };
-    });
+      yield { id: session, node, client, user, ...own, unsentBytes };
+      yield rowCost;
+    }
   }
 
-  #subscriptions(): readonly SubscriptionView[] {
+  *#subscriptions(): RowSource<SubscriptionView> {
     const { node, connections, subscriptions } = this.#ports;
-    const clients = new Map(connections().map(({ session, client }) => [session, client]));
-    return subscriptions().map(
-      ({ session, subscription, destination, unsettled, waitingMessages, waitingBytes, droppedMessages }) => {
-        const waiting = { waitingMessages, waitingBytes, droppedMessages };
-        const client = clients.get(session) ?? '';
-        return { destination, connection: session, subscription, node, client, unsettled, ...waiting };
-      },
-    );
+    const clients = new Map<SessionId, string>();
+    for (const { session, client } of connections()) {
+      clients.set(session, client);
+      yield rowCost;
+    }
+    for (const one of subscriptions()) {
+      const { session, subscription, destination, unsettled, waitingMessages, waitingBytes, droppedMessages } = one;
+      const waiting = { waitingMessages, waitingBytes, droppedMessages };
+      const client = clients.get(session) ?? '';
+      yield { destination, connection: session, subscription, node, client, unsettled, ...waiting };
+      yield rowCost;
+    }
+  }
+
+  *#topics(): RowSource<TopicView> {
+    const topics = new Map<string, TopicView>();
+    for (const { destination: name, ...waiting } of this.#ports.subscriptions()) {
+      if (name.startsWith('/topic/')) addTopic(topics, { name, consumers: 1, ...waiting });
+      yield rowCost;
+    }
+    yield* withCost(topics.values(), rowCost);
   }
 }
 
-/** The topics of these subscriptions. */
-function topicsOf(subscriptions: readonly SubscriptionView[]): readonly TopicView[] {
-  const ofTopics = subscriptions.filter(({ destination }) => destination.startsWith('/topic/'));
-  return mergeTopics(ofTopics.map(({ destination: name, ...waiting }) => ({ name, consumers: 1, ...waiting })));
+function* joinPages(pages: readonly (readonly object[])[]): Steps<readonly object[]> {
+  const rows: object[] = [];
+  for (const page of pages) {
+    for (const row of page) rows.push(row);
+    yield page.length;
+  }
+  return rows;
 }
 
 /** Merges the entries of each topic. */
-function mergeTopics(parts: readonly TopicView[]): readonly TopicView[] {
+function* mergeTopics(pages: readonly (readonly TopicView[])[]): Steps<readonly object[]> {
   const topics = new Map<string, TopicView>();
-  for (const { name, consumers, waitingMessages, waitingBytes, droppedMessages } of parts) {
-    const merged = topics.get(name);
-    topics.set(name, {
-      name,
-      consumers: (merged?.consumers ?? 0) + consumers,
-      waitingMessages: (merged?.waitingMessages ?? 0) + waitingMessages,
-      waitingBytes: (merged?.waitingBytes ?? 0) + waitingBytes,
-      droppedMessages: (merged?.droppedMessages ?? 0) + droppedMessages,
-    });
+  for (const page of pages) {
+    for (const part of page) addTopic(topics, part);
+    yield page.length * rowCost;
   }
-  return [...topics.values()];
+  const merged: TopicView[] = [];
+  for (const topic of topics.values()) {
+    merged.push(topic);
+    yield 1;
+  }
+  return merged;
+}
+
+function addTopic(topics: Map<string, TopicView>, part: TopicView): void {
+  const { name, consumers, waitingMessages, waitingBytes, droppedMessages } = part;
+  const merged = topics.get(name);
+  topics.set(name, {
+    name,
+    consumers: (merged?.consumers ?? 0) + consumers,
+    waitingMessages: (merged?.waitingMessages ?? 0) + waitingMessages,
+    waitingBytes: (merged?.waitingBytes ?? 0) + waitingBytes,
+    droppedMessages: (merged?.droppedMessages ?? 0) + droppedMessages,
+  });
 }

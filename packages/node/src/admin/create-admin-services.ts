@@ -10,6 +10,7 @@ import { ClockService } from './clock-service.ts';
 import { ClientService } from './client-service.ts';
 import { ImportService } from './import-service.ts';
 import { JobService } from './job-service.ts';
+import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';
 
@@ -44,13 +45,15 @@ export function createAdminServices({
 }: AdminServicesHost): AdminServices {
   const { node, clock } = options;
   const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
-  const queueService = new QueueService({ node, clock, broker, records, questions, work });
+  const pager = new Pager(clock);
+  const queueService = new QueueService({ node, clock, broker, records, questions, work, pager });
   const clients = new ClientService({
     node,
     questions,
     members: () => records.status.members,
+    ...{ clock, pager },
     connections: () => host.sessions.connections(),
-    subscriptions: () => broker.edge.subscriptions(null),
+    subscriptions: () => broker.edge.eachSubscription(null),
     close: (session) => host.sessions.close(session),
   });
   const backups = new BackupService({
@@ -84,6 +87,7 @@ export function createAdminServices({
   return {
     ...{ work, queueService, clients, backups, clocks, jobs, imports },
     close() {
+      pager.close();
       backups.close();
       imports.close();
     },

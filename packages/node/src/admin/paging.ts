@@ -1,3 +1,6 @@
+import { runInTurns, sortInSteps } from '@lockstep/kernel';
+import type { Clock, Steps, Timer } from '@lockstep/kernel';
+
 /** Selects a part of a long list. */
 export interface ListQuery {
   readonly limit: number;
@@ -8,6 +11,10 @@ export interface ListQuery {
   /** Name of the field by which the list is sorted. */
   readonly sort: string;
   readonly descending: boolean;
+  /** The caller reads all pages at once. They may be cut from one reading of the list. */
+  readonly readsAll?: boolean;
+  /** For queues: those in `/queue/` that start with none of these texts may be left out. */
+  readonly prefixes?: readonly string[];
 }
 
 export interface Page<Row> {
@@ -44,6 +51,7 @@ export class PageMaker<Row extends object> {
   readonly #words: readonly string[];
   readonly #after: SortPosition | null;
   #rows: SortedRow<Row>[] = [];
+  #sorted: readonly SortedRow<Row>[] = [];
   /** Rows behind this one can't be on the page. */
   #lastRow: SortedRow<Row> | null = null;
   #matched = 0;
@@ -81,6 +89,25 @@ export class PageMaker<Row extends object> {
     return { items: pageRows.map(({ row }) => row), matched, next };
   }
 
+  /** Sorts the rows of a maker without a limit, for `pageAfter`. */
+  *sortAll(): Steps {
+    this.#sorted = yield* sortInSteps(this.#rows, (a, b) => this.#compare(a, b));
+    this.#rows = [];
+  }
+
+  /** Cuts a page from the rows of `sortAll`. Its cursor carries `reading`. */
+  pageAfter(after: SortPosition | null, limit: number, reading: string): Page<Row> {
+    const rows = this.#sorted;
+    let from = 0;
+    for (let high = after === null ? 0 : rows.length; from < high;) {
+      const middle = (from + high) >>> 1;
+      if (this.#compare(rows[middle]!, after!) <= 0) from = middle + 1;
+      else high = middle;
+    }
+    const next = from + limit < rows.length ? writeCursor(rows[from + limit - 1]!, reading) : null;
+    return { items: rows.slice(from, from + limit).map(({ row }) => row), matched: this.#matched, next };
+  }
+
   /** Keeps one row more than the page shows, which proves that there is another page. */
   #discardExcess(): void {
     const rowsMax = this.#query.limit + 1;
@@ -96,27 +123,97 @@ export class PageMaker<Row extends object> {
   }
 }
 
-/** Builds a page from the rows. */
-export function makePage<Row extends object>(
-  query: ListQuery,
-  kind: RowDescription<Row>,
-  rows: Iterable<Row>,
-): Page<Row> {
-  const maker = new PageMaker(query, kind);
-  for (const row of rows) maker.add(row);
-  return maker.page();
+/** Rows, and between them the costs of the steps that produce them (`Steps`). */
+export type RowSource<Row> = Iterable<Row | number>;
+
+/** The rows that are `isKept`. Each row has the same cost. */
+export function* withCost<Row>(rows: Iterable<Row>, cost: number, isKept?: (row: Row) => boolean): RowSource<Row> {
+  for (const row of rows) {
+    if (isKept?.(row) !== false) yield row;
+    yield cost;
+  }
 }
 
-function writeCursor({ value, key }: SortPosition): string {
-  return Buffer.from(JSON.stringify([value, key])).toString('base64url');
+/** How many readings of lists are kept, and how long one waits for the request of its next page. */
+const readingsMax = 8;
+const readingKeptMs = 10_000;
+
+/**
+ * Builds pages of long lists in several turns of the event loop. For a caller that reads all pages it reads and sorts
+ * the list once, and keeps it until the last page. If it has lost that reading, it makes another one.
+ */
+export class Pager {
+  readonly #clock: Clock;
+  readonly #readings = new Map<string, { readonly maker: unknown; readonly timer: Timer }>();
+  #lastReading = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  async page<Row extends object>(
+    query: ListQuery,
+    kind: RowDescription<Row>,
+    rows: RowSource<Row>,
+  ): Promise<Page<Row>> {
+    if (query.readsAll !== true) return (await this.#read(query, kind, rows)).page();
+    const after = query.after === null ? null : readCursor(query.after);
+    let id = after?.reading ?? '';
+    let maker = this.#take(id) as PageMaker<Row> | undefined;
+    if (maker === undefined) {
+      // Another node or process may continue the list, and must not take the id for one of its own.
+      id = `${this.#clock.monotonicMs()} ${++this.#lastReading}`;
+      maker = await this.#read({ ...query, after: null, limit: Infinity }, kind, rows);
+      await runInTurns(this.#clock, maker.sortAll());
+    }
+    const page = maker.pageAfter(after, query.limit, id);
+    if (page.next === null) return page;
+    const timer = this.#clock.setTimer(readingKeptMs, () => this.#take(id));
+    this.#readings.set(id, { maker, timer });
+    if (this.#readings.size > readingsMax) this.#take(this.#readings.keys().next().value!);
+    return page;
+  }
+
+  /** Cancels the timers. */
+  close(): void {
+    for (const id of this.#readings.keys()) this.#take(id);
+  }
+
+  #take(id: string): unknown {
+    const reading = this.#readings.get(id);
+    reading?.timer.cancel();
+    this.#readings.delete(id);
+    return reading?.maker;
+  }
+
+  async #read<Row extends object>(
+    query: ListQuery,
+    kind: RowDescription<Row>,
+    rows: RowSource<Row>,
+  ): Promise<PageMaker<Row>> {
+    const maker = new PageMaker(query, kind);
+    function* addRows(): Steps {
+      for (const row of rows) {
+        if (typeof row === 'number') yield row;
+        else maker.add(row);
+      }
+    }
+    await runInTurns(this.#clock, addRows());
+    return maker;
+  }
+}
+
+function writeCursor({ value, key }: SortPosition, ...reading: readonly string[]): string {
+  return Buffer.from(JSON.stringify([value, key, ...reading])).toString('base64url');
 }
 
 /** Returns null if the text is not a valid cursor. */
-export function readCursor(text: string): SortPosition | null {
+export function readCursor(text: string): (SortPosition & { readonly reading?: string }) | null {
   try {
-    const [value, key] = JSON.parse(Buffer.from(text, 'base64url').toString()) as readonly unknown[];
+    const [value, key, reading] = JSON.parse(Buffer.from(text, 'base64url').toString()) as readonly unknown[];
     const isValid = (typeof value === 'string' || typeof value === 'number') && typeof key === 'string';
-    return isValid ? { value, key } : null;
+    if (!isValid) return null;
+    return typeof reading === 'string' ? { value, key, reading } : { value, key };
   } catch {
     return null;
   }

@@ -4,8 +4,8 @@ import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
-import { PageMaker } from './paging.ts';
-import type { ListQuery, Page } from './paging.ts';
+import { withCost } from './paging.ts';
+import type { ListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { QueueWorkPorts } from './queue-work.ts';
 import type {
@@ -29,6 +29,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   };
   readonly questions: MemberQuestions;
   readonly work: QueueWork;
+  readonly pager: Pager;
 }
 
 /** A question from one node to the master. */
@@ -43,10 +44,8 @@ const attemptsMax = 12;
 const retryMs = 500;
 /** Maximum for the bodies on one page, unless the first message alone is larger. */
 const pageBytesMax = 4 * 1024 * 1024;
-/** Number of queues checked before messages get a turn; takes a millisecond or two. */
-const queuesPerTurn = 2000;
-/** The same if only names are checked. */
-const namesPerTurn = 10_000;
+/** The cost of a queue's status in the units of `Steps`; that of its name is 2. */
+const statusCost = 5;
 
 type QueueRow = Pick<QueueStatus, 'name'> & Partial<QueueStatus>;
 
@@ -123,28 +122,14 @@ export class QueueService {
 
   /** Returns the queues as this node sees them, without asking others. */
   async listOwn(query: ListQuery): Promise<Page<QueueStatus>> {
-    const { broker } = this.#ports;
-    if (query.sort !== 'name') return this.#makePage(query, broker.status.eachQueue(), queuesPerTurn);
+    const { broker, pager } = this.#ports;
+    const textsOf = ({ name }: QueueRow): readonly (string | null)[] => [name, broker.replica.topicOf(name)];
+    const kind = { keyOf: ({ name }: QueueRow) => name, textsOf, sortedBy: sortQueueBy };
+    if (query.sort !== 'name')
+      return pager.page<QueueStatus>(query, kind, withCost(broker.status.eachQueue(), statusCost));
     // Reads the status only of queues on the page, so that very long lists can be read page by page.
-    const page = await this.#makePage(query, namesOf(broker.status.queueNames()), namesPerTurn);
+    const page = await pager.page(query, kind, namesOf(broker.status.queueNames(), query.prefixes));
     return { ...page, items: broker.status.queueStatuses(page.items.map(({ name }) => name)) };
-  }
-
-  /** Pauses regularly so that other work gets a turn. */
-  async #makePage<Row extends QueueRow>(
-    query: ListQuery,
-    rows: Iterable<Row>,
-    rowsPerTurn: number,
-  ): Promise<Page<Row>> {
-    const { broker } = this.#ports;
-    const textsOf = ({ name }: Row): readonly (string | null)[] => [name, broker.replica.topicOf(name)];
-    const maker = new PageMaker<Row>(query, { keyOf: ({ name }) => name, textsOf, sortedBy });
-    let checkedCount = 0;
-    for (const row of rows) {
-      maker.add(row);
-      if (++checkedCount % rowsPerTurn === 0) await this.#pause(0);
-    }
-    return maker.page();
   }
 
   #view(queue: string, confirmed: boolean): QueueAdminView | null {
@@ -191,12 +176,15 @@ export class QueueService {
 }
 
 /** The growth of the queue: incoming minus outgoing messages per second. */
-function sortedBy({ inPerSecond = 0, outPerSecond = 0 }: QueueRow, sort: string): number | undefined {
+export function sortQueueBy({ inPerSecond = 0, outPerSecond = 0 }: QueueRow, sort: string): number | undefined {
   return sort === 'growth' ? inPerSecond - outPerSecond : undefined;
 }
 
-function* namesOf(names: Iterable<string>): Generator<QueueRow, void> {
-  for (const name of names) yield { name };
+function* namesOf(names: Iterable<string>, prefixes: readonly string[] = ['']): RowSource<QueueRow> {
+  for (const name of names) {
+    if (!name.startsWith('/queue/') || prefixes.some((prefix) => name.startsWith(prefix))) yield { name };
+    yield 2 + prefixes.length / 16;
+  }
 }
 
 /** `record` is null if it can't be read. */

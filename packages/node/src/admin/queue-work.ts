@@ -1,6 +1,7 @@
 import type { Master, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
 import { readMessage } from '@lockstep/core';
-import type { Clock } from '@lockstep/kernel';
+import { compareNames, runInTurns, sortInSteps } from '@lockstep/kernel';
+import type { Clock, Steps } from '@lockstep/kernel';
 
 import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../stored-deliveries.ts';
@@ -11,7 +12,7 @@ export interface QueueWorkPorts {
   readonly broker: {
     readonly master: Pick<Master, 'queueAdmin' | 'mastershipNumber'>;
     readonly replica: Pick<Replica, 'applied'>;
-    readonly status: Pick<StatusReader, 'describeQueue' | 'queues'>;
+    readonly status: Pick<StatusReader, 'describeQueue' | 'eachQueue'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
   /** Compiles a selector that has been validated before. */
@@ -78,7 +79,7 @@ export class QueueWork {
     const isDropping = order.type === 'purge' || order.type === 'delete';
     const inMemory = cursor === null && isDropping ? (broker.master.queueAdmin?.dropInMemory(order.queue) ?? 0) : 0;
     let messages = inMemory;
-    for (const queue of this.#queuesOf(order, cursor)) {
+    for (const queue of await runInTurns(clock, this.#queuesOf(order, cursor))) {
       for (let from: number | null = queue === cursor?.queue ? cursor.from : 0; from !== null;) {
         const rest = left === null ? null : left - messages;
         if (rest === 0) return { done: true, messages, next: null };
@@ -112,11 +113,14 @@ export class QueueWork {
   }
 
   /** The queues that the request concerns, starting with the cursor's. */
-  #queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor | null): readonly string[] {
+  *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Steps<readonly string[]> {
     if (order.type !== 'retry') return order.queue === null ? [] : [order.queue];
-    const filled = this.#ports.broker.status.queues().filter(({ depth }) => depth > 0);
-    const names = filled.map(({ name }) => name).sort();
-    return cursor === null ? names : names.filter((name) => name >= cursor.queue);
+    const names: string[] = [];
+    for (const { name, depth } of this.#ports.broker.status.eachQueue()) {
+      if (depth > 0 && name >= (cursor?.queue ?? '')) names.push(name);
+      yield 5;
+    }
+    return yield* sortInSteps(names, compareNames);
   }
 
   async #runStep(order: QueueAdminRequest, cursor: QueueAdminCursor): Promise<StepResult> {

@@ -3,6 +3,7 @@ import type { AnswerQuestion, LogMemberStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { ClientService } from '../../src/admin/client-service.ts';
+import { Pager } from '../../src/admin/paging.ts';
 import { HostBench } from '../host-bench.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
@@ -20,8 +21,11 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
   for (const node of [a, b]) {
     const bench = await HostBench.start();
     hosts.push(bench);
+    const { clock } = bench.world.host('admin').start();
     const service = new ClientService({
       node,
+      clock,
+      pager: new Pager(clock),
       questions: {
         onQuestion: (answer) => void answers.set(node, answer),
         askLeader: async () => null,
@@ -29,7 +33,7 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
       },
       members: () => [member(a), member(b), member(c, { alive: false }), member(d, { part: 'witness' })],
       connections: () => bench.host.sessions.connections(),
-      subscriptions: () => bench.broker.edge.subscriptions(null),
+      subscriptions: () => bench.broker.edge.eachSubscription(null),
       close: (session) => bench.host.sessions.close(session),
     });
     services.push(service);
@@ -49,19 +53,19 @@ t.test('connections, subscriptions and topics are listed for all nodes that answ
   there.send('b-1', 3);
   await there.settle();
   await here.settle();
-  t.match(await service.connections(), {
+  t.match(await service.all('connections'), {
     items: [
       { id: 'a-1', node: a, client: '127.0.0.1:5000', user: null, subscriptions: 1, unsettled: 0, unsentBytes: 0 },
       { id: 'b-1', node: b, subscriptions: 2, unsettled: 1, unsentBytes: 7 },
     ],
     missing: [c],
   });
-  const { items } = await service.subscriptions();
+  const { items } = await service.all('subscriptions');
   t.same(
     items.map(({ destination, connection, node }) => `${destination} ${connection} ${node}`),
     ['/topic/t a-1 a', '/queue/q b-1 b', '/topic/t b-1 b'],
   );
-  t.match((await service.topics()).items, [{ name: '/topic/t', consumers: 2, waitingMessages: 0 }]);
+  t.match((await service.all('topics')).items, [{ name: '/topic/t', consumers: 2, waitingMessages: 0 }]);
 });
 
 t.test('a page of connections, subscriptions or topics is sorted and filtered across all nodes', async (t) => {
@@ -91,6 +95,17 @@ t.test('a page of connections, subscriptions or topics is sorted and filtered ac
   t.match(names.page.items, [{ name: '/topic/a' }, { name: '/topic/b' }]);
   const last = await service.list('topics', { ...usual, sort: 'name', after: names.page.next });
   t.match(last.page, { items: [{ name: '/topic/both', consumers: 2 }], next: null });
+});
+
+t.test('a page has a next one if a single node has all its rows', async (t) => {
+  const { hosts, service } = await start();
+  for (const number of [1, 2, 3]) hosts[0]!.attach(`a-${number}`);
+  const query = { limit: 2, after: null, search: '', sort: 'id', descending: false };
+  const { page } = await service.list('connections', query);
+  t.match((await service.list('connections', { ...query, after: page.next })).page, {
+    items: [{ id: 'a-3' }],
+    next: null,
+  });
 });
 
 t.test('closing a connection on another node returns its unacknowledged messages to their queue', async (t) => {

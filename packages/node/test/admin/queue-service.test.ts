@@ -3,6 +3,7 @@ import type { AnswerQuestion } from '@lockstep/raft-log';
 import { messageFilter } from '@lockstep/stomp-server';
 import t from 'tap';
 
+import { Pager } from '../../src/admin/paging.ts';
 import { QueueService } from '../../src/admin/queue-service.ts';
 import { QueueWork } from '../../src/admin/queue-work.ts';
 import type { QueueAdminRequest, QueueAdminResult } from '../../src/admin/types.ts';
@@ -34,7 +35,15 @@ async function start(): Promise<Set> {
     },
   };
   const work = new QueueWork({ clock, broker, records: bench, filterOf: messageFilter });
-  const service = new QueueService({ node: 'a' as NodeId, clock, broker, records: bench, questions, work });
+  const service = new QueueService({
+    node: 'a' as NodeId,
+    clock,
+    broker,
+    records: bench,
+    questions,
+    work,
+    pager: new Pager(clock),
+  });
   bench.attach('p');
   let token = 0;
   return {

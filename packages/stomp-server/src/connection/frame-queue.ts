@@ -1,7 +1,7 @@
 import { StompError } from '../codec/index.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import { BlockedTimer } from './blocked-timer.ts';
-import type { Clock } from '@lockstep/kernel';
+import type { Clock, TurnQueue } from '@lockstep/kernel';
 import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
 import type { Frame, FrameParser } from '../codec/index.ts';
 import type { BlockedProducer, BlockedProducers } from '../blocked-producers.ts';
@@ -67,17 +67,21 @@ export class FrameQueue {
   processFrames(): boolean {
     const { session, clock, flow, turns } = this.#parts;
     if (this.#isProcessing || this.#awaitsTurn) return false;
+    const clients = session.isConnected ? turns.senders : turns.connections;
+    if (clients.isSpent) {
+      this.#awaitTurn(clients);
+      return false;
+    }
+    clients.spend();
     this.#isProcessing = true;
     const sliceEndMs = clock.monotonicMs() + flow.sliceMs;
     let step = PROCESSED;
     while (step === PROCESSED && !session.isFinishing) {
       step = this.#processNext();
-      if (step !== PROCESSED || (turns.countFrame() && clock.monotonicMs() <= sliceEndMs)) continue;
-      this.#awaitsTurn = true;
-      turns.runLater(() => {
-        this.#awaitsTurn = false;
-        this.#parts.endpoint.resume();
-      });
+      if (step !== PROCESSED) break;
+      turns.frames.spend();
+      if (!turns.frames.isSpent && clock.monotonicMs() <= sliceEndMs) continue;
+      this.#awaitTurn(turns.frames);
       break;
     }
     this.#isProcessing = false;
@@ -109,6 +113,14 @@ export class FrameQueue {
     this.#endWait();
     this.#blockedTimer.close();
     this.#waitingFrames.clear();
+  }
+
+  #awaitTurn(queue: TurnQueue): void {
+    this.#awaitsTurn = true;
+    queue.runLater(() => {
+      this.#awaitsTurn = false;
+      this.#parts.endpoint.resume();
+    });
   }
 
   #processNext(): number {

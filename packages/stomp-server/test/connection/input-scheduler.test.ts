@@ -22,7 +22,7 @@ t.test('connections that end at the same time are closed over several turns, in 
   for (let i = 0; i < 9500; i++) loop.turns.runClose(() => gone.push(i));
   const counts = [gone.length];
   for (let before = gone.length; loop.turn(); before = gone.length) counts.push(gone.length - before);
-  t.ok(Math.max(...counts) <= 128, `at most ${Math.max(...counts)} in a turn`);
+  t.ok(Math.max(...counts) <= 64, `at most ${Math.max(...counts)} in a turn`);
   t.same(
     gone,
     Array.from({ length: 9500 }, (_, i) => i),
@@ -33,9 +33,11 @@ t.test('clients that send continuously get equal shares of the turns', async (t)
   const loop = new Loop();
   const taken = [0, 0, 0, 0];
   const pull = (client: number): void => {
-    do taken[client]!++;
-    while (loop.turns.countFrame());
-    loop.turns.runLater(() => pull(client));
+    do {
+      taken[client]!++;
+      loop.turns.frames.spend();
+    } while (!loop.turns.frames.isSpent);
+    loop.turns.frames.runLater(() => pull(client));
   };
   for (const client of taken.keys()) pull(client);
   let before = taken.reduce((sum, frames) => sum + frames);
@@ -48,16 +50,14 @@ t.test('clients that send continuously get equal shares of the turns', async (t)
   t.ok(Math.max(...taken) - Math.min(...taken) <= 2048, taken.join(' '));
 });
 
-t.test('a connection closes after its waiting frames, and an idle scheduler requests no turns', async (t) => {
+t.test('frames do not wait for connections that close, and an idle scheduler requests no turns', async (t) => {
   const loop = new Loop();
   const seen: string[] = [];
   loop.turns.runClose(() => seen.push('alone'));
   t.same(seen, ['alone'], 'an idle scheduler closes a connection at once');
   t.notOk(loop.turn());
-  loop.turns.runLater(() => seen.push('its last frames'));
-  loop.turns.runClose(() => seen.push('its end'));
-  t.same(seen, ['alone']);
+  for (let i = 0; i < 1000; i++) loop.turns.runClose(() => {});
+  loop.turns.frames.runLater(() => seen.push('frames'));
   loop.turn();
-  t.same(seen, ['alone', 'its last frames', 'its end']);
-  t.notOk(loop.turn());
+  t.same(seen, ['alone', 'frames']);
 });

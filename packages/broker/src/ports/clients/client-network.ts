@@ -3,12 +3,13 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { SecureContextOptions, Server as TlsServer, TlsOptions, TLSSocket } from 'node:tls';
 
-import { formatAddress } from '@lockstep/kernel';
+import { formatAddress, TurnQueue } from '@lockstep/kernel';
 import type { Address, Connection, Listener } from '@lockstep/kernel';
 import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
+import { NodeClock } from '../node-clock.ts';
 import { NodeConnection, remoteOf } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
@@ -19,10 +20,15 @@ import { WebSocketHandshake } from './web-socket-handshake.ts';
 const BACKLOG = 1024;
 const SOCKET = { allowHalfOpen: true, noDelay: true } as const;
 /**
- * Maximum number of concurrent handshakes of a listener. Beyond it, the oldest is cut off, because it has had the most
- * time.
+ * Handshakes of a listener that may wait for their clients while slots are short. Beyond it, the oldest is cut off,
+ * because it has had the most time.
  */
 const HANDSHAKES_MAX = 1024;
+/**
+ * TLS handshakes of a listener that start in one turn of the event loop; each takes a millisecond or two. The limit is
+ * not on those in progress, so clients that stall hold up nobody.
+ */
+const TLS_STARTS_PER_TURN = 4;
 
 /** Certificate, key and authorities as PEM. */
 export interface ClientTls {
@@ -43,7 +49,7 @@ export interface ClientNetworkOptions {
   /** Null disables WebSocket. */
   readonly webSocket: { readonly takesOrigin: (origin: string) => boolean; readonly messageBytesMax: number } | null;
   readonly keepAlive: KeepAlive;
-  /** Maximum total duration of a connection's handshakes, in milliseconds. */
+  /** Maximum duration of a connection's handshakes, in milliseconds. It starts again when TLS has its turn. */
   readonly handshakeMs: number;
   /** Called when a connection is refused, for the log. */
   readonly onRefused: (remote: Address, why: string) => void;
@@ -52,7 +58,7 @@ export interface ClientNetworkOptions {
 /** A connection whose handshakes are in progress. */
 interface Handshake {
   readonly socket: Socket;
-  readonly timer: NodeJS.Timeout;
+  timer: NodeJS.Timeout | undefined;
   remote: Address;
 }
 
@@ -95,7 +101,9 @@ class ClientListener {
   readonly #tcp: Server;
   readonly #tls: TlsServer | null;
   readonly #webSockets: WebSocketHandshake | null;
+  /** Handshakes that wait for their clients, the oldest first. */
   readonly #handshakes = new Map<string, Handshake>();
+  readonly #tlsStarts = new TurnQueue(new NodeClock(), TLS_STARTS_PER_TURN);
   #closed = false;
 
   constructor(options: ClientNetworkOptions, onConnection: (connection: Connection) => void, budget: InputBudget) {
@@ -157,20 +165,29 @@ class ClientListener {
 
   #startHandshake(socket: Socket): void {
     const key = keyOf(socket);
-    const timer = setTimeout(() => {
-      this.#options.onRefused(handshake.remote, `no handshake within ${this.#options.handshakeMs} ms`);
-      socket.destroy();
-    }, this.#options.handshakeMs);
-    const handshake: Handshake = { socket, timer, remote: remoteOf(socket) };
-    this.#handshakes.set(key, handshake);
+    const handshake: Handshake = { socket, timer: undefined, remote: remoteOf(socket) };
     socket.on('error', () => {});
     socket.once('close', () => this.#forget(key, handshake));
-    if (this.#handshakes.size > HANDSHAKES_MAX) {
-      const [oldest] = this.#handshakes.values();
-      oldest?.socket.destroy();
-    }
+    // The client closed its side before it sent anything that needs an answer.
+    socket.once('end', () => {
+      if (this.#handshakes.get(key) === handshake) socket.destroy();
+    });
+    this.#awaitClient(key, handshake);
     if (this.#options.proxyProtocol) this.#readProxyHeader(handshake);
-    else this.#startTls(socket);
+    else this.#startTls(handshake);
+  }
+
+  #awaitClient(key: string, handshake: Handshake): void {
+    const { handshakeMs, onRefused, slots } = this.#options;
+    handshake.timer = setTimeout(() => {
+      onRefused(handshake.remote, `no handshake within ${handshakeMs} ms`);
+      handshake.socket.destroy();
+    }, handshakeMs);
+    this.#handshakes.set(key, handshake);
+    const areSlotsShort = slots === undefined || slots.max - slots.open < HANDSHAKES_MAX;
+    if (this.#handshakes.size <= HANDSHAKES_MAX || !areSlotsShort) return;
+    const [oldest] = this.#handshakes.values();
+    oldest?.socket.destroy();
   }
 
   #forget(key: string, handshake: Handshake): void {
@@ -190,18 +207,27 @@ class ClientListener {
       if (header.source !== null) handshake.remote = header.source;
       socket.pause();
       if (bytes.length > header.length) socket.unshift(bytes.subarray(header.length));
-      this.#startTls(socket);
+      this.#startTls(handshake);
     };
     socket.on('data', onData);
-    // The client closed its side before it sent anything that needs an answer.
-    socket.once('end', () => {
-      if (this.#handshakes.get(keyOf(socket)) === handshake) socket.destroy();
-    });
   }
 
-  #startTls(socket: Socket): void {
-    if (this.#tls === null) this.#upgrade(socket);
-    else this.#tls.emit('connection', socket);
+  /** A client joins the queue for TLS with its first bytes, so silent ones take no place in it. */
+  #startTls(handshake: Handshake): void {
+    const { socket } = handshake;
+    const tls = this.#tls;
+    if (tls === null) return this.#upgrade(socket);
+    const key = keyOf(socket);
+    socket.once('data', (hello: Buffer) => {
+      socket.pause().unshift(hello);
+      this.#forget(key, handshake);
+      this.#tlsStarts.run(() => {
+        if (socket.destroyed || this.#closed) return void socket.destroy();
+        this.#awaitClient(key, handshake);
+        tls.emit('connection', socket);
+      });
+    });
+    socket.resume();
   }
 
   #createTlsServer(tls: ClientTls): TlsServer {

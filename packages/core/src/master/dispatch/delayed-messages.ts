@@ -13,11 +13,13 @@ export interface DelayedMessagesPorts {
 
 /** From this number of entries on, those of removed messages are dropped before they are due. */
 const checkedMin = 1000;
+/** Entries that are checked, or reported as due, in one turn. */
+const entriesPerTurn = 2500;
 
 /** Messages of one queue that the dispatcher found before their delivery time. */
 export class DelayedMessages {
   readonly #ports: DelayedMessagesPorts;
-  readonly #heap = new TimeHeap();
+  #heap = new TimeHeap();
   /** Due time by position: several views may find the same message. */
   readonly #times = new Map<number, number>();
   #cancel: Cancel | null = null;
@@ -43,22 +45,38 @@ export class DelayedMessages {
 
   add(position: number, notBeforeMs: number): void {
     if (this.#times.get(position) === notBeforeMs) return;
+    // At the end of the map, where a check in progress finds it.
+    this.#times.delete(position);
     this.#times.set(position, notBeforeMs);
     this.#heap.push(notBeforeMs, position);
     this.#setTimer();
     // In another turn, because the caller is searching the queue.
-    if (this.#heap.size >= this.#checkAt) this.#cancelCheck ??= this.#ports.timers.after(1, () => this.#dropRemoved());
+    if (this.#heap.size >= this.#checkAt && this.#cancelCheck === null)
+      this.#dropRemovedLater(this.#times.entries(), new TimeHeap());
   }
 
-  /** Messages can be removed long before they are due, such as cancelled jobs. */
-  #dropRemoved(): void {
-    this.#cancelCheck = null;
-    this.#heap.clear();
-    for (const [position, timeMs] of this.#times) {
-      if (this.#ports.isWaiting(position)) this.#heap.push(timeMs, position);
+  #dropRemovedLater(unchecked: Iterator<[number, number]>, kept: TimeHeap): void {
+    this.#cancelCheck = this.#ports.timers.after(1, () => this.#dropRemoved(unchecked, kept));
+  }
+
+  /**
+   * Messages can be removed long before they are due, such as cancelled jobs. The others are collected in a new heap.
+   * One that becomes due meanwhile may be reported twice.
+   */
+  #dropRemoved(unchecked: Iterator<[number, number]>, kept: TimeHeap): void {
+    for (let left = entriesPerTurn; left > 0; left--) {
+      const entry = unchecked.next();
+      if (entry.done === true) {
+        this.#cancelCheck = null;
+        this.#heap = kept;
+        this.#checkAt = Math.max(checkedMin, kept.size * 2);
+        return this.#setTimer();
+      }
+      const [position, timeMs] = entry.value;
+      if (this.#ports.isWaiting(position)) kept.push(timeMs, position);
       else this.#times.delete(position);
     }
-    this.#checkAt = Math.max(checkedMin, this.#heap.size * 2);
+    this.#dropRemovedLater(unchecked, kept);
   }
 
   /** Cancels all pending notifications. */
@@ -87,7 +105,7 @@ export class DelayedMessages {
     this.#cancel = null;
     this.#timerMs = Infinity;
     const nowMs = now();
-    while (this.#heap.size > 0 && this.#heap.earliestMs <= nowMs) {
+    for (let left = entriesPerTurn; left > 0 && this.#heap.size > 0 && this.#heap.earliestMs <= nowMs; left--) {
       const { earliestMs } = this.#heap;
       const position = this.#heap.pop();
       if (this.#times.get(position) === earliestMs) this.#times.delete(position);

@@ -174,7 +174,8 @@ export class MessagePicker<T extends InspectionClient> {
 
   #select(view: SelectorView): 1 | 2 | 3 {
     const { found } = this.#list;
-    if (found.mayHaveTimes && !this.#ports.isDeliverable(found)) return cursorDecision.pass;
+    if (found.mayHaveTimes && !this.#ports.isDeliverable(found))
+      return this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
     if (view.filter === null) return cursorDecision.take;
     return this.views.mayExamine(view) ? this.#ports.inspection.examine(this.#queue, view.filter) : cursorDecision.wait;
   }

@@ -13,6 +13,8 @@ interface WindowOwner {
 export class SharedPrefetchWindow extends PrefetchWindow {
   /** Consumers that wait for capacity or behind other waiting consumers; the first has waited longest. */
   readonly #waiting = new Set<DispatchConsumer>();
+  /** Stays before the first of them. A new iterator would have to skip the places of all removed ones. */
+  readonly #nextWaiting = this.#waiting.values();
   readonly #owner: WindowOwner;
   /** The consumer whose turn it is, while others wait. */
   #called: DispatchConsumer | null = null;
@@ -29,7 +31,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   }
 
   /** Removes the part of a consumer that is gone. */
-  leave(): void {
+  leave(consumer: DispatchConsumer): void {
+    this.#waiting.delete(consumer);
     if (--this.#partCount === 0) this.#owner.onEnded(this);
   }
 
@@ -57,9 +60,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
 
   /** Removes and returns the next waiting consumer, if there is capacity for it. */
   takeNextWaiting(): DispatchConsumer | undefined {
-    if (!this.hasCapacity) return undefined;
-    const [next] = this.#waiting;
-    if (next === undefined) return undefined;
+    if (!this.hasCapacity || this.#waiting.size === 0) return undefined;
+    const next = this.#nextWaiting.next().value!;
     this.#waiting.delete(next);
     this.#called = next;
     return next;
@@ -102,7 +104,7 @@ class WindowPart extends PrefetchWindow {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#sharedWindow.remove(this.bytes, this.messages);
-    this.#sharedWindow.leave();
+    this.#sharedWindow.leave(this.#consumer);
   }
 }
 

@@ -6,10 +6,14 @@ export class DestinationPattern {
   /** The kind, such as `/queue/`; empty: all kinds. */
   readonly #kind: string;
   readonly #levels: readonly string[];
+  /** Every destination that the pattern covers starts with this text. */
+  readonly prefix: string;
 
   private constructor(kind: string, levels: readonly string[]) {
     this.#kind = kind;
     this.#levels = levels;
+    const wildAt = levels.findIndex((level) => level === '*' || level === '>');
+    this.prefix = kind + (wildAt === -1 ? levels : levels.slice(0, wildAt)).join('.');
   }
 
   /** Undefined: the text is not a valid pattern. */
@@ -25,6 +29,7 @@ export class DestinationPattern {
    * the same meaning may give false.
    */
   covers(destination: string): boolean {
+    if (!destination.startsWith(this.prefix)) return false;
     const other = splitKind(destination);
     if (other === null || !this.#isOf(other.kind)) return false;
     const ours = this.#levels;
