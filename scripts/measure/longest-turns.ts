@@ -4,11 +4,12 @@ import { fileURLToPath } from 'node:url';
 import { measurement } from '../measurements.ts';
 import { withCluster } from '../shared/clusters.ts';
 import { decimal, list, print, wholeNumber } from '../shared/command-line.ts';
+import { scaleScenarios } from '../turns/scale-scenarios.ts';
 import { scenarios } from '../turns/scenarios.ts';
 import { sessionScenarios } from '../turns/session-scenarios.ts';
 import type { Stage, TurnScenario } from '../turns/stage.ts';
 
-const all = [...scenarios, ...sessionScenarios];
+const all = [...scenarios, ...sessionScenarios, ...scaleScenarios];
 const program = measurement(
   'longest-turns',
   'Each scenario has nodes of its own. The figure is the CPU time of the longest turn on any node, and the lowest of all rounds, since other work on the machine only makes it longer. Elections show that a node was blocked for too long.',
@@ -32,6 +33,7 @@ interface Figures {
   /** The longest turns of each node, the master first. */
   readonly turns: readonly string[];
   readonly masters: number;
+  readonly further: string;
 }
 
 function turnsOf(data: string): number[] {
@@ -50,13 +52,13 @@ function configOf({ config = {} }: Pick<TurnScenario, 'config'>): object {
 async function measure(scenario: TurnScenario): Promise<Figures> {
   const nodeOptions = ['--import', meter, ...profiling];
   const config = JSON.stringify(configOf(scenario));
-  return withCluster({ nodes, config, launch: { nodeOptions } }, async (cluster) => {
+  return withCluster({ nodes, config, login: scenario.login ?? '', launch: { nodeOptions } }, async (cluster) => {
     const master = await cluster.settled();
     const stage: Stage = { cluster, master, slaves: cluster.nodes.filter((node) => node !== master), amount };
     const run = await scenario.prepare(stage);
     const before = cluster.nodes.map(({ data }) => turnsOf(data).length);
-    const term = (await cluster.status(master, 10_000))!.term;
-    await run();
+    const term = (await cluster.status(await cluster.settled(), 10_000))!.term;
+    const further = (await run()) ?? '';
     const last = await cluster.settled();
     const turns = [master, ...stage.slaves].map((node) =>
       turnsOf(node.data)
@@ -69,6 +71,7 @@ async function measure(scenario: TurnScenario): Promise<Figures> {
       longestMs: Math.max(...turns.flat(), 0),
       turns: turns.map((of) => of.slice(0, 3).map(Math.round).join(' ')),
       masters,
+      further,
     };
   });
 }
@@ -85,6 +88,6 @@ for (const scenario of all.filter(({ name }) => only.length === 0 || only.includ
   const best = results.reduce((a, b) => (b.longestMs < a.longestMs ? b : a));
   const masters = results.reduce((sum, figures) => sum + figures.masters, 0);
   print(
-    `${scenario.name.padEnd(20)} ${best.longestMs.toFixed(0).padStart(6)} ms  elections ${masters}  [${best.turns.join(' | ')}]  ${scenario.what}`,
+    `${scenario.name.padEnd(20)} ${best.longestMs.toFixed(0).padStart(6)} ms  elections ${masters}  [${best.turns.join(' | ')}]  ${scenario.what}${best.further === '' ? '' : `: ${best.further}`}`,
   );
 }

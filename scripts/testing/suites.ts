@@ -88,7 +88,12 @@ export const suites: readonly [Suite, ...Suite[]] = [
   { name: 'reversed', ...inProcess, ...sharing, isReversed: true },
   {
     name: 'simulation',
-    folders: ['test/build/simulation', 'test/build/mutants', 'packages/federation/build/test/network'],
+    folders: [
+      'test/build/simulation',
+      'test/build/mutants',
+      'test/build/turns',
+      'packages/federation/build/test/network',
+    ],
     files: mutants,
     searchesIn: ['packages/*/build/test', 'test/build/fuzz'],
     fileSecondsMax: 3600,

@@ -60,8 +60,14 @@ export async function subscriber(
 }
 
 /** Sends `count` messages; resolves when the last one has its receipt. */
-export async function send(port: number, count: number, frame: (number: number) => string): Promise<void> {
-  const producer = await RawClient.connected(port);
+export async function send(
+  port: number,
+  count: number,
+  frame: (number: number) => string,
+  login: string = '',
+): Promise<void> {
+  const producer = await RawClient.open(port);
+  producer.say(`CONNECT\naccept-version:1.2\nhost:h\n${login}\n\0`);
   const everyReceipt = 1000;
   for (let from = 0; from < count; from += everyReceipt) {
     const to = Math.min(count, from + everyReceipt);

@@ -6,7 +6,7 @@ import type { ProcessNode } from '@lockstep/test/harness';
 
 import { inBatches, send, subscriber } from './clients.ts';
 import type { CountingClient } from './clients.ts';
-import { ask, depth, patienceMs, persistent } from './stage.ts';
+import { ask, depth, password, patienceMs, persistent } from './stage.ts';
 import type { Stage, TurnScenario } from './stage.ts';
 
 async function subscribeMany({ amount }: Stage, { stompPort }: ProcessNode, login = ''): Promise<CountingClient[]> {
@@ -23,8 +23,6 @@ async function reconfigure({ cluster, master }: Stage, changes: object): Promise
   await ask(master, 'POST', 'reload');
 }
 
-/** The password is `secret`. */
-const password = 'scrypt$ln=14,r=8,p=1$w6CvLjFto9t3dCfBG9VN2g$vUMgY3fRC/DCyfqrl0D4dVvnyUS98GJf8MTMiwFS0PE';
 const users = [{ name: 'u', password, groups: ['all'] }];
 const rights = { read: ['all'], write: ['all'], admin: ['all'] };
 

@@ -15,10 +15,14 @@ export interface TurnScenario {
   readonly what: string;
   /** Keys of the nodes' configuration in addition to those of all scenarios. */
   readonly config?: object;
-  /** Prepares the cluster, and returns the part that is measured. */
-  readonly prepare: (stage: Stage) => Promise<() => Promise<void>>;
+  /** `name:passcode` for the admin API, if it requires one. */
+  readonly login?: string;
+  /** Prepares the cluster, and returns the part that is measured. That may return further figures. */
+  readonly prepare: (stage: Stage) => Promise<() => Promise<string | void>>;
 }
 
+/** The password is `secret`. */
+export const password = 'scrypt$ln=14,r=8,p=1$w6CvLjFto9t3dCfBG9VN2g$vUMgY3fRC/DCyfqrl0D4dVvnyUS98GJf8MTMiwFS0PE';
 export const patienceMs = 600_000;
 export const persistent = 'persistent:true';
 

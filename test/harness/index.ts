@@ -1,5 +1,6 @@
 /** Shared by suites and scripts: clusters and networks of real processes, clients, and checkers of deliveries. */
 export { SimRandom } from '@lockstep/testkit';
+export { Authority } from './certificates.ts';
 export { freePorts } from './free-ports.ts';
 export { DeliveryChecker } from './delivery-checker.ts';
 export type { Delivery, DeliveryReport } from './delivery-checker.ts';

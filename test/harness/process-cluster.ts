@@ -176,18 +176,12 @@ export class ProcessCluster {
     return node;
   }
 
-  /** Starts a node that is down, and appends its output to `<data>.log`. Flags in `more` override the node's. */
-  revive(node: ProcessNode, more: readonly string[] = []): void {
+  /** Starts a node that is down, and appends its output to `<data>.log`. Flags in `more` override the node's. `hasOwnListeners`: its configuration names the listeners. */
+  revive(node: ProcessNode, more: readonly string[] = [], hasOwnListeners: boolean = false): void {
     if (node.process !== null) throw new Error(`node ${node.id} is running`);
     const args = ['start', '--data', node.data, '--node', node.id, '--broker', 'test'];
-    args.push(
-      '--stomp',
-      `127.0.0.1:${node.stompPort}`,
-      '--ws',
-      `127.0.0.1:${node.wsPort}`,
-      '--admin',
-      `127.0.0.1:${node.adminPort}`,
-    );
+    if (!hasOwnListeners) args.push('--stomp', `127.0.0.1:${node.stompPort}`, '--ws', `127.0.0.1:${node.wsPort}`);
+    args.push('--admin', `127.0.0.1:${node.adminPort}`);
     if (this.nodes.length > 1) args.push('--peer-listen', `127.0.0.1:${node.peerPort}`, '--members', this.#founders);
     const child = spawnProgram([...args, ...this.#flags, ...node.flags, ...more], node.launch);
     const output = createWriteStream(`${node.data}.log`, { flags: 'a' });

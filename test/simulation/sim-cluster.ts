@@ -355,7 +355,7 @@ export class SimCluster {
   }
 }
 
-function nodeOptions(
+export function nodeOptions(
   name: string,
   members: readonly NodeId[],
   process: SimProcess,
