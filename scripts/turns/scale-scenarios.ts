@@ -132,7 +132,8 @@ const tls: TurnScenario = {
     await Promise.all(cluster.nodes.map(async (node) => cluster.kill(node)));
     for (const node of cluster.nodes) {
       const listeners = [{ stomp: `127.0.0.1:${node.stompPort}` }, { stomps: `127.0.0.1:${node.wsPort}` }];
-      await writeFile(`${node.data}.yaml`, JSON.stringify({ ...config, tls: { cert, key }, listeners }));
+      const admin = { listen: `127.0.0.1:${node.adminPort}` };
+      await writeFile(`${node.data}.yaml`, JSON.stringify({ ...config, tls: { cert, key }, listeners, admin }));
       cluster.revive(node, ['--config', `${node.data}.yaml`], true);
     }
     const master = await cluster.settled();

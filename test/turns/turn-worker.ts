@@ -30,6 +30,12 @@ async function manyQueues(): Promise<void> {
     await stage.request([client], () => subscribe('/queue/orders.*'));
     await stage.pass(1000);
   });
+  events['the node of that subscription attaches to a new master'] = await stage.measure(async () => {
+    const next = stage.nodes.find((node) => node !== master && node !== slave)!;
+    await stage.ask(() => master.transfer(next.status().node));
+    await stage.pass(1000);
+    assert.equal(stage.master, next);
+  });
   events['all subscriptions are listed'] = await stage.measure(async () => {
     const { items } = await stage.ask(() => master.clients.all('subscriptions'));
     assert.equal(new Set(items.map(({ destination }) => destination)).size, count);
@@ -42,7 +48,7 @@ async function manyQueues(): Promise<void> {
     let unused = 0;
     for (let after: string | null = null; unused === 0 || after !== null;) {
       const query: Parameters<typeof master.queueAdmin.list>[0] = { ...wholeList, limit: 500, after };
-      const { items, next } = await stage.ask(() => master.queueAdmin.list(query));
+      const { items, next } = await stage.ask(() => stage.master.queueAdmin.list(query));
       unused += items.filter(({ consumers, unsettled }) => consumers + unsettled === 0).length;
       after = next;
     }

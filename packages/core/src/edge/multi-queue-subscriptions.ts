@@ -36,6 +36,7 @@ export class MultiQueueSubscriptions {
   readonly #ports: MultiQueuePorts;
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
+  readonly #withPatterns = new Set<MultiQueueSubscription>();
   /** Number of subscriptions by pattern. */
   readonly #patterns = new Map<string, number>();
   #lastWindow = 0;
@@ -66,6 +67,7 @@ export class MultiQueueSubscriptions {
     for (const name of names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
     this.#state().messages.filledQueues ??= new Set();
+    this.#withPatterns.add(subscription);
     for (const pattern of patterns) {
       this.#index.add(pattern, subscription);
       this.#patterns.set(pattern, (this.#patterns.get(pattern) ?? 0) + 1);
@@ -86,6 +88,7 @@ export class MultiQueueSubscriptions {
     };
     const longest = how === 'lost' ? subscription.findOldestHolder(isHeld) : undefined;
     subscription.isOpen = false;
+    this.#withPatterns.delete(subscription);
     for (const pattern of subscription.patterns) {
       this.#index.delete(pattern, subscription);
       const left = this.#patterns.get(pattern)! - 1;
@@ -127,6 +130,22 @@ export class MultiQueueSubscriptions {
     this.#start(this.#serveFilledQueues());
   }
 
+  /**
+   * Keeps an attachment short, because all clients of the node wait for it. Large subscriptions lose their idle consumers,
+   * and get them again in steps.
+   */
+  dropIdleBeforeAttachment(): void {
+    for (const subscription of this.#withPatterns) {
+      if (subscription.consumers.size <= idleMin) continue;
+      for (const consumer of subscription.consumers.values()) {
+        if (!consumer.isIdle || subscription.names.has(consumer.destination)) continue;
+        subscription.consumers.delete(consumer.destination);
+        this.#consumers.remove(consumer.key);
+      }
+      this.#tasks.push(this.#addMatching(subscription));
+    }
+  }
+
   /** A snapshot has replaced the state, so all queues are checked again. */
   checkAllQueues(): void {
     if (this.#patterns.size === 0) return;
@@ -137,6 +156,7 @@ export class MultiQueueSubscriptions {
   /** Ends all subscriptions. */
   clear(): void {
     this.#index.clear();
+    this.#withPatterns.clear();
     this.#patterns.clear();
     this.#state().messages.filledQueues = null;
     this.#tasks = new Fifo();

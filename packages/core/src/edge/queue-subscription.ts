@@ -260,7 +260,7 @@ export class QueueSubscription {
   /** True if the client holds no message and nothing waits for the log or the master. */
   get isIdle(): boolean {
     return (
-      this.unacknowledged.length === 0 &&
+      this.unacknowledged.length + this.heldInMemory.size + (this.#late?.size ?? 0) === 0 &&
       this.outstanding.length === 0 &&
       !this.hasGatheredSettlements &&
       this.token === null

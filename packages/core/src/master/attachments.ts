@@ -1,4 +1,5 @@
 import { TurnBudget } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import { isInMemory } from '../state/queue-position.ts';
@@ -16,13 +17,15 @@ type Attach = Extract<NodeMessage, { type: 'attach' }>;
  * Consumers of attaching nodes resumed in one turn. This takes some 20 ms of CPU time in a new process, and less later.
  */
 const consumersPerTurn = 500;
+/** The cost of a step that only looks up a consumer or a queue, in consumers. */
+const lookupCost = 0.125;
 
 export interface AttachResult {
   readonly attachedNode: AttachedNode;
   readonly leaseExpired: boolean;
 }
 
-/** The marks do not change while their node is detached: a lease expiry replaces the object. */
+/** The marks do not change until their node has attached: a lease expiry replaces the object. */
 type Awaited = Pick<ProposalStreamView, 'node' | 'marks'>;
 
 /** Knows the nodes that take part in a mastership, with their consumers, and those that have yet to attach. */
@@ -35,10 +38,12 @@ export class Attachments {
   readonly #memory: MemoryMessages;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
-   * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, or have
-   * clients with temporary queues. Taken from the state when the mastership began.
+   * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
+   * clients with temporary queues, or subscribers whose topics other brokers must keep sending. Taken from the state when the mastership began.
    */
   readonly #awaited = new Map<number, Awaited>();
+  /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
+  readonly #followUps = new Map<string, Steps>();
 
   constructor(
     state: ReplicatedState,
@@ -46,13 +51,15 @@ export class Attachments {
     dispatcher: Dispatcher,
     marks: ConsumerMarks,
     memory: MemoryMessages,
+    servingNodes: readonly string[],
   ) {
     this.#memory = memory;
     this.#rules = rules;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
-      if (queues.size + owners.size > 0) this.#awaited.set(epoch, { node, marks: queues });
+      const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
+      if (queues.size + owners.size > 0 || mayHaveDemand) this.#awaited.set(epoch, { node, marks: queues });
     }
   }
 
@@ -86,25 +93,24 @@ export class Attachments {
     message: Attach,
     isReady: (request: AttachedConsumer) => boolean,
   ): AttachResult | null {
+    if (this.#followUps.has(stream.node)) return null;
     const attachedNode = this.#attachedNodes.get(stream.epoch) ?? new AttachedNode(stream, this.#memory);
     this.#attachedNodes.set(stream.epoch, attachedNode);
     const leaseExpired = !this.#rules.acceptsHeld(message.attachedAt, stream.leaseExpiredAt);
     const { consumers } = message;
-    const needsSeveralTurns = consumers.length > consumersPerTurn;
-    if (needsSeveralTurns && !this.#resumeInTurns(attachedNode, consumers, isReady, leaseExpired)) return null;
+    const begun = attachedNode.attachProgress?.consumers === consumers ? attachedNode.attachProgress : null;
+    const steps = begun?.steps ?? this.#replaceConsumers(attachedNode, consumers, isReady, leaseExpired);
+    attachedNode.attachProgress = { consumers, steps };
+    if (!this.#advance(steps, begun === null)) return null;
     attachedNode.attachProgress = null;
     attachedNode.isAttached = true;
-    const ready = consumers.filter(isReady);
-    const reported = new Set(ready.map(({ consumer }) => consumer));
-    for (const key of [...attachedNode.consumers.keys()]) if (!reported.has(key)) this.unsubscribe(attachedNode, key);
-    for (const request of ready) {
-      const prepared = needsSeveralTurns ? attachedNode.consumers.get(request.consumer) : undefined;
-      this.#serveIfMarked(attachedNode, prepared ?? this.#resume(attachedNode, request, leaseExpired));
-    }
-    for (const queue of stream.marks)
-      if (!attachedNode.queues.has(queue)) this.#marks.scheduleCheck(attachedNode, queue);
-    this.#stopAwaiting(stream.epoch);
+    this.#follow(stream.node, this.#serveAll(attachedNode, stream));
     return { attachedNode, leaseExpired };
+  }
+
+  /** Continues the work that follows attachments and lease expiries. */
+  flush(): void {
+    for (const [node, steps] of this.#followUps) if (this.#advance(steps, false)) this.#followUps.delete(node);
   }
 
   subscribe(attachedNode: AttachedNode, request: ConsumerRequest): void {
@@ -136,6 +142,8 @@ export class Attachments {
   /** Handles an applied mark of the node. */
   handleMarked(attachedNode: AttachedNode, queue: string): void {
     this.#marks.handleApplied(attachedNode, queue);
+    // `#stopAwaiting` does not find a queue whose mark was removed before its step.
+    if (this.#followUps.size > 0 || this.#awaited.size > 0) this.#dispatcher.resumeQueue(queue);
     if (!attachedNode.isAttached || !this.#marks.isSet(attachedNode, queue)) return;
     for (const consumer of this.#dispatcher.consumersOf(queue)) {
       if (consumer.receiver === attachedNode) consumer.queue.setServed(consumer, true);
@@ -149,34 +157,75 @@ export class Attachments {
       this.#attachedNodes.delete(epoch);
       this.#marks.forget(attachedNode);
       attachedNode.detach();
-      for (const consumer of attachedNode.consumers.values()) this.#dispatcher.unsubscribe(consumer);
     }
-    this.#stopAwaiting(epoch);
+    const node = attachedNode?.node ?? this.#awaited.get(epoch)?.node;
+    if (node !== undefined) this.#follow(node, this.#removeAll(attachedNode, epoch));
     return attachedNode;
   }
 
-  /** Resumes a part of the consumers in each turn. True: all of them were resumed in earlier turns. */
-  #resumeInTurns(
+  /**
+   * Runs steps within the turn's budget; true: they are done. New work may exceed the budget by as much again, so that a
+   * node with few consumers does not wait for one with many.
+   */
+  #advance(steps: Steps, isNew: boolean): boolean {
+    for (let own = isNew ? consumersPerTurn : 0; own > 0 || !this.turnBudget.isSpent; ) {
+      const step = steps.next();
+      if (step.done === true) return true;
+      own -= step.value;
+      this.turnBudget.spend(step.value);
+    }
+    return false;
+  }
+
+  #follow(node: string, work: Steps): void {
+    const earlier = this.#followUps.get(node) ?? [];
+    const steps = (function* (): Steps {
+      yield* earlier;
+      yield* work;
+    })();
+    if (this.#advance(steps, true)) this.#followUps.delete(node);
+    else this.#followUps.set(node, steps);
+  }
+
+  *#replaceConsumers(
     attachedNode: AttachedNode,
     consumers: readonly AttachedConsumer[],
     isReady: (request: AttachedConsumer) => boolean,
     leaseExpired: boolean,
-  ): boolean {
-    if (attachedNode.attachProgress?.consumers !== consumers) {
-      // Reading the message itself has used this turn.
-      attachedNode.attachProgress = { consumers, resumed: 0 };
-      this.turnBudget.spend(consumersPerTurn);
-      return false;
+  ): Steps {
+    const reported = new Set<ConsumerKey>();
+    for (const request of consumers) {
+      if (isReady(request)) reported.add(this.#resume(attachedNode, request, leaseExpired).key);
+      yield 1;
     }
-    const { attachProgress } = attachedNode;
-    if (attachProgress.resumed === consumers.length) return true;
-    for (; attachProgress.resumed < consumers.length && !this.turnBudget.isSpent; attachProgress.resumed++) {
-      const request = consumers[attachProgress.resumed]!;
-      if (isReady(request)) this.#resume(attachedNode, request, leaseExpired);
-      this.turnBudget.spend();
+    for (const key of attachedNode.consumers.keys()) {
+      if (!reported.has(key)) this.unsubscribe(attachedNode, key);
+      yield reported.has(key) ? lookupCost : 1;
     }
-    this.turnBudget.spend(consumersPerTurn);
-    return false;
+  }
+
+  /** Queues that wait for the node go on waiting until all its consumers are served, so that none is passed over. */
+  *#serveAll(attachedNode: AttachedNode, { epoch, marks }: ProposalStreamView): Steps {
+    for (const consumer of attachedNode.consumers.values()) {
+      if (!attachedNode.isAttached) return;
+      this.#serveIfMarked(attachedNode, consumer);
+      yield 2 * lookupCost;
+    }
+    for (const queue of marks) {
+      if (!attachedNode.isAttached) return;
+      const isUnused = !attachedNode.queues.has(queue);
+      if (isUnused) this.#marks.scheduleCheck(attachedNode, queue);
+      yield isUnused ? 1 : lookupCost;
+    }
+    yield* this.#stopAwaiting(epoch);
+  }
+
+  *#removeAll(attachedNode: AttachedNode | undefined, epoch: number): Steps {
+    for (const consumer of attachedNode?.consumers.values() ?? []) {
+      this.#dispatcher.unsubscribe(consumer);
+      yield 1;
+    }
+    yield* this.#stopAwaiting(epoch);
   }
 
   /** Restores the consumer with the messages that its node reports. It receives nothing yet. */
@@ -216,10 +265,13 @@ export class Attachments {
   }
 
   /** The messages of that stream's node are known: its queues need not wait for it any longer. */
-  #stopAwaiting(epoch: number): void {
+  *#stopAwaiting(epoch: number): Steps {
     const awaited = this.#awaited.get(epoch);
     if (awaited === undefined) return;
     this.#awaited.delete(epoch);
-    for (const queue of awaited.marks) this.#dispatcher.resumeQueue(queue);
+    for (const queue of awaited.marks) {
+      this.#dispatcher.resumeQueue(queue);
+      yield lookupCost;
+    }
   }
 }

@@ -9,7 +9,7 @@ import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
-import { NodeClock } from '../node-clock.ts';
+import { LONGEST_DELAY_MS, NodeClock } from '../node-clock.ts';
 import { NodeConnection, remoteOf } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
@@ -182,7 +182,7 @@ class ClientListener {
     handshake.timer = setTimeout(() => {
       onRefused(handshake.remote, `no handshake within ${handshakeMs} ms`);
       handshake.socket.destroy();
-    }, handshakeMs);
+    }, Math.min(handshakeMs, LONGEST_DELAY_MS));
     this.#handshakes.set(key, handshake);
     const areSlotsShort = slots === undefined || slots.max - slots.open < HANDSHAKES_MAX;
     if (this.#handshakes.size <= HANDSHAKES_MAX || !areSlotsShort) return;
@@ -235,6 +235,8 @@ class ClientListener {
     const options: TlsOptions = {
       ...toSecureContext(tls),
       ...SOCKET,
+      // `handshakeMs` is the only limit.
+      handshakeTimeout: LONGEST_DELAY_MS,
       requestCert: clientCertificates !== 'none',
       // Otherwise Node.js would close untrusted connections without a reason for the log.
       rejectUnauthorized: false,
