@@ -14,6 +14,9 @@ const turnBudget = 50_000;
 /** Events with other budgets. `total`: the work of all turns. */
 const budgets: Readonly<Record<string, Partial<Work>>> = {
   'all clients subscribe': { longestTurn: 200_000 },
+  // The node looks at each of its consumers in one turn, to report those that hold messages.
+  'the node of that subscription attaches to a new master': { longestTurn: 150_000 },
+  'all subscriptions are listed': { longestTurn: 25_000 },
   'all queues are listed': { total: 600_000 },
   'a client sends while all others leave': { total: 100_000 },
   'a transaction acknowledges one of all messages': { total: 5000 },
@@ -34,7 +37,12 @@ const faults: readonly Fault[] = [
   {
     name: 'all consumers of a pattern are added and ended in one turn',
     ...{ file: `${edge}/multi-queue-subscriptions.js`, from: 'turnBudget.spend(step.value);', to: '' },
-    shownBy: ['a pattern matches no queue', 'a pattern matches all queues', 'a subscription to all queues ends'],
+    shownBy: [
+      'a pattern matches no queue',
+      'a pattern matches all queues',
+      'the node of that subscription attaches to a new master',
+      'a subscription to all queues ends',
+    ],
   },
   {
     name: 'a browser searches all queues in one turn',
@@ -81,9 +89,9 @@ const faults: readonly Fault[] = [
 ];
 
 const delayFault: Fault = {
-  name: 'all delayed messages are checked, or become due, in one turn',
+  name: 'all delayed messages are checked for removal in one turn',
   ...{ file: `${dispatch}/delayed-messages.js`, from: 'entriesPerTurn = 2500', to: 'entriesPerTurn = Infinity' },
-  shownBy: ['a consumer finds only delayed messages', 'all delayed messages become due'],
+  shownBy: ['a consumer finds only delayed messages'],
 };
 
 const allGroups = ['queues', 'clients', 'messages'];

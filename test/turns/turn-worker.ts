@@ -54,6 +54,8 @@ async function manyQueues(): Promise<void> {
     }
     assert.equal(unused, count);
   });
+  const narrowed = await stage.ask(() => slave.queueAdmin.list({ ...wholeList, prefixes: ['/queue/orders.1999'] }));
+  assert.equal(narrowed.items.length, 11);
 }
 
 async function manyClients(): Promise<void> {

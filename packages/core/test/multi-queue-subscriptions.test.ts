@@ -1,5 +1,7 @@
 import t from 'tap';
-import type { Effect } from '../src/index.ts';
+import { defaultBrokerOptions } from '../src/index.ts';
+import type { Effect, Request } from '../src/index.ts';
+import { Cluster } from './support/features/cluster.ts';
 import {
   Bench,
   bodyOf,
@@ -208,4 +210,21 @@ t.test('a subscription to a pattern skips queues that its client may not read', 
   bench.broker.edge.recheckAccess(session('c'));
   t.same(places(bench.do()).toSorted(), ['a.secret secret 1', 'a.secret secret 2']);
   t.same(places(sent('3')), ['a.secret secret 3']);
+});
+
+t.test('a pattern on a slave gets the non-persistent messages of more queues than it keeps idle', async (t) => {
+  const count = 2500;
+  const received: number[] = [];
+  const cluster = new Cluster(defaultBrokerOptions, (effects) => received.push(...tags(effects)));
+  const ask = (node: number, request: UnsentRequest): void => cluster.handle(node, { ...request, token: 1 } as Request);
+  for (let i = 0; i < count; i++) ask(0, send('p', `/queue/q.${i}`, '', { persistence: 'no' }));
+  cluster.rest();
+  ask(1, subscribe('c', 1, '/queue/q.*', 50));
+  for (let round = 0, settled = 0; round < 200; round++) {
+    cluster.rest();
+    if (round < 20 || settled === received.length) continue;
+    ask(1, settle('c', 1, 'ack', received.slice(settled)));
+    settled = received.length;
+  }
+  t.equal(received.length, count);
 });

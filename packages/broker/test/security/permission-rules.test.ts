@@ -122,3 +122,29 @@ t.test('the permissions of a group are listed by rule, in the order of the rules
     { match: '>', may: [] },
   ]);
 });
+
+t.test('the first matching one of many entries is found without a comparison with the others', async (t) => {
+  const none = { read: [], write: [], create: null, admin: [] };
+  const teams = Array.from({ length: 2000 }, (_, i) => ({ ...none, match: `/queue/team${i}.>`, write: [`team${i}`] }));
+  const rules = new PermissionRules([
+    { ...none, match: '/queue/*.locked' },
+    ...teams,
+    { ...none, match: '>', write: ['ops'] },
+    { ...none, match: '/queue/late', write: ['team1999'] },
+  ]);
+  const comparisons = t.capture(
+    DestinationPattern.prototype,
+    'covers',
+    Reflect.get(DestinationPattern.prototype, 'covers'),
+  );
+  const mayWrite = (group: string, name: string): boolean =>
+    rules.missingPermission([group], 'write', `/queue/${name}`, () => true) === null;
+  t.same(
+    ['team1999.a', 'team1999.locked', 'team1.a', 'late'].map((name) => mayWrite('team1999', name)),
+    [true, false, false, false],
+  );
+  t.equal(mayWrite('ops', 'late'), true);
+  t.equal(comparisons().length, 5);
+  t.same(rules.grantedPrefixes(['team7']), ['/queue/team7']);
+  t.same(rules.grantedPrefixes(['ops']), ['']);
+});

@@ -228,6 +228,41 @@ t.test('a refused client is not reported again when its time limit expires', asy
   t.same(made.refusals.length, 1);
 });
 
+t.test('TLS starts for a few clients in each turn, and their time limit starts with it', async (t) => {
+  const pass = stopTime(t);
+  const reasons: string[] = [];
+  const perTurn = [0];
+  const onRefused = (_remote: Address, why: string): void => {
+    perTurn[perTurn.length - 1]!++;
+    if (reasons.push(why) === 10) pass(2000);
+  };
+  const made = await openListener(t, { tls: broker, onRefused });
+  const sockets: Socket[] = [];
+  for (let i = 0; i < 60; i++) sockets.push(await tcp(t, made.address));
+  // Connections are accepted in order, so all earlier ones are.
+  await tls(t, made.address, client);
+  await made.next();
+  pass(29_000);
+  // The refusal of a client without TLS shows when it had its turn.
+  for (const socket of sockets) socket.write('GET / HTTP/1.1\r\n\r\n');
+  while (reasons.length < sockets.length) await new Promise((resolve) => setImmediate(resolve, perTurn.push(0)));
+  t.ok(Math.max(...perTurn) <= 8, perTurn.filter(Boolean).join(' '));
+  t.same(new Set(reasons), new Set(['accept: it uses HTTP']));
+});
+
+t.test('clients that are silent or stop within their hello do not delay the handshakes of others', async (t) => {
+  stopTime(t);
+  const made = await openListener(t, { tls: broker });
+  for (let i = 0; i < 100; i++) {
+    const socket = await tcp(t, made.address);
+    if (i % 2 === 0) socket.write(Buffer.from('\x16\x03\x01\x02\x00\x01', 'latin1'));
+  }
+  (await tls(t, made.address, client)).write('CONNECT');
+  const accepted = await made.next();
+  await accepted.until(() => accepted.received === 'CONNECT');
+  t.same(made.refusals, []);
+});
+
 t.test('too many incomplete handshakes end the oldest of them, and complete ones succeed', async (t) => {
   const made = await openListener(t, { tls: broker });
   const half: Socket[] = [];

@@ -18,3 +18,22 @@ t.test('messages that were removed before they are due are forgotten', async (t)
   timers.run();
   t.same([due, delayed.size, timers.nextInMs], [[1000, 500], 0, Infinity]);
 });
+
+t.test('many messages are checked and become due in several turns, and none is left out', async (t) => {
+  let now = 0;
+  const timers = new Timers(() => now);
+  const due = new Set<number>();
+  const onDue = (position: number): void => void due.add(position);
+  const delayed = new DelayedMessages({ now: () => now, timers, onDue, isWaiting: () => true });
+  for (let position = 1; position <= 10_000; position++) delayed.add(position, 100);
+  now = 1;
+  timers.run();
+  delayed.add(1, 200);
+  for (now = 2; now <= 100; now++) timers.run();
+  t.equal(due.size, 2500);
+  for (; now < 200; now++) timers.run();
+  t.equal(due.size, 10_000);
+  due.clear();
+  timers.run();
+  t.same([...due], [1], 'a message that was delayed again during the check is due at its new time');
+});
