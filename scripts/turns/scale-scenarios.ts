@@ -20,9 +20,14 @@ async function withBystander({ master }: Stage, event: () => Promise<unknown>): 
   await once(worker, 'message');
   return async () => {
     worker.postMessage('start');
-    await event().finally(() => worker.postMessage('stop'));
-    const [longestMs] = (await once(worker, 'message')) as [number];
-    return `others wait up to ${longestMs.toFixed(0)} ms`;
+    try {
+      await event();
+      worker.postMessage('stop');
+      const [longestMs] = (await once(worker, 'message')) as [number];
+      return `others wait up to ${longestMs.toFixed(0)} ms`;
+    } finally {
+      await worker.terminate();
+    }
   };
 }
 
@@ -125,6 +130,8 @@ const leave: TurnScenario = {
 const tls: TurnScenario = {
   name: 'tls',
   what: '1,600 TLS clients connect together',
+  // All clients share one thread, which needs more time for their handshakes than the node.
+  config: { limits: { connectMs: '300s' } },
   prepare: async (stage) => {
     const { cluster, amount } = stage;
     const { cert, key, ca } = await (await Authority.create('clients')).certify(cluster.directory, 'host');
