@@ -13,7 +13,7 @@ export class RequestRouter implements MemberQuestions {
   constructor(questions: MemberQuestions) {
     this.#questions = questions;
     this.askLeader = (question) => questions.askLeader(question);
-    this.ask = (member, question) => questions.ask(member, question);
+    this.ask = (member, question, timeoutMs) => questions.ask(member, question, timeoutMs);
     this.#questions.onQuestion((question, asLeader) => this.#answer(question, asLeader));
   }
 

@@ -86,9 +86,10 @@ export class MultiQueueSubscription {
     return undefined;
   }
 
-  /** The consumers, those with a message at the client first. A consumer may occur more than once. */
-  *holdersFirst(): Generator<QueueSubscription, void> {
-    for (const { consumer } of this.#delivered.values()) yield consumer;
-    yield* this.consumers.values();
+  /** The consumers with a message at the client. */
+  holders(): readonly QueueSubscription[] {
+    const holders = new Set<QueueSubscription>();
+    for (const { consumer } of this.#delivered.values()) holders.add(consumer);
+    return [...holders].filter((consumer) => this.consumers.get(consumer.destination) === consumer);
   }
 }

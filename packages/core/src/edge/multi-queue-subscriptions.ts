@@ -78,7 +78,7 @@ export class MultiQueueSubscriptions {
 
   /**
    * Ends the subscription and returns its client's messages. `lost`: the message held longest counts a delivery.
-   * `token`: the request that the master's answer about the last consumer completes.
+   * `token`: the request that the master's answer about one of the consumers completes.
    */
   end(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): void {
     const state = this.#state();
@@ -237,10 +237,14 @@ export class MultiQueueSubscriptions {
     token: number | null,
   ): Steps {
     const { consumers } = subscription;
-    for (const consumer of subscription.holdersFirst()) {
-      const isEnded = consumers.get(consumer.destination) !== consumer;
-      if (!isEnded && consumers.size === 1) consumer.token = token;
-      yield isEnded ? 1 : this.#endConsumer(subscription, consumer, consumer === lost ? 'lost' : 'clean');
+    const holders = subscription.holders();
+    // The answer waits for the messages that this consumer returns, which are the last.
+    const answering = holders.findLast(({ unacknowledged }) => unacknowledged.length > 0);
+    for (const part of [holders, consumers.values()]) {
+      for (const consumer of part) {
+        if (answering === undefined ? consumers.size === 1 : consumer === answering) consumer.token = token;
+        yield this.#endConsumer(subscription, consumer, consumer === lost ? 'lost' : 'clean');
+      }
     }
   }
 

@@ -36,6 +36,8 @@ export interface SubscriptionOptions {
   readonly retroactive: boolean;
   /** Topics: name of the durable subscription, unique in the logical broker; null: the subscription is not durable. */
   readonly durableName: string | null;
+  /** Topics: older messages are dropped if more than this number wait behind the window. Absent: no such limit. */
+  readonly pendingMessagesMax?: number;
   /**
    * Declares the queue. For an exclusive queue, the session must have sent `own` before. Absent: the queue is not
    * declared.
@@ -73,6 +75,8 @@ export type Request =
       /** A canonical destination name: `/queue/N`, `/topic/N`, or a temporary one. */
       readonly destination: string;
       readonly message: NewMessage;
+      /** The client has not asked for a receipt. */
+      readonly canWait?: boolean;
     }
   | {
       readonly type: 'subscribe';

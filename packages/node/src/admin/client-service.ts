@@ -93,6 +93,8 @@ interface RowTypes {
 const rowCost = 8;
 const allRows: ListQuery = { limit: 2000, after: null, search: '', sort: '', descending: false, readsAll: true };
 const unpagedRowsMax = 10_000;
+/** A busy node with a long list needs many turns for an answer. */
+const answerMs = 5000;
 
 const clientRowKinds: { readonly [What in ListKind]: RowDescription<RowTypes[What]> } = {
   connections: { keyOf: ({ id }) => id, textsOf: ({ id, client, user }) => [id, client, user] },
@@ -179,7 +181,7 @@ export class ClientService {
   async #askAll<Item>(question: ClientQuestion): Promise<NodeAnswers<Item>> {
     const [own, { items, missing }] = await Promise.all([
       this.#answer(question),
-      askNodes<Item>(this.#ports, { clients: question }),
+      askNodes<Item>(this.#ports, { clients: question }, answerMs),
     ]);
     return { items: [...(own as readonly Item[]), ...items], missing };
   }
@@ -192,7 +194,7 @@ export class ClientService {
       const question: ClientQuestion = { list, wish: { ...allRows, search, after } };
       const answer: unknown = await (from === node
         ? this.#answer(question)
-        : questions.ask(from, { clients: question }));
+        : questions.ask(from, { clients: question }, answerMs));
       const page: Page<object> | undefined = Array.isArray(answer)
         ? (answer[0] as Page<object> | undefined)
         : undefined;

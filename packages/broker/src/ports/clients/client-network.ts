@@ -137,7 +137,8 @@ class ClientListener {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
-      server.listen({ host: address.host, port: address.port, backlog: BACKLOG }, () => {
+      // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
+      server.listen({ host: address.host, port: address.port, backlog: BACKLOG, exclusive: true }, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
         server.on('error', () => {});
@@ -179,10 +180,13 @@ class ClientListener {
 
   #awaitClient(key: string, handshake: Handshake): void {
     const { handshakeMs, onRefused, slots } = this.#options;
-    handshake.timer = setTimeout(() => {
-      onRefused(handshake.remote, `no handshake within ${handshakeMs} ms`);
-      handshake.socket.destroy();
-    }, Math.min(handshakeMs, LONGEST_DELAY_MS));
+    handshake.timer = setTimeout(
+      () => {
+        onRefused(handshake.remote, `no handshake within ${handshakeMs} ms`);
+        handshake.socket.destroy();
+      },
+      Math.min(handshakeMs, LONGEST_DELAY_MS),
+    );
     this.#handshakes.set(key, handshake);
     const areSlotsShort = slots === undefined || slots.max - slots.open < HANDSHAKES_MAX;
     if (this.#handshakes.size <= HANDSHAKES_MAX || !areSlotsShort) return;

@@ -34,6 +34,9 @@ export const commandType = {
   publishedToAll: 40,
   /** A topic message that each node delivers to its subscribers. It changes no state. Needs feature level 3. */
   relayed: 41,
+  /** From feature level 3: see `PendingCopies`. */
+  enableCopies: 45,
+  copy: 46,
 } as const;
 
 /** Types that a `streamed` command may contain. */
