@@ -179,10 +179,10 @@ export class ProcessCluster {
   }
 
   /** Starts a node that is down, and appends its output to `<data>.log`. Flags in `more` override the node's. */
-  revive(node: ProcessNode, more: readonly string[] = []): void {
+  revive(node: ProcessNode, more: readonly string[] = [], hasConfiguredPorts: boolean = this.ca !== undefined): void {
     if (node.process !== null) throw new Error(`node ${node.id} is running`);
     const args = ['start', '--data', node.data, '--node', node.id, '--broker', 'test'];
-    if (this.ca === undefined) {
+    if (!hasConfiguredPorts) {
       args.push('--stomp', `127.0.0.1:${node.stompPort}`, '--ws', `127.0.0.1:${node.wsPort}`);
       args.push('--admin', `127.0.0.1:${node.adminPort}`);
     }

@@ -19,10 +19,11 @@ export interface AskingNode {
 export async function askNodes<Item>(
   { node, questions, members }: AskingNode,
   question: object,
+  timeoutMs?: number,
 ): Promise<NodeAnswers<Item>> {
   const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
   const answers = await Promise.all(
-    others.map(async ({ id, alive }) => ({ id, items: alive ? await questions.ask(id, question) : null })),
+    others.map(async ({ id, alive }) => ({ id, items: alive ? await questions.ask(id, question, timeoutMs) : null })),
   );
   return {
     items: answers.flatMap(({ items }) => (Array.isArray(items) ? (items as readonly Item[]) : [])),

@@ -1,5 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Message } from '../model/effects.ts';
+import { memoryBytesOf } from '../state/costs.ts';
 import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
@@ -53,7 +54,7 @@ export class PendingPublications {
     const publication = { number, stored, destination, timestampMs, message, from, sender, request, after };
     this.#waiting.push(publication);
     request.session.lastPublished = number;
-    this.#bytes += messageBytes(message);
+    this.#bytes += memoryBytesOf(message);
     return publication;
   }
 
@@ -74,7 +75,7 @@ export class PendingPublications {
     const first = this.#waiting.peek();
     if (first === undefined || first.number > number) return null;
     this.#waiting.shift();
-    this.#bytes -= messageBytes(first.message);
+    this.#bytes -= memoryBytesOf(first.message);
     return first;
   }
 
@@ -93,8 +94,4 @@ export class PendingPublications {
     this.#lastNumber = this.#awaited = this.#reported = 0;
     this.#bytes = 0;
   }
-}
-
-function messageBytes({ headerBlock, body }: Message): number {
-  return headerBlock.length + body.length;
 }
