@@ -63,6 +63,6 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       { file: 'core/build/src/master/topic-distribution.js', from: 'featureLevel() >= 3', to: 'featureLevel() < 0' },
     ],
     nemeses: ['partition', 'isolate', 'transfer'],
-    breaks: 'lost',
+    breaks: 'missed',
   },
 };

@@ -33,16 +33,16 @@ const processed = (id: string, consumer = 'c'): readonly Step[] => [
   settled(id, consumer),
 ];
 
-t.test('a confirmed topic message is lost if it misses a subscription that was open before it', (t) => {
+t.test('a confirmed topic message must reach a subscription that was open before it', (t) => {
   const subscribed: Step = { type: 'subscribed', consumer: 's', channel: 'topic' };
   const published = (id: string): Step[] => [sent(id, { channel: 'topic', mayBeLost: true }), confirmed(id)];
   const received = (message: string): Step => ({ type: 'received', message, consumer: 's' });
   const ended: Step = { type: 'disconnected', consumer: 's', node: 'a' };
   const history = [...published('t-0'), subscribed, ...published('t-1'), ...published('t-2')];
-  t.same(verdictOf(...history, received('t-1'), received('t-2')).lost, []);
-  t.same(verdictOf(...history, received('t-1')).lost, ['t-2 at s']);
-  t.same(verdictOf(...history, received('t-1'), ended).lost, []);
-  t.same(verdictOf(...history, received('t-2'), ended).lost, ['t-1 at s']);
+  t.same(verdictOf(...history, received('t-1'), received('t-2')).missed, []);
+  t.same(verdictOf(...history, received('t-1')).missed, ['t-2 at s']);
+  t.same(verdictOf(...history, received('t-1'), ended).missed, []);
+  t.same(verdictOf(...history, received('t-2'), ended).missed, ['t-1 at s']);
   t.end();
 });
 

@@ -15,6 +15,8 @@ import { findHalfTransactions } from './transaction-rules.ts';
 /** What the broker broke, in words. All lists are empty if it kept its promises. */
 export interface Verdict {
   readonly lost: readonly string[];
+  /** Topic messages that a plain subscription lacks. */
+  readonly missed: readonly string[];
   readonly phantoms: readonly string[];
   readonly doubled: readonly string[];
   readonly unmarkedRepeats: readonly string[];
@@ -31,7 +33,8 @@ export interface Verdict {
 export function judge(history: readonly ChaosEvent[]): Verdict {
   const records = recordsOf(history);
   return {
-    lost: [...findLost(records), ...findMissed(records)],
+    lost: findLost(records),
+    missed: findMissed(records),
     phantoms: findPhantoms(records),
     doubled: findDoubled(records),
     unmarkedRepeats: findUnmarked(records),

@@ -30,6 +30,6 @@ t.test('a results file keeps complete runs, and ignores an incomplete last line'
     'x: 2 runs, 2 with violations',
     '  SENDs 2, receipts 2, deliveries 0, transactions 0',
     '  faults: kill 2',
-    '  violations: lost 2, phantoms 0, doubled 0, unmarkedRepeats 0, reordered 0, halfTransactions 0, sharedGroups 0, expired 0, refused 0, unavailable 0',
+    '  violations: lost 2, missed 0, phantoms 0, doubled 0, unmarkedRepeats 0, reordered 0, halfTransactions 0, sharedGroups 0, expired 0, refused 0, unavailable 0',
   ]);
 });

@@ -124,7 +124,7 @@ export async function startRabbitMq(): Promise<System> {
     // The receipt of an ACK says that the broker has read it. A fault can still bring the message back, marked as
     // redelivered: https://www.rabbitmq.com/docs/3.13/semantics#tx
     // It has no atomic transactions and no message groups.
-    exemptRules: new Set([...exemptRules, 'doubled', 'halfTransactions', 'sharedGroups'] as const),
+    exemptRules: new Set([...exemptRules, 'missed', 'doubled', 'halfTransactions', 'sharedGroups'] as const),
     nodes: running.nodes(names),
     places: plans.map(({ node, port }) => ({ node, port })),
     stop,

@@ -69,6 +69,12 @@ export class PendingPublications {
     return isNew;
   }
 
+  /** Returns all waiting publications for a master that knows nothing of them. */
+  takeForResend(): readonly PendingPublication[] {
+    this.#reported = 0;
+    return Array.from({ length: this.#waiting.size }, (_, i) => this.#waiting.at(i)!);
+  }
+
   /** Removes and returns the oldest publication up to that number. */
   take(number: number): PendingPublication | null {
     const first = this.#waiting.peek();
@@ -81,10 +87,6 @@ export class PendingPublications {
   /** Returns the waiting publication with that number. */
   find(number: number): PendingPublication | undefined {
     return this.#waiting.at(number - (this.#lastNumber - this.#waiting.size) - 1);
-  }
-
-  *[Symbol.iterator](): Iterator<PendingPublication> {
-    for (let i = 0; i < this.#waiting.size; i++) yield this.#waiting.at(i)!;
   }
 
   /** Starts a new epoch. */

@@ -195,7 +195,7 @@ export class ProposalStream {
    */
   resendFrom(from: number): void {
     this.#arena.preventReuse();
-    const publications = [...this.publications];
+    const publications = this.publications.takeForResend();
     let published = 0;
     const publishBefore = (number: number): void => {
       for (; published < publications.length && publications[published]!.after < number; published++)

@@ -96,7 +96,7 @@ export class NodeMessageHandler {
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
       case 'hurry':
-        this.#parts.distribution.hurry();
+        this.#parts.topicBacklogs.receiver.hurry(attachedNode);
         return 'accepted';
       case 'sync':
         connection.send({ type: 'synced', number: message.number, applied: this.#parts.state.applied });

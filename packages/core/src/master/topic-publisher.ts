@@ -24,7 +24,9 @@ export class TopicPublisher {
   /** Numbers of the last received message and of the last one that is complete. */
   lastReceived = 0;
   #completed = 0;
-  /** The node has yet to be told the latter number. */
+  /** A client waits for the messages up to this number. */
+  awaited = 0;
+  /** The node has yet to be told the last complete number. */
   #hasNews = false;
   /** In order. */
   readonly waiting: Fifo<WaitingPublication> = new Fifo();

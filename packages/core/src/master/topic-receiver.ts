@@ -82,6 +82,12 @@ export class TopicReceiver {
     else this.#add(attachedNode, number, null);
   }
 
+  /** A client of the node waits for the messages received so far. */
+  hurry({ publisher }: AttachedNode): void {
+    publisher.awaited = publisher.lastReceived;
+    this.#parts.distribution.hurry();
+  }
+
   /**
    * Ends a turn: processes waiting messages, since more may have been applied or confirmed, and the log may accept
    * more. `mayForward`: a majority has answered recently.
@@ -132,6 +138,7 @@ export class TopicReceiver {
       if (decided === null) return;
       // A duplicate waits for its original, which may be any earlier message.
       publication.completeWith = this.#parts.distribution.last;
+      if (publication.number <= publisher.awaited) this.#parts.distribution.hurry();
       if (typeof decided === 'number') publication.position = decided;
       else publication.message = null;
       if (typeof decided !== 'object') continue;

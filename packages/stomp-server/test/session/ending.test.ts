@@ -5,8 +5,12 @@ t.test('the receipt of DISCONNECT is sent after the replies to all earlier reque
   const bench = SessionBench.connected('1.2').client('SEND', { destination: '/queue/a', receipt: 'r1' });
   bench.client('SEND', { destination: '/queue/a' }).client('DISCONNECT', { receipt: 'bye' });
   bench.client('SEND', { destination: '/queue/late' });
-  const requests = bench.requests();
-  t.equal(requests.length, 2, 'frames after DISCONNECT are ignored, and the session waits for the replies');
+  const types = bench.requests().map(({ type }) => type);
+  t.same(
+    types,
+    ['send', 'send', 'hurry'],
+    'frames after DISCONNECT are ignored, and the session waits for the replies',
+  );
   const reply = (token: number): void =>
     bench.session.handleEffect({ type: 'reply', session: bench.id, token, refusal: null });
   reply(1);

@@ -211,6 +211,8 @@ t.test('a receipt that waits for an earlier ACK makes the broker write that ACK 
   };
   t.same(held().client('DISCONNECT', { receipt: 'r' }).asked(), ['settle 1 ack 3', 'hurry']);
   t.same(held().client('ACK', { id: '3', receipt: 'r' }).asked(), ['settle 1 ack 3', 'hurry']);
-  const sending = held().client('SEND', { destination: '/queue/b' }).client('DISCONNECT', { receipt: 'r' });
-  t.equal(sending.requests().length, 2, 'a later SEND makes this unnecessary');
+  const sending = held()
+    .client('SEND', { destination: '/queue/b', receipt: 's' })
+    .client('DISCONNECT', { receipt: 'r' });
+  t.equal(sending.requests().length, 2, 'a later SEND with a receipt makes this unnecessary');
 });
