@@ -67,28 +67,12 @@ export function createMastershipParts(
   rules: StreamRules,
   { proposer: log, now, timers, gap, expired }: MastershipPorts,
 ): MastershipParts {
-  const { node, advisoryOf, policyOf, records, duplicateAgeMs } = options;
+  const { node, policyOf, records, duplicateAgeMs } = options;
   const proposer = new ProposalPosition(log, state.applied);
   const starts = new MastershipStarts(proposer, options);
-  const byNode = new Map<string, EdgeConnection>();
-  const connections = (): Iterable<EdgeConnection> => byNode.values();
-  const connectionOf = (name: string): EdgeConnection => {
-    let connection = byNode.get(name);
-    if (connection === undefined) byNode.set(name, (connection = new EdgeConnection(name)));
-    return connection;
-  };
+  const toNodes = createNodeOutput(state, options, starts, { proposer, now, timers });
+  const { byNode, connections, connectionOf, topicDispatcher, distribution, advisories } = toNodes;
   const canDispatch = (queue: string): boolean => attachments.canDispatch(queue);
-  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
-  const distribution = new TopicDistribution({
-    state,
-    options,
-    proposer,
-    timers,
-    topicDispatcher,
-    connections: byNode,
-  });
-  const epoch = (): number => starts.startPosition ?? 0;
-  const advisories = new Advisories({ node, advisoryOf, topics: topicDispatcher, now, connections, epoch });
   const dispatchLimits = {
     canDispatch,
     acceptsLateSettlement: (heldByAnother: boolean) => rules.acceptsLateSettlement(heldByAnother),
@@ -140,4 +124,33 @@ export function createMastershipParts(
         now: () => timekeeping.steadyMs,
       }),
   };
+}
+
+/** Creates the connections to the nodes, and the parts that send topic messages and advisories through them. */
+function createNodeOutput(
+  state: ReplicatedState,
+  options: BrokerOptions,
+  starts: MastershipStarts,
+  { proposer, now, timers }: Pick<MastershipPorts, 'now' | 'timers'> & { readonly proposer: ProposalPosition },
+) {
+  const { node, advisoryOf } = options;
+  const byNode = new Map<string, EdgeConnection>();
+  const connections = (): Iterable<EdgeConnection> => byNode.values();
+  const connectionOf = (name: string): EdgeConnection => {
+    let connection = byNode.get(name);
+    if (connection === undefined) byNode.set(name, (connection = new EdgeConnection(name)));
+    return connection;
+  };
+  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
+  const distribution = new TopicDistribution({
+    state,
+    options,
+    proposer,
+    timers,
+    topicDispatcher,
+    connections: byNode,
+  });
+  const epoch = (): number => starts.startPosition ?? 0;
+  const advisories = new Advisories({ node, advisoryOf, topics: topicDispatcher, now, connections, epoch });
+  return { byNode, connections, connectionOf, topicDispatcher, distribution, advisories };
 }

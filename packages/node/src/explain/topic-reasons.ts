@@ -60,8 +60,10 @@ export function topicReasons(
   return [{ code: 'moving', text, subscribers: subscribers.length }];
 }
 
-function behindReason(subscriber: Subscriber, backlogBytesMax: number, whenSlow: WhenSlow): Reason {
+function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: WhenSlow): Reason {
   const { node, session, client, waitingMessages, waitingBytes, unsettled, unsentBytes, droppedMessages } = subscriber;
+  // Under this policy, only a subscriber with `activemq.maximumPendingMessageLimit` loses messages.
+  const whenSlow = policy === 'disconnect' && droppedMessages > 0 ? 'drop-oldest' : policy;
   const subscriberText = formatClient(subscriber);
   const backlog = { waitingMessages, waitingBytes, droppedMessages, unsettled, unsentBytes };
   const facts = { node, session, client, ...backlog, backlogBytesMax, whenSlow };
