@@ -307,7 +307,7 @@ t.test('a duplicate replaces a committed message whose node has failed before it
   cluster.silence('b');
   cluster.nodes.a.broker.master.handleNodeDetached('b');
   cluster.run();
-  for (const _ of [1, 2]) t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), 'RECEIPT');
+  for (let i = 0; i < 2; i++) t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), 'RECEIPT');
   t.equal(cluster.received('a'), '1');
 });
 
