@@ -4,7 +4,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from 'node:tls';
 import type { Server as TlsServer } from 'node:tls';
 
-import { HostLookups } from '@lockstep/client/connection';
+import { HostLookups, nameCertificateDates } from '@lockstep/client/connection';
 import type { ResolvedHost } from '@lockstep/client/connection';
 import { formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, Listener, ListenTls, MutualTls, Network } from '@lockstep/kernel';
@@ -56,6 +56,7 @@ export function openConnection(
   return withNetworkErrors(operation, (resolve, reject) => {
     const socket = open();
     const isTls = socket instanceof TLSSocket;
+    if (isTls) nameCertificateDates(socket);
     const timer = setTimeout(() => {
       socket.destroy();
       reject(new NetworkError('timeout', `${operation}: no answer within ${timeoutMs} ms`));

@@ -95,7 +95,7 @@ t.test('a server with an untrusted or expired certificate is refused', async (t)
       await makeCertificate(theirs, { name: 'a', trusts: ours }),
       /authority that this node does not trust/,
     ],
-    ['expired', await makeCertificate(ours, { name: 'a', expired: true }), /expired/],
+    ['expired', await makeCertificate(ours, { name: 'a', expired: true }), /expired on \d{4}-/],
   ];
   for (const [name, tls, message] of cases) {
     const { address } = await listening(t, tls);
@@ -110,7 +110,7 @@ t.test('a client with an untrusted or expired certificate is refused', async (t)
       await makeCertificate(theirs, { name: 'b', trusts: ours }),
       /authority that this node does not trust/,
     ],
-    ['expired', await makeCertificate(ours, { name: 'b', expired: true }), /expired/],
+    ['expired', await makeCertificate(ours, { name: 'b', expired: true }), /expired on \d{4}-/],
   ];
   for (const [name, tls, message] of cases) {
     const { address, untrusted } = await listening(t, a);
