@@ -41,7 +41,7 @@ export const mutants: readonly { readonly name: string; readonly rules: StreamRu
   },
   {
     name: 'a node keeps the messages that it reports after its lease has expired',
-    from: 200,
+    from: 850,
     rules: broken({ acceptsHeld: () => true }),
   },
   {
@@ -51,7 +51,7 @@ export const mutants: readonly { readonly name: string; readonly rules: StreamRu
   },
   {
     name: 'a late ACK settles a message that another consumer has',
-    from: 210,
+    from: 120,
     rules: broken({ acceptsLateSettlement: () => true }),
   },
   {
