@@ -75,9 +75,12 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   broken('a forwarded topic message overtakes those in the log', 'plain subscribers', [
     { file: distribution, from: 'applied: this.#barrier', to: 'applied: 0' },
   ]),
-  broken('a snapshot skips topic messages without an ERROR', 'plain subscribers', [
-    { file: 'core/build/src/edge/edge.js', from: "this.closeTopicSubscribers('this node was too", to: "void ('" },
-  ]),
+  broken(
+    'a snapshot skips topic messages without an ERROR',
+    'plain subscribers',
+    [{ file: 'core/build/src/edge/edge.js', from: "this.closeTopicSubscribers('this node was too", to: "void ('" }],
+    ['isolate'],
+  ),
   broken('messages in memory are sent again to the next master', 'messages in memory', [
     { file: stream, from: 'if (isTopic(destination))', to: 'if (number > 0)' },
   ]),
