@@ -205,8 +205,6 @@ export class Membership {
     if (this.#parting.size > 0) this.#part();
     if (raft === null) return;
     this.#isCommitted = raft.configurationCommitted;
-    // No member has a newer configuration than the leader. The hints of members that are behind name removed nodes.
-    if (raft.role === 'leader') this.#dropHintsOfNonMembers();
     this.#judgeRemoval(raft);
   }
 
@@ -247,12 +245,6 @@ export class Membership {
     for (const { id, address } of members) if (address !== null) peers.set(id, address);
     peers.delete(this.#options.node);
     return peers;
-  }
-
-  #dropHintsOfNonMembers(): void {
-    const { size } = this.#hinted;
-    for (const id of this.#hinted.keys()) if (!this.members.some((member) => member.id === id)) this.#hinted.delete(id);
-    if (this.#hinted.size < size) this.#update();
   }
 
   #part(): void {

@@ -37,17 +37,6 @@ for (const afterMs of [0, 700, 2000, 4500, 8000]) {
   });
 }
 
-t.test('a member that has missed a removal does not bring the removed one back', async (t) => {
-  const [cluster, leader, gone, behind] = await found('behind', ['a', 'b', 'c', 'd', 'e']);
-  for (const name of [gone!, behind!]) cluster.kill(name);
-  await remove(cluster, leader, gone!);
-  await cluster.pass(8000);
-  cluster.start(behind!);
-  await cluster.pass(8000);
-  const returned = cluster.start(gone!);
-  t.ok(await cluster.until(() => returned.log?.status.removed === true, 2500));
-});
-
 for (const fault of ['killed', 'without power', 'suspended'] as const) {
   t.test(`the view of the members does not call a member alive that was just ${fault}`, async (t) => {
     const [cluster, leader, dead, other] = await found(fault, ['a', 'b', 'c']);
