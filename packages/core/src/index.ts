@@ -71,6 +71,7 @@ export {
   hasInnerMultiLevelWildcard,
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
+export { DestinationIndex } from './model/destinations/destination-index.ts';
 export { isVirtualTopicQueue, virtualTopicOf } from './edge/bound-queue.ts';
 export {
   endsWithConsumers,
@@ -111,7 +112,7 @@ export type {
   DeadLetterCounts,
   QueueDetails,
   QueueStatus,
-  QueueUsage,
+  QueueCounters,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

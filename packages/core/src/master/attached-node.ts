@@ -1,3 +1,4 @@
+import type { Steps } from '@lockstep/kernel';
 import type { DispatchConsumer, ConsumerNode } from './dispatch/dispatch-consumer.ts';
 import { isInMemory } from '../state/queue-position.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
@@ -15,7 +16,7 @@ export class AttachedNode implements ConsumerNode {
   readonly epoch: number;
   isAttached = false;
   /** The progress while a node attaches with more consumers than one turn can resume. */
-  attachProgress: { readonly consumers: readonly AttachedConsumer[]; resumed: number } | null = null;
+  attachProgress: { readonly consumers: readonly AttachedConsumer[]; readonly steps: Steps } | null = null;
   /** Number of the last command that was proposed; it is complete or in flight. */
   number: number;
   /** Refused sessions, including refusals that are in flight. */
