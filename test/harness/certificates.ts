@@ -5,6 +5,9 @@ import { generate } from 'selfsigned';
 
 type AlternativeName = { readonly type: 2 | 6; readonly value: string } | { readonly type: 7; readonly ip: string };
 
+/** Certificates stay valid when a test sets a clock back. */
+const yesterday = (): Date => new Date(Date.now() - 24 * 3_600_000);
+
 /** A certification authority for one test. */
 export class Authority {
   readonly #key: string;
@@ -19,6 +22,7 @@ export class Authority {
     const made = await generate([{ name: 'commonName', value: name }], {
       keyType: 'ec',
       algorithm: 'sha256',
+      notBeforeDate: yesterday(),
       extensions: [
         { name: 'basicConstraints', cA: true, critical: true },
         { name: 'keyUsage', keyCertSign: true, critical: true },
@@ -47,6 +51,7 @@ export class Authority {
     const made = await generate([{ name: 'commonName', value: name }], {
       keyType: 'ec',
       algorithm: 'sha256',
+      notBeforeDate: yesterday(),
       ca: { key: this.#key, cert: this.cert },
       extensions: [
         { name: 'basicConstraints', cA: false },

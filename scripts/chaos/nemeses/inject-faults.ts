@@ -10,7 +10,7 @@ import type { Nemesis } from './nemesis.ts';
 /** Faults that end no process, so that another fault can occur at the same time. */
 const lastingFaults: ReadonlySet<string> = new Set(['partition', 'isolate', 'slow', 'disk', 'clock']);
 /** The permitted reasons for the end of a node: too little disk space, file descriptors or memory. */
-const exhaustedResource = /EFBIG|EMFILE|out of memory/;
+const exhaustedResource = /EFBIG|disk or quota is full|EMFILE|out of memory/;
 
 export interface FaultPlan<S extends System> {
   readonly seconds: number;
@@ -33,6 +33,8 @@ export async function injectFaults<S extends System>(system: S, plan: FaultPlan<
   const endMs = monotonicMs() + seconds * 1000;
   for (let turn = 0; monotonicMs() < endMs; turn++) {
     await pause(500 + random.below(2500));
+    // A node may end some time after its fault. The next one would then leave no majority.
+    await reviveEnded(system, history);
     const kinds = draw(random.chance(0.5));
     await Promise.all(kinds.map(async (kind) => inject(kind, turn)));
     await reviveEnded(system, history);
