@@ -153,6 +153,7 @@ export class MasterAttachment {
     const { state, outbox, stream, consumers: subscriptions, sessions, topics, multiQueue, ...requests } = this.#parts;
     this.#phase = 'attaching';
     sessions.proposeSettlements();
+    multiQueue.dropIdleBeforeAttachment();
     const consumers = subscriptions.listForAttachment(state, (consumer) => this.#answerLater(consumer));
     for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
     this.#answeredByAttachment.push(...requests.topicRequests.takeAll());

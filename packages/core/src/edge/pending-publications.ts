@@ -1,5 +1,6 @@
 import { Fifo } from '../model/fifo.ts';
 import type { Message } from '../model/effects.ts';
+import { memoryBytesOf } from '../state/costs.ts';
 import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
@@ -53,7 +54,7 @@ export class PendingPublications {
     const publication = { number, stored, destination, timestampMs, message, from, sender, request, after };
     this.#waiting.push(publication);
     request.session.lastPublished = number;
-    this.#bytes += messageBytes(message);
+    this.#bytes += memoryBytesOf(message);
     return publication;
   }
 
@@ -69,12 +70,18 @@ export class PendingPublications {
     return isNew;
   }
 
+  /** Returns all waiting publications for a master that knows nothing of them. */
+  takeForResend(): readonly PendingPublication[] {
+    this.#reported = 0;
+    return Array.from({ length: this.#waiting.size }, (_, i) => this.#waiting.at(i)!);
+  }
+
   /** Removes and returns the oldest publication up to that number. */
   take(number: number): PendingPublication | null {
     const first = this.#waiting.peek();
     if (first === undefined || first.number > number) return null;
     this.#waiting.shift();
-    this.#bytes -= messageBytes(first.message);
+    this.#bytes -= memoryBytesOf(first.message);
     return first;
   }
 
@@ -83,18 +90,10 @@ export class PendingPublications {
     return this.#waiting.at(number - (this.#lastNumber - this.#waiting.size) - 1);
   }
 
-  *[Symbol.iterator](): Iterator<PendingPublication> {
-    for (let i = 0; i < this.#waiting.size; i++) yield this.#waiting.at(i)!;
-  }
-
   /** Starts a new epoch. */
   clear(): void {
     this.#waiting = new Fifo();
     this.#lastNumber = this.#awaited = this.#reported = 0;
     this.#bytes = 0;
   }
-}
-
-function messageBytes({ headerBlock, body }: Message): number {
-  return headerBlock.length + body.length;
 }

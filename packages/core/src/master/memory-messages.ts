@@ -7,7 +7,7 @@ import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { Message } from '../model/effects.ts';
 import type { MessageOrigin } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
-import { recordOverheadBytes } from '../state/costs.ts';
+import { memoryOverheadBytes } from '../state/costs.ts';
 import { traitsOf } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
 import { memoryPosition, sequenceMax } from '../state/queue-position.ts';
@@ -47,6 +47,8 @@ export class MemoryMessages {
   readonly #ports: MemoryMessagesPorts;
   readonly #log: ProposalPosition;
   readonly #messages = new Map<number, MemoryMessage>();
+  /** Queues with at least one of these messages. */
+  readonly queues: Set<Queue> = new Set();
   /** Place of the last message: the log position that it follows, and its sequence number there. */
   #precedingPosition = 0;
   #sequence = 0;
@@ -67,7 +69,8 @@ export class MemoryMessages {
   }
 
   get totals(): MessageTotals {
-    return { messages: this.#messages.size, bytes: this.#bytes };
+    const messages = this.#messages.size;
+    return { messages, bytes: this.#bytes - messages * memoryOverheadBytes };
   }
 
   /** Returns the message at that position; undefined: it is settled. */
@@ -91,11 +94,12 @@ export class MemoryMessages {
     const position = this.#nextPosition();
     const size = messageSize(message);
     this.#messages.set(position, message);
-    this.#bytes += size + recordOverheadBytes;
+    this.#bytes += size + memoryOverheadBytes;
     const priority = attributes?.priority ?? defaultPriority;
     const traits = traitsOf(attributes, message.timestampMs);
     const queue = this.#state.messages.queue(destination);
     queue.addInMemory(priority, position, size, traits);
+    this.queues.add(queue);
     if (deliveries > 0 && queue.list.find(position)) queue.list.setCount(deliveries);
     if (traits !== null && traits.expiresAtMs !== 0 && !this.#isSweepScheduled) this.#scheduleSweep();
   }
@@ -148,6 +152,7 @@ export class MemoryMessages {
     }
     for (const [name, of] of bytes) this.#state.queues.get(name)?.dropMemory(of);
     this.#messages.clear();
+    this.queues.clear();
     this.#bytes = 0;
   }
 
@@ -178,9 +183,10 @@ export class MemoryMessages {
   }
 
   #removeFound(queue: Queue, position: number): void {
-    this.#bytes -= queue.list.size + recordOverheadBytes;
+    this.#bytes -= queue.list.size + memoryOverheadBytes;
     this.#messages.delete(position);
     queue.removeFound();
+    if (queue.list.total === queue.list.length) this.queues.delete(queue);
   }
 
   /**

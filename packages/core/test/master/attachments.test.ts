@@ -46,11 +46,23 @@ t.test('a node with many consumers attaches in several turns before its queue is
   }
   t.equal(received[0]!.type, 'attached');
   t.equal(consumersOf(bench), count + 1);
+  turn(bench);
   t.equal(
     bench.mastership.dispatcher.countConsumers(queue).inFlight,
     2,
     'the first message stays with its consumer, and the second is dispatched',
   );
+});
+
+t.test('the consumers of a node whose lease has expired are removed in several turns', async (t) => {
+  const { bench, a } = createQueue();
+  for (const { consumer } of consumersFrom(2, [])) a.subscribe(consumer, queue, 1);
+  turn(bench);
+  bench.mastership.handleDetached('a');
+  bench.mastership.expireLease('a', true);
+  const counts = Array.from({ length: 6 }, () => (turn(bench), consumersOf(bench)));
+  t.ok(counts[0]! >= count - 2 * consumersPerTurn, counts.join(' '));
+  t.same([counts.at(-1), bench.mastership.dispatcher.countConsumers(queue).inFlight], [0, 0]);
 });
 
 t.test('a node that detaches before it is attached starts over', async (t) => {

@@ -7,12 +7,13 @@ import { NewerFormatError } from '@lockstep/raft-log';
 import { checkStoredFormats, surveyData } from '@lockstep/raft-log/offline';
 import type { ReadableDisk, Survey } from '@lockstep/raft-log/offline';
 
-import { dataLockHolder } from '../../ports/data-lock.ts';
+import { requireUnlocked } from '../../ports/data-lock.ts';
 import { NodeDisk } from '../../ports/node-disk.ts';
 import { ownerName, readDataOwner } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { fileErrorText } from '../file-errors.ts';
 import { programVersion } from '../program-files.ts';
+import { printError } from '../standard-output.ts';
 import { assessDamage } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
 import { loadOfflineState } from './offline-state.ts';
@@ -34,16 +35,13 @@ export function resolveDataDirectory(path: string): string {
   throw new CommandError(exitCodes.usage, 'the name of the data directory is empty: write `.` for this directory');
 }
 
-/** Returns the absolute path. @throws CommandError when the directory does not exist or is in use */
+/** Returns the absolute path. @throws CommandError when the directory does not exist; DataLockedError, UnreadableLockError */
 export async function requireStoppedNode(path: string): Promise<string> {
   const directory = resolveDataDirectory(path);
   const found = statSync(directory, { throwIfNoEntry: false });
   if (found === undefined) throw new CommandError(exitCodes.usage, `${directory}: the directory does not exist`);
   if (!found.isDirectory()) throw new CommandError(exitCodes.usage, `${directory} is not a directory`);
-  const holder = await dataLockHolder(directory);
-  if (holder !== null) {
-    throw new CommandError(exitCodes.usage, `${directory} is in use by process ${holder}: stop that node first`);
-  }
+  await requireUnlocked(directory, printError);
   return directory;
 }
 
@@ -61,8 +59,8 @@ export async function requireKnownFormats(directory: string): Promise<void> {
   }
 }
 
-/** Surveys all data, read-only. @throws CommandError */
-export async function surveyOfflineData(path: string, quiet: boolean): Promise<OfflineData> {
+/** Surveys all data, read-only. `fromEntry`: see `OfflineState.earlier`. @throws CommandError */
+export async function surveyOfflineData(path: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const directory = await requireStoppedNode(path);
   const disk: ReadableDisk = new NodeDisk(directory);
   try {
@@ -75,7 +73,7 @@ export async function surveyOfflineData(path: string, quiet: boolean): Promise<O
     const survey = await surveyData(disk, surveyBar.update);
     surveyBar.end();
     const replayBar = new ProgressBar('applying', quiet);
-    const state = await loadOfflineState(disk, survey, replayBar.update);
+    const state = await loadOfflineState(disk, survey, replayBar.update, fromEntry);
     replayBar.end();
     // A node that was started in the meantime would have changed the data.
     await requireStoppedNode(directory);

@@ -3,9 +3,11 @@ import { dirname, join } from 'node:path';
 
 import { lostCommand } from '@lockstep/core';
 import { DiskError } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 import {
   acceptMissingSegments,
   createMissingSegments,
+  historyPath,
   rewriteRecords,
   rewriteSegments,
   resetHardState,
@@ -100,7 +102,7 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
   const fail = (error: unknown): never => failRepair(error, directory);
   const lock = await lockDataDirectory(directory).catch(fail);
   try {
-    const disk = new NodeDisk(directory);
+    const disk = lock.protect(new NodeDisk(directory));
     const backupDirectory = join(directory, `before-repair-${new Date().toISOString().replace(/[:.]/g, '-')}`);
     let hasKept = false;
     const keep = async (path: string): Promise<void> => {
@@ -109,6 +111,8 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       // The new file replaces this name; the link preserves the old bytes.
       await link(join(directory, path), join(backupDirectory, path));
     };
+    // It describes the entries as they were before the repair.
+    await disk.remove(historyPath);
     let { survey, state } = found;
     const { replacements: known } = state;
     if (await createMissingSegments(disk, survey, (index) => known.get(index) ?? lostCommand)) {
@@ -125,7 +129,7 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
       await resetHardState(disk, survey);
     } else await acceptMissingSegments(disk);
-    await discardLostMessages(directory, survey, state);
+    await discardLostMessages(disk, survey, state);
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);
@@ -145,9 +149,9 @@ function failRepair(error: unknown, directory: string): never {
 }
 
 /** Removes messages whose records are missing from the state, through the log. */
-async function discardLostMessages(directory: string, { identity }: Survey, { bodiless }: OfflineState): Promise<void> {
+async function discardLostMessages(disk: Disk, { identity }: Survey, { bodiless }: OfflineState): Promise<void> {
   if (bodiless.length === 0 || identity === null) return;
-  const log = await SingleMemberLog.open(directory, identity);
+  const log = await SingleMemberLog.open(disk, identity);
   await log.discard(bodiless);
   await log.close();
 }

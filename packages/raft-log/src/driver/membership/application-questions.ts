@@ -19,8 +19,8 @@ export interface MemberQuestions {
   onQuestion(answer: AnswerQuestion): void;
   /** Asks the leader, which may be this member. Null: no leader has answered. */
   askLeader(question: unknown): Promise<{ readonly by: NodeId; readonly answer: unknown } | null>;
-  /** Asks another member, whether or not it leads. Null: it has not answered. */
-  ask(member: NodeId, question: unknown): Promise<unknown>;
+  /** Asks another member, whether or not it leads. Null: it has not answered in time, by default a second. */
+  ask(member: NodeId, question: unknown, timeoutMs?: number): Promise<unknown>;
 }
 
 /** A question as it is sent between members. */
@@ -65,8 +65,8 @@ export class ApplicationQuestions implements MemberQuestions {
     return answer === null ? null : { by: leader, answer };
   }
 
-  ask(member: NodeId, question: unknown): Promise<unknown> {
-    return this.#ask(member, { type: 'own', question, leader: false }, memberMs);
+  ask(member: NodeId, question: unknown, timeoutMs: number = memberMs): Promise<unknown> {
+    return this.#ask(member, { type: 'own', question, leader: false }, timeoutMs);
   }
 
   /**
