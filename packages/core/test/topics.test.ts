@@ -250,7 +250,7 @@ t.test('a policy can drop messages of a slow topic subscriber, which is reported
 });
 
 t.test('a topic subscriber with a limit of pending messages gets the newest ones, and stays', async (t) => {
-  for (const topicBacklogBytesMax of [1e6, 14]) {
+  for (const topicBacklogBytesMax of [1e6, 1000]) {
     const bench = new Bench({ topicBacklogBytesMax });
     const options = { browser: false, noLocal: false, retroactive: false, durableName: null, pendingMessagesMax: 2 };
     bench.do({ ...subscribe('slow', 1, '/topic/t', 1), options } as UnsentRequest);

@@ -10,8 +10,8 @@ export interface PausedReadersPorts {
 export class PausedReaders {
   readonly #ports: PausedReadersPorts;
   readonly #waitingForAccepting = new Set<SessionEndpoint>();
-  /** Connections that wait because a queue is full, with the name of that queue. */
-  readonly #waitingForQueue = new Map<SessionEndpoint, string>();
+  /** Connections that wait because a queue is full, by the name of that queue. */
+  readonly #waitingForQueue = new Map<string, Set<SessionEndpoint>>();
 
   constructor(ports: PausedReadersPorts) {
     this.#ports = ports;
@@ -22,7 +22,8 @@ export class PausedReaders {
   }
 
   waitForQueue(endpoint: SessionEndpoint, destination: string): void {
-    this.#waitingForQueue.set(endpoint, destination);
+    const waiting = this.#waitingForQueue.get(destination) ?? new Set();
+    this.#waitingForQueue.set(destination, waiting.add(endpoint));
   }
 
   /** Resumes the connections whose frames can be accepted. Call it at the end of each turn. */
@@ -46,10 +47,15 @@ export class PausedReaders {
 
   /** Resumes one connection after the other, because the first one may fill the queue again. */
   #resumeForQueues(): void {
-    for (const [endpoint, destination] of [...this.#waitingForQueue]) {
-      if (this.#ports.isFull(destination)) continue;
-      this.#waitingForQueue.delete(endpoint);
-      endpoint.resume();
+    for (const [destination, waiting] of this.#waitingForQueue) {
+      // Connections that wait again join the end of the set.
+      let left = waiting.size;
+      for (const endpoint of waiting) {
+        if (left-- === 0 || this.#ports.isFull(destination)) break;
+        waiting.delete(endpoint);
+        endpoint.resume();
+      }
+      if (waiting.size === 0) this.#waitingForQueue.delete(destination);
     }
   }
 }
