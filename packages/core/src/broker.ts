@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { Edge } from './edge/edge.ts';
 import { Master } from './master/master.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
-import { commandType } from './model/commands/format.ts';
+import { commandType, isTakeOver } from './model/commands/format.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import { isRetainedQueue, isTopicBacklog } from './model/destinations/topic-route.ts';
@@ -70,7 +70,7 @@ export class Broker {
   apply(position: LogPosition, command: Uint8Array, records: LiveRecords, effects: BrokerEffect[]): void {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
-    const isForSubscribers = command[1] === commandType.fire || command[1] === commandType.takeOver;
+    const isForSubscribers = command[1] === commandType.fire || isTakeOver(command[1]);
     if (isDone && isForSubscribers) this.edge.publishLogged(position, command);
     this.master.handleApplied(command);
   }

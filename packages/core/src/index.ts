@@ -64,7 +64,7 @@ export type { MessageImport } from './master/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
 export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
-export { defaultPolicy } from './model/destination-policy.ts';
+export { defaultPolicy, isDefaultDeadLetterQueue } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,

@@ -66,11 +66,6 @@ export class DestinationPolicies {
   }
 }
 
-/** Whether the queue is the default dead letter queue or one that belongs to a single queue. */
-export function isDefaultDeadLetterQueue(queue: string): boolean {
-  return queue === defaultPolicy.deadLetterQueue || queue.startsWith('/queue/DLQ.');
-}
-
 function parsePattern({ match }: DestinationRule): DestinationPattern {
   const pattern = DestinationPattern.parse(match);
   if (pattern === undefined) throw new Error(`${match} is not a valid destination pattern`);

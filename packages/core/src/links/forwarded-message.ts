@@ -1,10 +1,25 @@
 import type { MessageAttributes } from '../model/attributes.ts';
+import type { DeadLetter } from '../model/effects.ts';
 
 /** A broker that must receive a topic message, and the number that the origin has assigned for it. */
 export type ForwardingTarget = readonly [broker: string, number: number];
 
+/** What has happened to a queue's message at the previous brokers. */
+export interface DeliveryHistory {
+  /** How many deliveries they have counted. Absent: 0. */
+  readonly deliveries?: number;
+  /** True if a consumer may have received the message, even though no delivery was counted. */
+  readonly redelivered?: boolean;
+  /** Absent or null: the message is no dead letter. A dead letter does not expire, whatever its attributes say. */
+  readonly deadLetter?: DeadLetter | null;
+}
+
+export function hasHistory({ deliveries = 0, redelivered = false, deadLetter = null }: DeliveryHistory): boolean {
+  return deliveries > 0 || redelivered || deadLetter !== null;
+}
+
 /** A message in flight from one logical broker to another. */
-export interface ForwardedMessage {
+export interface ForwardedMessage extends DeliveryHistory {
   /** A canonical name: `/queue/N`, `/topic/N`, or a temporary one. */
   readonly destination: string;
   /** When the first broker accepted it, wall clock, milliseconds since the epoch. */
@@ -24,6 +39,4 @@ export interface ForwardedMessage {
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
   readonly to: readonly ForwardingTarget[];
-  /** Queue messages: how many deliveries the previous brokers have counted. Absent: 0. */
-  readonly deliveries?: number;
 }

@@ -1,7 +1,9 @@
 import type { LogPosition } from '@lockstep/kernel';
+import type { MessageAttributes } from '../model/attributes.ts';
 import { linkCommand, receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
+import { isDefaultDeadLetterQueue } from '../model/destination-policy.ts';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
@@ -21,7 +23,7 @@ import type { Proposer } from './proposer.ts';
 import { readMessage, readMessageOrigin } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
-import { deliveriesIn } from '../state/message-chunk.ts';
+import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
 import { isInMemory } from '../state/queue-position.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -33,7 +35,6 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
-import { ReceivedDeliveryCounts } from './received-delivery-counts.ts';
 import { RemoteBacklogs } from './remote-backlogs.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
@@ -80,7 +81,6 @@ export class MasterLinkPort implements LinkPort {
   readonly #localDemand: LocalDemandTracker;
   readonly #incoming: IncomingLinkMessages;
   readonly #records: MasterRecordReader;
-  readonly #deliveryCounts: ReceivedDeliveryCounts;
   readonly #changes: LinkChanges;
   readonly #startedMs: number;
   #remoteDemand: RemoteDemandSource | null = null;
@@ -102,7 +102,6 @@ export class MasterLinkPort implements LinkPort {
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
     this.#incoming = new IncomingLinkMessages(state);
     this.#records = new MasterRecordReader(options.records);
-    this.#deliveryCounts = new ReceivedDeliveryCounts(parts);
     this.backlogs = new RemoteBacklogs(parts);
     topicDispatcher.onUnstored = (message) => this.#collectUnstored(message);
   }
@@ -233,7 +232,10 @@ export class MasterLinkPort implements LinkPort {
     return this.#propose({ type: 'interests', changes });
   }
 
-  receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
+  receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
+    const command = this.#mustNotExpire(received.message)
+      ? { ...received, message: { ...received.message, attributes: withExpiry(received.message.attributes, 0) } }
+      : received;
     const { destination, timestampMs } = command.message;
     let route = destination;
     if (isTopic(destination) && command.refusal === null) {
@@ -242,18 +244,23 @@ export class MasterLinkPort implements LinkPort {
       const published = { stored: 0, destination, timestampMs, message: command.message };
       route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
     }
-    let bytes = receiveMessageCommand(command, route, this.now());
+    const keepsHistory = this.#parts.options.featureLevel() >= 3;
+    let bytes = receiveMessageCommand(command, route, this.now(), keepsHistory);
     // The command also contains the message's path and the queues of its topic.
     const isTooLarge = bytes.length > this.#parts.options.commandBytesMax;
-    if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now());
+    if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now(), false);
     const position = this.#parts.proposer.propose([bytes]);
     if (position === null) return false;
     this.#parts.limits.recordProposed(bytes);
-    if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
-    this.#incoming.add(destination, position);
-    const { deliveries = 0 } = command.message;
-    if (deliveries > 0) this.#deliveryCounts.add(destination, position, deliveries);
+    if (!isTooLarge && command.refusal === null && !isTopic(destination)) this.#incoming.add(destination, position);
     return true;
+  }
+
+  /** True for dead letters. Versions up to 0.2.0 do not mark them, and send them with their old expiry time. */
+  #mustNotExpire({ destination, attributes, deadLetter }: ForwardedMessage): boolean {
+    if (attributes === null || attributes.expiresAtMs === 0) return false;
+    if (deadLetter || isDefaultDeadLetterQueue(destination)) return true;
+    return this.#parts.options.policyOf(destination).deadLetterQueue === destination;
   }
 
   refusalOf({ destination, headerBlock, body }: ForwardedMessage): TransferRefusal | null {
@@ -268,12 +275,29 @@ export class MasterLinkPort implements LinkPort {
     const record = this.#records.take(copy.position);
     if (record === null || record === undefined) return record;
     const { destination, position, forward, place } = copy;
-    const message = readMessage(record, { position, destination, deadLetter: null });
-    const { timestampMs, envelope, headerBlock, body, attributes } = message;
+    const message = readMessage(record, { position, destination, deadLetter: place?.traits?.deadLetter ?? null });
+    const { timestampMs, envelope, headerBlock, body, deadLetter } = message;
     const path = [...readMessageOrigin(message).path, this.#state.links.self.broker].slice(-pathBrokersMax);
     const { origin, to } = forward ?? { origin: '', to: [] };
-    const deliveries = place === null ? 0 : deliveriesIn(place.counts);
-    return { destination, timestampMs, envelope, headerBlock, body, attributes, path, origin, to, deliveries };
+    // The record of a present or former dead letter has an expiry time that does not apply any more.
+    const attributes =
+      place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
+    const counts = place?.counts ?? 0;
+    const [deliveries, redelivered] = [deliveriesIn(counts), (counts & returnedFlag) !== 0];
+    return {
+      destination,
+      timestampMs,
+      envelope,
+      headerBlock,
+      body,
+      attributes,
+      path,
+      origin,
+      to,
+      deliveries,
+      redelivered,
+      deadLetter,
+    };
   }
 
   read(copies: readonly BoundCopy[]): void {
@@ -286,14 +310,14 @@ export class MasterLinkPort implements LinkPort {
     return passing;
   }
 
-  deliverUnstored({ destination, timestampMs, path, deliveries = 0, ...message }: ForwardedMessage): void {
+  deliverUnstored({ destination, timestampMs, path, ...message }: ForwardedMessage): void {
     const { advisories, memory, topicDispatcher } = this.#parts;
     if (isTopic(destination))
       return advisories.publishMessage({ destination, timestampMs, message: copyMessage(message) });
     if (this.#isAbandoned(destination)) return undefined;
     const way = { path, arrivedMs: this.now() };
     const added = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message), way };
-    memory.add(added, deliveries);
+    memory.add(added, message);
     topicDispatcher.announceMemoryMessage(destination);
     return undefined;
   }
@@ -304,7 +328,6 @@ export class MasterLinkPort implements LinkPort {
 
   /** Applies the changes since the last dispatch to the links' consumers. */
   beforeDispatch(): void {
-    this.#deliveryCounts.restore();
     if (this.#linkConsumers === null) return;
     for (const queue of this.#created) this.#updateDemand(queue);
     this.#created.clear();
@@ -359,14 +382,15 @@ export class MasterLinkPort implements LinkPort {
     const { consumer, position, queue: destination } = assigned;
     const found = memory.get(position);
     const { list } = consumer.queue.queue;
-    const { size, count: deliveries } = list.find(position) ? list : { size: 0, count: 0 };
-    if (found === undefined || consumer.isGone) return this.#remoteDemand?.returnCredit(assigned);
+    if (found === undefined || consumer.isGone || !list.find(position))
+      return this.#remoteDemand?.returnCredit(assigned);
+    const { size, count: deliveries, wasDelivered: redelivered } = list.found;
     const path = [...(found.way?.path ?? []), this.#state.links.self.broker].slice(-pathBrokersMax);
     const { timestampMs, message } = found;
     memory.settle(consumer, { outcome: 'ack', positions: [position] });
     this.#remoteDemand?.sendUnstored(
       assigned,
-      { destination, timestampMs, ...message, path, origin: '', to: [], deliveries },
+      { destination, timestampMs, ...message, path, origin: '', to: [], deliveries, redelivered },
       size,
     );
     return undefined;
@@ -393,4 +417,8 @@ export class MasterLinkPort implements LinkPort {
   #propose(entry: LinkEntry): boolean {
     return this.#parts.proposer.propose([linkCommand(entry)], entry.type === 'settleSeries') !== null;
   }
+}
+
+function withExpiry(attributes: MessageAttributes | null, expiresAtMs: number): MessageAttributes | null {
+  return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
 }

@@ -1,3 +1,4 @@
+import type { DeliveryHistory } from '../links/forwarded-message.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeSettleHead } from '../model/commands/encoder.ts';
@@ -8,6 +9,7 @@ import type { Message } from '../model/effects.ts';
 import type { MessageOrigin } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import { recordOverheadBytes } from '../state/costs.ts';
+import { deliveriesMax } from '../state/message-chunk.ts';
 import { traitsOf } from '../state/message-traits.ts';
 import type { Queue } from '../state/queue.ts';
 import { memoryPosition, sequenceMax } from '../state/queue-position.ts';
@@ -81,11 +83,8 @@ export class MemoryMessages {
     return message === undefined ? null : toTopicDelivery(message.epoch, message.number, message);
   }
 
-  /**
-   * Adds the message to its queue. Its bytes must not change afterwards. `deliveries`: those that another broker has
-   * counted.
-   */
-  add(message: MemoryMessage, deliveries: number = 0): void {
+  /** Adds the message to its queue. Its bytes must not change afterwards. `history`: from another broker. */
+  add(message: MemoryMessage, history?: DeliveryHistory): void {
     const { destination } = message;
     const { attributes } = message.message;
     const position = this.#nextPosition();
@@ -96,7 +95,10 @@ export class MemoryMessages {
     const traits = traitsOf(attributes, message.timestampMs);
     const queue = this.#state.messages.queue(destination);
     queue.addInMemory(priority, position, size, traits);
-    if (deliveries > 0 && queue.list.find(position)) queue.list.setCount(deliveries);
+    if (history !== undefined && queue.list.find(position)) {
+      queue.list.setCount(Math.min(history.deliveries ?? 0, deliveriesMax));
+      if (history.redelivered === true) queue.list.setReturned();
+    }
     if (traits !== null && traits.expiresAtMs !== 0 && !this.#isSweepScheduled) this.#scheduleSweep();
   }
 

@@ -4,6 +4,7 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
+import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { isTopicBacklog } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
@@ -199,10 +200,11 @@ export class QueueAdmin {
 
   /**
    * The target was a temporary queue or a durable subscription that no longer exists: its messages would never be
-   * received.
+   * received. A dead letter from another broker can also name a topic, for a subscription at that broker.
    */
   #isGone(queue: string): boolean {
     const { temporaryQueues: temporary, bindings } = this.#state;
+    if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
     return temporary.isGone(queue) || (isTopicBacklog(queue) && bindings.get(queue) === undefined);
   }
 

@@ -1,4 +1,4 @@
-import { commandType } from '../model/commands/format.ts';
+import { isTakeOver } from '../model/commands/format.ts';
 import { isProposedByNode } from '../model/commands/streamed.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Refusal } from '../model/requests.ts';
@@ -107,7 +107,7 @@ export class StoreLimits {
 
   /** Handles an applied command of any node. */
   recordApplied(command: Uint8Array): void {
-    if (!isProposedByNode(command) && command[1] !== commandType.takeOver) return;
+    if (!isProposedByNode(command) && !isTakeOver(command[1])) return;
     this.#messages = Math.max(0, this.#messages - 1);
     this.#bytes = Math.max(0, this.#bytes - command.length - recordOverheadBytes);
     const message = this.#queues.isNothingInFlight ? null : this.#reader.read(command);

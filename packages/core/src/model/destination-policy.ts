@@ -58,3 +58,8 @@ export const defaultPolicy: DestinationPolicy = {
   whenSlow: 'disconnect',
   sharesDurable: false,
 };
+
+/** Whether the queue is the default dead letter queue or one that belongs to a single queue. */
+export function isDefaultDeadLetterQueue(queue: string): boolean {
+  return queue === defaultPolicy.deadLetterQueue || queue.startsWith('/queue/DLQ.');
+}

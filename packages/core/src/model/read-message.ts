@@ -3,7 +3,7 @@ import type { MessageAttributes } from './attributes.ts';
 import { readAttributes } from './commands/attributes.ts';
 import { readReceivedMessageHead } from './commands/link-heads.ts';
 import { ByteReader } from './commands/byte-reader.ts';
-import { commandType, commandVersion } from './commands/format.ts';
+import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
 import { innerType } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
@@ -74,7 +74,7 @@ class StoredMessage implements Message {
   }
 
   get way(): MessageOrigin {
-    if (this.#record[1] !== commandType.takeOver) return localOrigin;
+    if (!isTakeOver(this.#record[1])) return localOrigin;
     input.start(this.#record);
     input.skip(2);
     input.number();

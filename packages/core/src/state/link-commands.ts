@@ -1,21 +1,22 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority } from '../model/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
-import { readReceivedMessageHead } from '../model/commands/link-heads.ts';
+import { commandType } from '../model/commands/format.ts';
+import { readHistory, readReceivedMessageHead } from '../model/commands/link-heads.ts';
 import { readLinkEntry } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import type { ReleasedMessages } from '../links/bound-series.ts';
-import type { ForwardingTarget } from '../links/forwarded-message.ts';
+import type { DeliveryHistory, ForwardingTarget } from '../links/forwarded-message.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
 import type { TransferRefusal } from '../links/received-series.ts';
 import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, PendingForward, ReplicatedLinkState } from './replicated-link-state.ts';
-import { deliveriesIn, flagsOf, sharedFlag, withDeliveries } from './message-chunk.ts';
-import { traitsOf } from './message-traits.ts';
+import { deliveriesIn, deliveriesMax, flagsOf, returnedFlag, sharedFlag, withDeliveries } from './message-chunk.ts';
+import { noTraits, traitsOf } from './message-traits.ts';
 import type { TransactionPart } from './transaction-parts.ts';
 import { addForward, boundQueues, enqueueInto } from './enqueue-message.ts';
 import type { Queue } from './queue.ts';
@@ -86,10 +87,11 @@ export class LinkCommands {
    * Applies a `takeOver` command, starting after its type. `read` reads its message. True: the message is new and goes
    * to local subscribers of a topic.
    */
-  takeOver(position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
+  takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     input.number();
     const { series, number, settled, refusal, ...way } = readReceivedMessageHead(input);
     if (!this.#findReceived(series).take(series, number, settled, refusal) || refusal !== null) return false;
+    const history = type === commandType.takeOverWithHistory ? readHistory(input) : null;
     input.skip(1);
     const part = read();
     this.#links.receivedHistory.record(
@@ -99,7 +101,7 @@ export class LinkCommands {
     );
     const { destination, size } = part;
     if (way.to.length === 0) {
-      this.#store(part, splitComposite(destination), null);
+      this.#store(part, splitComposite(destination), null, history);
       return false;
     }
     const { self } = this.#links;
@@ -108,7 +110,7 @@ export class LinkCommands {
     const to = way.to.filter((addressee) => addressee !== mine);
     const forward = to.length === 0 ? null : { ...way, topic: readRouteTopic(destination), position, size, to };
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
-    this.#store(part, isNew ? queues : [], forward);
+    this.#store(part, isNew ? queues : [], forward, history);
     return isNew;
   }
 
@@ -120,19 +122,17 @@ export class LinkCommands {
     { position, size, timestampMs, attributes }: TransactionPart,
     queues: readonly string[],
     forward: PendingForward | null,
+    history: Required<DeliveryHistory> | null,
   ): void {
     const priority = attributes?.priority ?? defaultPriority;
-    const counts = flagsOf(attributes);
-    const isKept = enqueueInto(
-      this.#state,
-      queues,
-      forward,
-      priority,
-      position,
-      size,
-      counts,
-      traitsOf(attributes, timestampMs),
-    );
+    let counts = flagsOf(attributes);
+    let traits = traitsOf(attributes, timestampMs);
+    if (history !== null) {
+      const { deliveries, redelivered, deadLetter } = history;
+      counts |= Math.min(deliveries, deliveriesMax) | (redelivered ? returnedFlag : 0);
+      if (deadLetter !== null) traits = { ...noTraits, deadLetter, group: traits?.group ?? 0 };
+    }
+    const isKept = enqueueInto(this.#state, queues, forward, priority, position, size, counts, traits);
     if (isKept) this.#state.messages.retain(position);
   }
 

@@ -93,7 +93,8 @@ export class StateCommands {
         this.#startMastership(position, input);
         return true;
       case commandType.takeOver:
-        return this.#links.takeOver(position, input, () => this.#messages.readPart(position, input));
+      case commandType.takeOverWithHistory:
+        return this.#links.takeOver(type, position, input, () => this.#messages.readPart(position, input));
       default:
         this.#applyOther(type, position, input, listener);
         return true;

@@ -1,5 +1,5 @@
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
-import type { ForwardingTarget, ForwardedMessage, SeriesId } from '@lockstep/core';
+import type { DeadLetter, ForwardingTarget, ForwardedMessage, SeriesId } from '@lockstep/core';
 import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import { HeaderNameSet, stripHeaders, transcodeHeaderBlock } from '@lockstep/stomp-server/codec';
 import type { Frame, FrameWriter, StompVersion } from '@lockstep/stomp-server/codec';
@@ -12,6 +12,9 @@ const controlDestination = '/link';
 
 /** Headers that the link adds. The sender's own headers stand between them. */
 const linkHeaders = new HeaderNameSet(['destination', 'content-length'], ['lockstep-']);
+
+const lineFeed = 0x0a;
+const deadLetterLines = /^dead-letter-reason:[^\n]+\noriginal-destination:[^\n]+\n$/;
 
 /** The two lowest bits of `NewMessage.envelope` name the STOMP version by which the header block is escaped. */
 const versions: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
@@ -49,14 +52,20 @@ export function writeLinkMessage(
 }
 
 function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
-  const { timestampMs, envelope, attributes, path, origin, to, headerBlock, deliveries = 0 } = carried;
+  const { timestampMs, envelope, attributes, path, origin, to, headerBlock, deliveries = 0, deadLetter } = carried;
   writer.number('lockstep-timestamp', timestampMs);
   writer.number('lockstep-envelope', (envelope & ~versionMask) | versions.indexOf(carriedVersion));
   if (path.length > 0) writer.header('lockstep-path', path.join(','));
   if (deliveries > 0) writer.number('lockstep-deliveries', deliveries);
+  if (carried.redelivered === true) writer.header('lockstep-redelivered', 'true');
   if (origin !== '') writer.header('lockstep-origin', origin);
   if (to.length > 0) writer.header('lockstep-to', to.map(([broker, number]) => `${broker} ${number}`).join(','));
   if (attributes !== null) writer.header('lockstep-attributes', toHex(encodeAttributes(attributes)));
+  // With these names, versions up to 0.2.0 pass them on like a sender's headers. Clients can't send the first one.
+  if (deadLetter) {
+    writer.header('dead-letter-reason', deadLetter.reason);
+    writer.header('original-destination', deadLetter.originalDestination);
+  }
   writer.headerBlock(
     transcodeHeaderBlock(headerBlock, versions[envelope & versionMask] ?? carriedVersion, carriedVersion),
   );
@@ -102,7 +111,7 @@ function readCarried(frame: Frame): ForwardedMessage | null {
   if (to === null || attributes === undefined) return null;
   const path = frame.header('lockstep-path')?.split(',') ?? [];
   const origin = frame.header('lockstep-origin') ?? '';
-  const headerBlock = stripHeaders(frame, linkHeaders);
+  const { headerBlock, deadLetter } = readSendersHeaders(frame);
   // Older programs do not send it.
   const deliveries = readNatural(frame, 'lockstep-deliveries') ?? 0;
   return {
@@ -116,7 +125,21 @@ function readCarried(frame: Frame): ForwardedMessage | null {
     origin,
     to,
     deliveries,
+    redelivered: frame.header('lockstep-redelivered') === 'true',
+    deadLetter,
   };
+}
+
+/** Separates the two lines that describe a dead letter from the sender's lines, which may repeat the second name. */
+function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter: DeadLetter | null } {
+  const block = stripHeaders(frame, linkHeaders);
+  const reason = frame.header('dead-letter-reason');
+  if (reason === undefined) return { headerBlock: block, deadLetter: null };
+  const end = block.indexOf(lineFeed, block.indexOf(lineFeed) + 1) + 1;
+  if (!deadLetterLines.test(decodeTextStrictly(block.subarray(0, end)) ?? ''))
+    return { headerBlock: block, deadLetter: null };
+  const originalDestination = frame.header('original-destination')!;
+  return { headerBlock: block.subarray(end), deadLetter: { reason, originalDestination } };
 }
 
 function readNatural(frame: Frame, name: string): number | null {

@@ -19,7 +19,7 @@ t.test('a message that consumers of two brokers reject in turn becomes a dead le
       net.run(5000);
       if (site.given.splice(0).length === 0) break;
       receivers.push(site.name);
-      const settlement = { subscription: 1, outcome: 'requeue', tags: [site.lastTag] };
+      const settlement = { subscription: 1, outcome: 'requeue', tags: [site.last!.tag] };
       site.ask({ type: 'settle', session, settlement });
       site.end(session);
       net.run();
@@ -27,6 +27,67 @@ t.test('a message that consumers of two brokers reject in turn becomes a dead le
     t.same(receivers, ['a', 'b', 'a', 'b', 'a']);
     // A message that is not stored is dropped instead.
     t.equal(net.at('a').broker.status.describeQueue('/queue/dead').depth, persistence === 'yes' ? 1 : 0);
+  }
+  t.end();
+});
+
+const deadLetterQueue = '/queue/ActiveMQ.DLQ';
+
+/** Lets a message expire at a, and then consumes the dead letters at b. */
+function expireAndFetch(prepare: (net: Net) => void): Net {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  prepare(net);
+  net.run();
+  net.at('a').publish('/queue/q', 'late', { persistence: 'yes', ttlMs: 100 });
+  net.run(2000);
+  net.at('b').subscribe('hoarder', deadLetterQueue);
+  net.run(3000);
+  return net;
+}
+
+t.test('a dead letter keeps its reason and origin, also under the next master', (t) => {
+  const net = expireAndFetch(() => {});
+  const b = net.at('b');
+  const deadLetter = { reason: 'expired', originalDestination: '/queue/q' };
+  t.same(b.last?.message.deadLetter, deadLetter);
+  b.replace();
+  net.run(3000);
+  t.same(b.broker.status.deadLetters(deadLetterQueue).counts, [{ ...deadLetter, messages: 1 }]);
+  t.end();
+});
+
+t.test('an expired dead letter from version 0.2.0 does not expire again', (t) => {
+  const net = expireAndFetch((net) => {
+    net.tamper = (_, said) => {
+      if (said.type !== 'handOver') return [said];
+      const attributes = { ...said.message.attributes!, expiresAtMs: 1 };
+      return [{ ...said, message: { ...said.message, attributes, deadLetter: null } }];
+    };
+  });
+  t.same(net.at('b').given, ['hoarder late']);
+  t.end();
+});
+
+t.test('below feature level 3 a dead letter arrives without its reason, in a command that all members know', (t) => {
+  const net = expireAndFetch((net) => (net.at('b').featureLevel = 2));
+  t.same(net.at('b').given, ['hoarder late']);
+  t.equal(net.at('b').last?.message.deadLetter, null);
+  t.end();
+});
+
+t.test('a message that a consumer has had arrives as redelivered', (t) => {
+  for (const persistence of ['yes', 'no'] as const) {
+    const net = new Net('a', 'b');
+    net.link('a', 'b');
+    net.run();
+    net.at('a').publish('/queue/q', 'm', { persistence });
+    net.at('a').subscribe('hoarder', '/queue/q');
+    net.run();
+    net.at('a').end('hoarder');
+    net.at('b').subscribe('next', '/queue/q');
+    net.run();
+    t.match(net.at('b').last, { redelivered: true, deliveryCount: 1 });
   }
   t.end();
 });

@@ -12,6 +12,7 @@ import type {
   ForwardedMessage,
   ConsumerAttributes,
   DestinationPolicy,
+  Effect,
   LiveRecords,
   MessageFilter,
   MessageAttributes,
@@ -23,6 +24,8 @@ import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
 
 import { MasterLinks, passAll } from '../../src/index.ts';
 import type { BrokerLink, ConnectionHost, LinkInput, LinkMessage } from '../../src/index.ts';
+
+type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -68,8 +71,9 @@ export class Site implements ConnectionHost {
   readonly policies: Map<string, Partial<DestinationPolicy>> = new Map();
   /** The messages delivered to its sessions, as `session body`. */
   given: string[] = [];
-  /** Tag of the last of them. */
-  lastTag = 0;
+  /** The last of them. */
+  last: Delivery | null = null;
+  featureLevel = 3;
   broker: Broker;
   links: MasterLinks | null = null;
   applied = 0;
@@ -92,7 +96,12 @@ export class Site implements ConnectionHost {
       ...defaultPolicy,
       ...this.policies.get(destination),
     });
-    const limits = { policyOf, hasQueueLimits: () => this.policies.size > 0, sendsRefused };
+    const limits = {
+      featureLevel: () => this.featureLevel,
+      policyOf,
+      hasQueueLimits: () => this.policies.size > 0,
+      sendsRefused,
+    };
     this.options = { ...defaultBrokerOptions, run: `r-${name}`, ...clock, records, filterOf, ...limits };
     this.broker = new Broker(this.options);
     this.lead();
@@ -225,20 +234,20 @@ export class Site implements ConnectionHost {
 
   #realise(effects: readonly BrokerEffect[]): void {
     for (const effect of effects) {
-      if (effect.type === 'deliver') this.#give(effect.session, effect.subscription, effect.tag, effect.message.body);
+      if (effect.type === 'deliver') this.#give(effect);
       if (effect.type !== 'deliverStored') continue;
       const record = this.log.commands[effect.position - 1]!;
       if (!this.records.has(effect.position)) throw new Error(`the record of ${effect.position} was let go of`);
       if (!this.broker.edge.confirmDelivery(effect, record)) continue;
-      const { message } = toDelivery(effect, record);
-      this.#give(effect.session, effect.subscription, effect.tag, message.body);
+      this.#give(toDelivery(effect, record));
     }
   }
 
   /** Delivers a message, which the client acknowledges at once unless its name begins with `hoarder`. */
-  #give(session: SessionId, subscription: number, tag: number, body: Uint8Array): void {
-    this.given.push(`${session} ${decoder.decode(body)}`);
-    this.lastTag = tag;
+  #give(delivery: Delivery): void {
+    const { session, subscription, tag, message } = delivery;
+    this.given.push(`${session} ${decoder.decode(message.body)}`);
+    this.last = delivery;
     if (session.startsWith('hoarder')) return;
     this.ask({ type: 'settle', session, settlement: { subscription, outcome: 'ack', tags: [tag] } });
   }

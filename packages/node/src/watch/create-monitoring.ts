@@ -1,3 +1,4 @@
+import { isDefaultDeadLetterQueue } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
 import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import type { Clock } from '@lockstep/kernel';
@@ -12,7 +13,6 @@ import { backlogAlarms, linkAlarms, refusalAlarms } from '../alarms/link-alarms.
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
-import { isDefaultDeadLetterQueue } from '../destination-policies.ts';
 import type { BacklogService } from '../links/backlog-service.ts';
 import type { LinkService } from '../links/link-service.ts';
 import type { SessionHost } from '../session-host.ts';

@@ -37,6 +37,7 @@ const blocks = fc.constantFrom<readonly [number, string, string]>(
   [0, 'url:http://a:1\nback:a\\b\n', 'url:http\\c//a\\c1\nback:a\\\\b\n'],
   [1, 'one:1\none:2\n', 'one:1\none:2\n'],
   [2, '', ''],
+  [2, 'original-destination:own\n', 'original-destination:own\n'],
 );
 const carried = record({
   block: blocks,
@@ -48,6 +49,8 @@ const carried = record({
   path: list(id),
   origin: fc.constantFrom('', 'paris/17'),
   deliveries: fc.constantFrom(0, 1, 17),
+  redelivered: fc.boolean(),
+  deadLetter: fc.option(fc.constant({ reason: 'expired', originalDestination: '/queue/a:ä\n' })),
   to: list(fc.tuple(id, fc.maxSafeNat())),
 }).map(({ block: [version, given, expected], isCounted, ...rest }) => {
   const bits = isCounted ? 4 : 0;

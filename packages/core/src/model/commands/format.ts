@@ -30,7 +30,14 @@ export const commandType = {
   link: 30,
   /** A message received from another broker. */
   takeOver: 31,
+  /** The same, with its delivery history at the end of the head. Needs feature level 3. */
+  takeOverWithHistory: 50,
 } as const;
+
+/** True for the types that store or refuse a message from another broker. */
+export function isTakeOver(type: number | undefined): boolean {
+  return type === commandType.takeOver || type === commandType.takeOverWithHistory;
+}
 
 /** Types that a `streamed` command may contain. */
 export type StreamedType = (typeof commandType)[

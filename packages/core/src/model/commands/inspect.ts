@@ -40,6 +40,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.postpone]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
+  [commandType.takeOverWithHistory]: 'link',
 };
 
 /** Null: the bytes are no command, as far as they were checked. The summary of a damaged command may be wrong. */

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { ForwardingTarget } from '../../links/forwarded-message.ts';
+import type { DeliveryHistory, ForwardingTarget } from '../../links/forwarded-message.ts';
 import type { TransferRefusal, RefusedNumber } from '../../links/received-series.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
 import type { ByteReader } from './byte-reader.ts';
@@ -123,4 +123,21 @@ export function readReceivedMessageHead(input: ByteReader): ReceivedMessageHead 
     origin: readText(input),
     to: readAddressees(input),
   };
+}
+
+const historyFlag = { redelivered: 1, deadLetter: 2 } as const;
+
+export function writeHistory(out: ByteWriter, { deliveries = 0, redelivered, deadLetter }: DeliveryHistory): void {
+  out.number(deliveries);
+  out.byte((redelivered ? historyFlag.redelivered : 0) | (deadLetter ? historyFlag.deadLetter : 0));
+  if (!deadLetter) return;
+  writeText(out, deadLetter.reason);
+  writeText(out, deadLetter.originalDestination);
+}
+
+export function readHistory(input: ByteReader): Required<DeliveryHistory> {
+  const [deliveries, flags] = [input.number(), input.byte()];
+  const isDead = (flags & historyFlag.deadLetter) !== 0;
+  const deadLetter = isDead ? { reason: readText(input), originalDestination: readText(input) } : null;
+  return { deliveries, redelivered: (flags & historyFlag.redelivered) !== 0, deadLetter };
 }

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { MessageAttributes } from '../attributes.ts';
+import { hasHistory } from '../../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, QueueBinding, TopicBinding } from '../../links/link-command.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { ByteReader } from './byte-reader.ts';
@@ -13,6 +13,7 @@ import {
   readRefused,
   readSeries,
   readText,
+  writeHistory,
   writeList,
   writePeer,
   writeRefused,
@@ -174,25 +175,28 @@ const takeOver = new ByteWriter(1024 * 1024);
 
 /**
  * Builds the command that stores or (with a refusal) rejects a message from a link. `route`: the destination; for a
- * topic it includes the choice of queues (`encodeTopicRoute`). The bytes are valid until the next call: allocating new
- * memory for each message would keep the garbage collector busy (bench `link-figures`).
+ * topic it includes the choice of queues (`encodeTopicRoute`). `keepsHistory`: all members can apply
+ * `takeOverWithHistory`. The bytes are valid until the next call: allocating new memory for each message would keep the
+ * garbage collector busy (bench `link-figures`).
  */
 export function receiveMessageCommand(
   command: Extract<LinkCommand, { type: 'takeOver' }>,
   route: string,
   arrivedMs: number,
+  keepsHistory: boolean,
 ): Uint8Array {
   const { message, series, number, settled, refusal } = command;
-  const { path, origin, to, timestampMs } = message;
-  const attributes: MessageAttributes | null = message.attributes;
+  const { path, origin, to, timestampMs, attributes } = message;
+  const withHistory = keepsHistory && refusal === null && hasHistory(message);
   const head = takeOverHead;
   head.clear();
   // A spread of `command` would take longer than everything else (bench `link-figures`).
   writeReceivedMessageHead(head, { series, number, settled, refusal, arrivedMs, path, origin, to });
+  if (withHistory) writeHistory(head, message);
   const out = takeOver;
   out.clear();
   out.byte(commandVersion);
-  out.byte(commandType.takeOver);
+  out.byte(withHistory ? commandType.takeOverWithHistory : commandType.takeOver);
   out.prefixed(head.view(0, head.length));
   if (refusal === null) {
     out.byte(commandType.enqueue);

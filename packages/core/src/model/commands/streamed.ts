@@ -1,6 +1,6 @@
 import { matchVarint, skipVarint } from '@lockstep/kernel';
 import type { ByteReader } from './byte-reader.ts';
-import { commandType, commandVersion } from './format.ts';
+import { commandType, commandVersion, isTakeOver } from './format.ts';
 
 /** True for types that are followed by two numbers and the type of an inner command. */
 function hasInner(type: number): boolean {
@@ -9,7 +9,7 @@ function hasInner(type: number): boolean {
 
 /** Returns the type of the inner command, or `type` if there is none. `type` has just been read. */
 export function innerType(type: number, input: ByteReader): number {
-  if (type === commandType.takeOver) {
+  if (isTakeOver(type)) {
     input.skip(input.number());
     // After a refusal no inner command follows.
     return input.at === input.end ? type : input.byte();
