@@ -64,6 +64,7 @@ export type { MessageImport } from './master/message-import.ts';
 export type { ImportedMessage } from './model/commands/import-writer.ts';
 export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
+export { Fifo } from './model/fifo.ts';
 export { defaultPolicy, isDefaultDeadLetterQueue } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
@@ -118,6 +119,8 @@ export type { ForwardingTarget, ForwardedMessage } from './links/forwarded-messa
 export type {
   BacklogRemoval,
   RemoteBacklog,
+  QueueOnLink,
+  RemoteConsumer,
   RemoteDemandSource,
   TopicForward,
   LinkPort,

@@ -10,6 +10,7 @@ function link(name: string, peer: string, room: number, more: Partial<LinkCapaci
     peer,
     windowAvailable: () => 100,
     availableFor: () => room,
+    creditFor: () => room,
     isStatic: () => false,
     hasRefusedLately: () => false,
     passes: () => true,

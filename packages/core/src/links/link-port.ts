@@ -15,6 +15,8 @@ export interface LocalDemand {
   readonly durable: boolean;
   /** Their selectors, of which any may match; null: some client accepts all messages. */
   readonly selectors: readonly string[] | null;
+  /** The highest priority of its exclusive consumers, and whether one holds messages. Absent: there are none. */
+  readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
 }
 
 /** A queue's message that a link may forward. */
@@ -35,29 +37,40 @@ export interface ChosenLinkCredit {
   readonly account: string | null;
 }
 
+/** All demand for a queue behind one link. The dispatcher treats it as one consumer. */
+export interface RemoteConsumer {
+  readonly link: string;
+  /** The broker at the other end of the link, and those with the demand. */
+  readonly peer: string;
+  readonly brokers: readonly string[];
+  /** Any of them may match; null: all messages are wanted. */
+  readonly selectors: readonly string[] | null;
+  /** Largest message that takes the link. */
+  readonly bytesMax: number;
+  /** Nearer demand is served first, and local clients before all. 0: it has the rank of local clients. */
+  readonly distance: number;
+  /** True if the queue's exclusive consumer is behind the link. */
+  readonly exclusive: boolean;
+}
+
+/** A queue and a link. */
+export type QueueOnLink = readonly [queue: string, link: string];
+
 /**
  * The demand of other brokers for this broker's messages, as the links report it to the dispatcher. All calls return at
  * once.
  */
 export interface RemoteDemandSource {
-  /**
-   * Returns the selectors of remote demand for the queue. The dispatcher adds one consumer for each. Empty text: all
-   * messages.
-   */
-  selectorsFor(queue: string): readonly string[];
-  /** True if some link has credit for messages of the queue that match the selector. */
-  hasCredit(queue: string, selector: string): boolean;
-  /** True if local clients come first, whatever their priorities; otherwise links have equal rank. */
-  prefersLocal(queue: string): boolean;
-  /**
-   * Returns the link for a message, or the time at which to ask again; null: no link takes it. `link`: the link that
-   * has received the message's group; null: any link is allowed.
-   */
-  choose(message: OfferedMessage, link: string | null): ChosenLinkCredit | number | null;
+  consumersFor(queue: string): readonly RemoteConsumer[];
+  isReachable(broker: string): boolean;
+  /** True if the link can take a message of the queue. Otherwise `LinkPort.handleNewCredit` follows when it can. */
+  hasCredit(queue: string, link: string): boolean;
+  /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
+  choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
   /** Uses credit for a message that will be sent by the link. */
   reserve(taken: ChosenLinkCredit, bytes: number): void;
   /** Sends a non-stored message at once. Its credit is already used. */
-  sendUnstored(taken: ChosenLinkCredit, message: ForwardedMessage, bytes: number): void;
+  sendUnstored(taken: ChosenLinkCredit, message: ForwardedMessage): void;
   /** Returns the credit of a message that could not be sent. */
   returnCredit(taken: ChosenLinkCredit): void;
 }
@@ -72,6 +85,8 @@ export interface LocalCapacity {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number. */
   readonly queueSpace: number;
+  /** Messages in the queue that no client holds; 0 for a pattern. */
+  readonly waiting: number;
 }
 
 /** A topic message for other brokers, as the links see it. */
@@ -135,6 +150,8 @@ export interface LinkPort {
 
   /** Returns destinations whose demand may have changed since the last call; the first call returns all with demand. */
   takeChangedDemand(): readonly string[];
+  /** Returns the queues whose capacity may have grown since the last call. */
+  takeChangedCapacity(): Iterable<string>;
   demandFor(destination: string): LocalDemand | null;
   capacityFor(destination: string): LocalCapacity;
 
@@ -142,8 +159,8 @@ export interface LinkPort {
   connect(far: RemoteDemandSource): void;
   /** The demand of other brokers has changed for these destinations or patterns. */
   handleDemandChange(destinations: Iterable<string>): void;
-  /** Links may have new credit. True: a message will be sent in the next turn. */
-  handleNewCredit(): boolean;
+  /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
+  handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
 
   /** Returns new or returned topic messages for other brokers since the last call; the first call returns all. */
   takeForwards(): readonly TopicForward[];

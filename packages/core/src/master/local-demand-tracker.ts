@@ -17,6 +17,11 @@ export class LocalDemandTracker {
   readonly #topicDispatcher: TopicDispatcher;
   readonly #connections: () => Iterable<EdgeConnection>;
   #changed = new Set<string>();
+  /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
+  readonly #filledQueues = new Map<
+    string,
+    { readonly pattern: DestinationPattern | undefined; readonly queues: Set<string> }
+  >();
 
   constructor(
     state: ReplicatedState,
@@ -62,32 +67,57 @@ export class LocalDemandTracker {
     if (this.#state.bindings.get(destination) !== undefined) return null;
     if (hasWildcard(destination)) {
       const count = this.#countSubscribers(destination);
+      if (count === 0) this.#filledQueues.delete(destination);
+      else if (!this.#filledQueues.has(destination))
+        this.#filledQueues.set(destination, { pattern: DestinationPattern.parse(destination), queues: new Set() });
       return count === 0 ? null : { credit: count * patternCredit, durable: false, selectors: null };
     }
     const consumers = this.#consumersOf(destination);
     if (consumers.length === 0) return null;
     const credit = consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
-    return { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+    const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+    const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
+    if (exclusive.length === 0) return demand;
+    const priority = exclusive.reduce((highest, { attributes }) => Math.max(highest, attributes.priority), -Infinity);
+    return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
   }
 
-  /** See `LocalCapacity`. */
-  capacityFor(destination: string): Pick<LocalCapacity, 'freeCapacity' | 'totalCapacity'> {
+  /** A message from another broker is about to enter the queue. */
+  recordArrival(queue: string): void {
+    for (const { pattern, queues } of this.#filledQueues.values())
+      if (pattern?.covers(queue) === true) queues.add(queue);
+  }
+
+  /** See `LocalCapacity`. `isArriving`: messages for that queue are on their way into the log. */
+  capacityFor(
+    destination: string,
+    isArriving: (queue: string) => boolean,
+  ): Omit<LocalCapacity, 'arriving' | 'queueSpace'> {
     if (!hasWildcard(destination)) {
-      let [freeCapacity, totalCapacity] = [0, 0];
-      const isPaused = this.#state.queues.get(destination)?.paused === true;
-      for (const { window, isServed } of this.#consumersOf(destination)) {
+      const found = this.#state.queues.get(destination);
+      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.total ?? 0];
+      for (const consumer of this.#consumersOf(destination)) {
+        const { window, isServed, queue } = consumer;
+        waiting -= window.messages;
+        if (queue.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
-        if (isServed && !isPaused && window.hasCapacity) freeCapacity += window.messagesMax - window.messages;
+        // A full window that several queues share wakes only the consumers that have asked it.
+        const hasCapacity = window.hasCapacity || window.admits();
+        if (isServed && found?.paused !== true && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }
-      return { freeCapacity, totalCapacity };
+      return { freeCapacity, totalCapacity, waiting };
     }
     const totalCapacity = this.#countSubscribers(destination) * patternCredit;
-    const pattern = DestinationPattern.parse(destination);
+    const queues = this.#filledQueues.get(destination)?.queues;
     let freeCapacity = totalCapacity;
-    for (const { name, list } of this.#state.queues.values())
-      if (list.total > 0 && pattern?.covers(name) === true) freeCapacity -= list.total;
-    return { freeCapacity: Math.max(0, freeCapacity), totalCapacity };
+    for (const queue of queues ?? []) {
+      const total = this.#state.queues.get(queue)?.list.total ?? 0;
+      if (total === 0 && !isArriving(queue)) queues!.delete(queue);
+      freeCapacity -= total;
+      if (freeCapacity <= 0) break;
+    }
+    return { freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
   }
 
   #recordChanges(): void {

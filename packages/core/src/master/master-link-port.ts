@@ -14,7 +14,14 @@ import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
 import type { ForwardedMessage } from '../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, TopicBinding } from '../links/link-command.ts';
-import type { LinkPort, LocalCapacity, LocalDemand, RemoteDemandSource, TopicForward } from '../links/link-port.ts';
+import type {
+  LinkPort,
+  LocalCapacity,
+  LocalDemand,
+  QueueOnLink,
+  RemoteDemandSource,
+  TopicForward,
+} from '../links/link-port.ts';
 import type { TransferRefusal, SeriesProgress } from '../links/received-series.ts';
 import type { RemoteInterest } from '../links/remote-interests.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
@@ -65,6 +72,8 @@ export interface MasterLinkPortParts {
 
 /** Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
+/** Queues whose remote demand is looked up in one turn. */
+const demandUpdatesPerTurn = 500;
 /** After this time, nodes that have not attached are no longer awaited, milliseconds. */
 const awaitNodesMs = 10_000;
 
@@ -86,7 +95,9 @@ export class MasterLinkPort implements LinkPort {
   #remoteDemand: RemoteDemandSource | null = null;
   #unstored: ForwardedMessage[] = [];
   #linkConsumers: LinkConsumers | null = null;
-  readonly #created = new Set<string>();
+  /** Queues whose remote demand may have changed, and searches through all queues for more of them. */
+  readonly #outdated = new Set<string>();
+  readonly #searches: Iterator<void>[] = [];
   /** The last incarnation for which a successor was proposed. */
   #proposed = -1;
 
@@ -111,6 +122,7 @@ export class MasterLinkPort implements LinkPort {
     this.#parts.topicDispatcher.onUnstored = null;
     this.#state.links.changes = null;
     this.#parts.dispatcher.changedQueues = null;
+    this.#parts.dispatcher.changedCapacity = null;
     this.#linkConsumers?.close();
     this.#linkConsumers = null;
   }
@@ -167,14 +179,23 @@ export class MasterLinkPort implements LinkPort {
     return this.#localDemand.takeChanged();
   }
 
+  takeChangedCapacity(): Iterable<string> {
+    const { dispatcher } = this.#parts;
+    const changed = dispatcher.changedCapacity;
+    if (changed?.size === 0) return [];
+    dispatcher.changedCapacity = new Set();
+    return changed ?? [];
+  }
+
   demandFor(destination: string): LocalDemand | null {
     return this.#localDemand.demandFor(destination);
   }
 
   capacityFor(destination: string): LocalCapacity {
-    const { freeCapacity, totalCapacity } = this.#localDemand.capacityFor(destination);
+    const isArriving = (queue: string): boolean => this.#incoming.countFor(queue) > 0;
+    const { freeCapacity, totalCapacity, waiting } = this.#localDemand.capacityFor(destination, isArriving);
     const queueSpace = hasWildcard(destination) ? Infinity : this.#parts.limits.countFree(destination);
-    return { arriving: this.#incoming.countFor(destination), freeCapacity, totalCapacity, queueSpace };
+    return { arriving: this.#incoming.countFor(destination), freeCapacity, totalCapacity, queueSpace, waiting };
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
@@ -190,22 +211,23 @@ export class MasterLinkPort implements LinkPort {
       isExclusive: (queue) => bindings.exclusive.size > 0 && isLockedFor('', bindings.get(queue)),
       originInMemory: (position) => this.#parts.memory.get(position)?.way,
     });
-    dispatcher.changedQueues = this.#created;
-    for (const queue of queues.keys()) this.#updateDemand(queue);
+    dispatcher.changedQueues = this.#outdated;
+    this.#searches.push(this.#search(() => true));
   }
 
   handleDemandChange(destinations: Iterable<string>): void {
     for (const destination of destinations) {
-      if (!hasWildcard(destination)) this.#updateDemand(destination);
-      else {
-        const pattern = DestinationPattern.parse(destination);
-        for (const queue of this.#state.queues.keys()) if (pattern?.covers(queue) === true) this.#updateDemand(queue);
-      }
+      const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
+      if (pattern === undefined) this.#outdated.add(destination);
+      else this.#searches.push(this.#search((queue) => pattern.covers(queue)));
     }
   }
 
-  handleNewCredit(): boolean {
-    return this.#linkConsumers?.resumeWaiting() ?? false;
+  handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
+    // Also here, because a master that has no answer from a majority does not dispatch.
+    const isOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
+    if (isOutdated) this.#updateDemand();
+    return this.#linkConsumers?.resume(resumed) === true || isOutdated;
   }
 
   takeForwards(): readonly TopicForward[] {
@@ -252,7 +274,9 @@ export class MasterLinkPort implements LinkPort {
     const position = this.#parts.proposer.propose([bytes]);
     if (position === null) return false;
     this.#parts.limits.recordProposed(bytes);
-    if (!isTooLarge && command.refusal === null && !isTopic(destination)) this.#incoming.add(destination, position);
+    if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
+    this.#incoming.add(destination, position);
+    this.#localDemand.recordArrival(destination);
     return true;
   }
 
@@ -318,6 +342,7 @@ export class MasterLinkPort implements LinkPort {
     const way = { path, arrivedMs: this.now() };
     const added = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message), way };
     memory.add(added, message);
+    this.#localDemand.recordArrival(destination);
     topicDispatcher.announceMemoryMessage(destination);
     return undefined;
   }
@@ -329,8 +354,7 @@ export class MasterLinkPort implements LinkPort {
   /** Applies the changes since the last dispatch to the links' consumers. */
   beforeDispatch(): void {
     if (this.#linkConsumers === null) return;
-    for (const queue of this.#created) this.#updateDemand(queue);
-    this.#created.clear();
+    this.#updateDemand();
     for (const taken of this.#changes.missed.splice(0)) this.#remoteDemand?.returnCredit(taken);
     for (const { queue, position, count } of this.#changes.refused.splice(0))
       this.#handleRefused(queue, position, count);
@@ -384,20 +408,40 @@ export class MasterLinkPort implements LinkPort {
     const { list } = consumer.queue.queue;
     if (found === undefined || consumer.isGone || !list.find(position))
       return this.#remoteDemand?.returnCredit(assigned);
-    const { size, count: deliveries, wasDelivered: redelivered } = list.found;
+    const { count: deliveries, wasDelivered: redelivered } = list.found;
     const path = [...(found.way?.path ?? []), this.#state.links.self.broker].slice(-pathBrokersMax);
     const { timestampMs, message } = found;
     memory.settle(consumer, { outcome: 'ack', positions: [position] });
-    this.#remoteDemand?.sendUnstored(
-      assigned,
-      { destination, timestampMs, ...message, path, origin: '', to: [], deliveries, redelivered },
-      size,
-    );
+    this.#remoteDemand?.sendUnstored(assigned, {
+      destination,
+      timestampMs,
+      ...message,
+      path,
+      origin: '',
+      to: [],
+      deliveries,
+      redelivered,
+    });
     return undefined;
   }
 
-  #updateDemand(queue: string): void {
-    if (queue.startsWith('/queue/')) this.#linkConsumers?.updateDemand(queue);
+  /** Updates the links' consumers for some of the outdated queues. */
+  #updateDemand(): void {
+    for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++)
+      if (this.#searches[0]!.next().done === true) this.#searches.shift();
+    let steps = 0;
+    for (const queue of this.#outdated) {
+      if (steps++ === demandUpdatesPerTurn) break;
+      this.#outdated.delete(queue);
+      if (queue.startsWith('/queue/')) this.#linkConsumers?.updateDemand(queue);
+    }
+  }
+
+  *#search(isOutdated: (queue: string) => boolean): Iterator<void> {
+    for (const queue of this.#state.queues.keys()) {
+      if (isOutdated(queue)) this.#outdated.add(queue);
+      yield;
+    }
   }
 
   /** The queue is a temporary one of this broker, and its owner is gone. */

@@ -152,8 +152,9 @@ export class Bridge<M extends BridgedMessage> {
       case 'taken':
         this.#settle(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
         break;
-      // The bridge never ends a series, and its hello does not announce `locates`.
+      // The bridge never ends a series, and its hello does not announce `locates` or `closesAccounts`.
       case 'ended':
+      case 'closeAccounts':
       case 'locate':
       case 'located':
         break;

@@ -1,6 +1,12 @@
 import type { RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { DemandAnnouncement, BrokerAnnouncement, DemandRoute, BrokerDemand } from '../demand/demand-route.ts';
+import type {
+  DemandAnnouncement,
+  BrokerAnnouncement,
+  DemandRoute,
+  BrokerDemand,
+  ExclusiveClaim,
+} from '../demand/demand-route.ts';
 import type { LinkMessage } from '../link/messages.ts';
 
 /** Messages between two brokers other than the transferred broker messages. */
@@ -57,12 +63,19 @@ function groupRoutes({ isComplete, brokers }: DemandAnnouncement): unknown {
 
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
-  const { credit, durable, selectors } = readObject(value);
+  const { credit, durable, selectors, exclusive } = readObject(value);
   return {
     credit: credit === null ? null : readNatural(credit),
     durable: readBoolean(durable),
     selectors: selectors === null ? null : readArray(selectors, readString),
+    ...(exclusive === undefined ? {} : { exclusive: readClaim(exclusive) }),
   };
+}
+
+function readClaim(value: unknown): ExclusiveClaim {
+  const { priority, sinceMs } = readObject(value);
+  check(Number.isSafeInteger(priority));
+  return { priority: priority as number, sinceMs: readNatural(sinceMs) };
 }
 
 function readRoutes(value: unknown): readonly DemandRoute[] {
@@ -158,11 +171,14 @@ function readMessage(fields: Fields): ControlMessage | null {
         sends: readBoolean(fields['sends']),
         takes: readBoolean(fields['takes']),
         ...(fields['locates'] === true ? { locates: true } : {}),
+        ...(fields['closesAccounts'] === true ? { closesAccounts: true } : {}),
       };
     case 'demand':
       return { type, announcement: readAnnouncement(fields['advert']) };
     case 'grant':
       return { type, limits: readArray(fields['limits'], readLimit) };
+    case 'closeAccounts':
+      return { type, accounts: readArray(fields['accounts'], readString) };
     case 'begin':
     case 'end':
       return { type, series: readSeries(fields['series']) };

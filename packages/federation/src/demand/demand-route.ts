@@ -14,6 +14,14 @@ export interface BrokerDemand {
   readonly durable: boolean;
   /** Selectors of the consumers, of which any may match; null: some consumer takes everything. */
   readonly selectors: readonly string[] | null;
+  /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
+  readonly exclusive?: ExclusiveClaim;
+}
+
+/** Of all brokers' claims to a queue, the highest priority wins, then the earliest, then the lowest broker id. */
+export interface ExclusiveClaim {
+  readonly priority: number;
+  readonly sinceMs: number;
 }
 
 /** A broker's demand for a destination, and the path to that broker. */
@@ -53,7 +61,9 @@ export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {
   const sameSelectors =
     ours === theirs ||
     (ours !== null && theirs !== null && ours.length === theirs.length && ours.every((one, i) => one === theirs[i]));
-  return left.credit === right.credit && left.durable === right.durable && sameSelectors;
+  const sameClaim =
+    left.exclusive?.priority === right.exclusive?.priority && left.exclusive?.sinceMs === right.exclusive?.sinceMs;
+  return left.credit === right.credit && left.durable === right.durable && sameSelectors && sameClaim;
 }
 
 /**

@@ -173,6 +173,31 @@ export class NetworkDemand {
     return this.#best.get(destination, broker);
   }
 
+  /** The demand of this broker's own consumers for exactly that name. */
+  ownDemand(destination: string): BrokerDemand | null {
+    return this.#own.get(destination)?.want ?? null;
+  }
+
+  /** Destinations that this broker or others have announced, some of them more than once. */
+  *destinations(): IterableIterator<string> {
+    yield* this.#own.keys();
+    for (const { route } of this.#best.all()) yield route.destination;
+  }
+
+  /** The route to the queue's exclusive consumer; undefined: there is none, or it is a client of this broker. */
+  findExclusive(queue: string): FoundRoute | undefined {
+    let winner: FoundRoute | undefined;
+    let best = this.ownDemand(queue)?.exclusive;
+    for (const found of this.routesFor(queue)) {
+      const claim = found.route.want?.exclusive;
+      if (claim === undefined) continue;
+      const order = best === undefined ? -1 : best.priority - claim.priority || claim.sinceMs - best.sinceMs;
+      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.#options.broker)))
+        [winner, best] = [found, claim];
+    }
+    return winner;
+  }
+
   /** Routes to all other brokers. */
   allRoutes(): IterableIterator<FoundRoute> {
     return this.#best.all();

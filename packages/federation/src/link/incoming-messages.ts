@@ -52,7 +52,7 @@ export class IncomingMessages<M> {
     return this.#isWaiting ? this.#lastProgressMs + this.#retryDelayMs : Infinity;
   }
 
-  /** Messages that were stored or refused. */
+  /** Messages that were stored. */
   get confirmedCount(): number {
     return this.#confirmedCount;
   }
@@ -90,13 +90,19 @@ export class IncomingMessages<M> {
     if (account !== null) this.#granted.countReceived(account);
   }
 
-  /** Grants credit for these destinations and patterns. */
-  grantCredit(available: Iterable<AvailableCredit>, out: LinkAction<M>[]): void {
+  /** Grants credit for these destinations and patterns. `closesAccounts`: see `LinkHello`. */
+  grantCredit(available: Iterable<AvailableCredit>, closesAccounts: boolean, out: LinkAction<M>[]): void {
     const limits: [string, number][] = [];
+    const accounts: string[] = [];
     for (const credit of available) {
+      if (closesAccounts && credit.isEnded === true) {
+        if (this.#granted.close(credit.account)) accounts.push(credit.account);
+        continue;
+      }
       const limit = this.#granted.updateLimit(credit);
       if (limit !== null) limits.push([credit.account, limit]);
     }
+    if (accounts.length > 0) out.push({ type: 'send', message: { type: 'closeAccounts', accounts } });
     if (limits.length > 0) out.push({ type: 'send', message: { type: 'grant', limits } });
   }
 
@@ -108,7 +114,7 @@ export class IncomingMessages<M> {
     if (progress === undefined) return;
     if (progress.received > this.#confirmedUpTo) {
       const refused = progress.refused.filter(({ number }) => number > this.#confirmedUpTo);
-      this.#confirmedCount += progress.received - this.#confirmedUpTo;
+      this.#confirmedCount += progress.received - this.#confirmedUpTo - refused.length;
       this.#confirmedUpTo = progress.received;
       this.#lastProgressMs = nowMs;
       this.#retryDelayMs = stalledMs;

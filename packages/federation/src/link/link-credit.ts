@@ -1,6 +1,6 @@
 /** Credit that the remote broker has granted, for each destination or pattern. Counts start with the connection. */
 export class LinkCredit {
-  readonly #accounts = new Map<string, { limit: number; sent: number; reserved: number }>();
+  readonly #accounts = new Map<string, { limit: number; sent: number; reserved: number; granted: number }>();
   #reserved = 0;
 
   /** Messages of any destination that are being bound to the series. */
@@ -11,8 +11,17 @@ export class LinkCredit {
   /** A limit never falls, so a late grant does no harm. */
   grant(account: string, limit: number): void {
     const known = this.#accounts.get(account);
-    if (known === undefined) this.#accounts.set(account, { limit, sent: 0, reserved: 0 });
-    else known.limit = Math.max(known.limit, limit);
+    if (known === undefined) this.#accounts.set(account, { limit, sent: 0, reserved: 0, granted: limit });
+    else if (limit > known.limit) [known.limit, known.granted] = [limit, limit - known.sent];
+  }
+
+  close(account: string): void {
+    this.#accounts.delete(account);
+  }
+
+  /** The credit that was available directly after the last grant. */
+  lastGranted(account: string): number {
+    return this.#accounts.get(account)?.granted ?? 0;
   }
 
   availableFor(account: string): number {
@@ -66,6 +75,8 @@ export interface AvailableCredit {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number. */
   readonly queueSpace: number;
+  /** True if nobody here or beyond wants the account any more. */
+  readonly isEnded?: boolean;
 }
 
 /** Upper limit of `Account.extra`, in messages. */
@@ -93,6 +104,11 @@ export class GrantedCredit {
     if (known !== undefined) known.received++;
   }
 
+  /** Forgets the account. False: the remote broker does not know it. */
+  close(account: string): boolean {
+    return this.#accounts.delete(account);
+  }
+
   /**
    * Returns the new limit; null while the remote broker has more than half of its credit left, so that not every
    * message causes a grant.
@@ -107,6 +123,7 @@ export class GrantedCredit {
   }: AvailableCredit): number | null {
     let known = this.#accounts.get(account);
     if (known === undefined) {
+      if (freeCapacity + forwardable === 0) return null;
       known = { limit: 0, received: 0, extra: 0, sample: { from: 0, to: 0, settled: 0, isShort: false } };
       this.#accounts.set(account, known);
     }

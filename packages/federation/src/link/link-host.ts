@@ -63,7 +63,7 @@ export interface LinkDetails {
   readonly lastError: { readonly reason: string; readonly atMs: number } | null;
   /** Messages that the remote broker has not confirmed. */
   readonly bound: number;
-  /** `handedOver`: messages that the remote broker has confirmed; `taken`: those that this broker has. */
+  /** `handedOver`: messages that the remote broker has stored; `taken`: those that this broker has stored. */
   readonly handedOver: number;
   readonly taken: number;
 }

@@ -15,6 +15,7 @@ import { RateLimit } from './rate-limit.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
 import { RefusedDestinations } from './refused-destinations.ts';
 import type { RefusedDestination } from './refused-destinations.ts';
+import type { SendWindow } from './send-window.ts';
 
 /**
  * One end of a link between two logical brokers, on the master. It takes events and returns actions; its host has the
@@ -45,6 +46,7 @@ export class Link<M> implements LinkCapacity {
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
   #isDetouring = false;
+  #resumed: string[] = [];
   #lastError: LinkDetails['lastError'] = null;
 
   constructor(options: LinkOptions, demand: NetworkDemand, store: LinkStore<M>, random: Random, nowMs: number) {
@@ -101,11 +103,10 @@ export class Link<M> implements LinkCapacity {
       return Math.min(retryMs, this.#store.hasDetour() ? detourMs : Infinity);
     }
     const rateMs = this.#rateLimitedUntilMs > this.#nowMs ? this.#rateLimitedUntilMs : Infinity;
-    const restMs = this.#refusedDestinations.nextMs(this.#nowMs);
     return Math.min(
       this.#incoming.nextMs,
       rateMs,
-      restMs,
+      this.#refusedDestinations.dueMs,
       this.#hasPendingDemand ? this.#nextAnnouncementMs : Infinity,
     );
   }
@@ -113,6 +114,20 @@ export class Link<M> implements LinkCapacity {
   /** Whether messages may be bound to the link now. */
   get isSending(): boolean {
     return this.#state === 'open' && this.#outgoing.isOpen;
+  }
+
+  get messageBytesMax(): number {
+    return this.#options.messageBytesMax;
+  }
+
+  /** Limits the queue messages in flight. The caller reserves their bytes. */
+  get window(): SendWindow {
+    return this.#outgoing.window;
+  }
+
+  /** Returns the destinations and patterns that have got credit, or are no longer refused, since the last call. */
+  takeResumed(): readonly string[] {
+    return this.#resumed.length === 0 ? this.#resumed : this.#resumed.splice(0);
   }
 
   passes(destination: string, bytes: number, nowMs: number): boolean {
@@ -123,6 +138,14 @@ export class Link<M> implements LinkCapacity {
 
   availableFor(account: string, nowMs: number): number {
     return Math.min(this.#outgoing.credit.availableFor(account), this.windowAvailable(nowMs));
+  }
+
+  creditFor(account: string, backlog: number | null): number {
+    const { credit } = this.#outgoing;
+    const available = Math.min(credit.availableFor(account), this.#options.inFlightMax);
+    if (backlog === null || available === 0) return available;
+    // One message may follow for each that leaves, so that a higher priority does not wait for the next grant.
+    return Math.max(0, Math.min(credit.lastGranted(account), this.#options.inFlightMax) - backlog);
   }
 
   /** Messages of any destination that may be bound before the remote broker confirms more. */
@@ -160,9 +183,8 @@ export class Link<M> implements LinkCapacity {
     this.#outgoing.credit.cancelReservation(account);
   }
 
-  /** Sends a transient message that `MessageRouter` has assigned to this link. The link must have capacity. */
-  sendTransient(message: M, account: string | null, bytes: number, nowMs: number, out: LinkAction<M>[]): void {
-    this.reserve(account, bytes, nowMs);
+  /** Sends a transient message, for which the caller has reserved capacity. */
+  sendTransient(message: M, account: string | null, out: LinkAction<M>[]): void {
     this.#outgoing.credit.spend(account);
     out.push({ type: 'send', message: { type: 'pass', account, message } });
   }
@@ -205,7 +227,10 @@ export class Link<M> implements LinkCapacity {
     }
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    out.push({ type: 'send', message: { type: 'hello', ...self, link: name, sends, takes, locates: true } });
+    out.push({
+      type: 'send',
+      message: { type: 'hello', ...self, link: name, sends, takes, locates: true, closesAccounts: true },
+    });
   }
 
   #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
@@ -237,6 +262,7 @@ export class Link<M> implements LinkCapacity {
       this.#detour(nowMs, out);
       return;
     }
+    for (const destination of this.#refusedDestinations.takeEnded(nowMs)) this.#resumed.push(destination);
     this.#announceDemand(nowMs, out);
     this.#incoming.pump(nowMs, out);
     this.#outgoing.pump(out);
@@ -268,7 +294,11 @@ export class Link<M> implements LinkCapacity {
       this.#nextAnnouncementMs = nowMs + this.#options.announceEveryMs;
       if (announcement !== null) out.push({ type: 'send', message: { type: 'demand', announcement } });
     }
-    this.#incoming.grantCredit(this.#store.availableCredit(!this.#hasGrantedAll), out);
+    this.#incoming.grantCredit(
+      this.#store.availableCredit(!this.#hasGrantedAll),
+      this.#peer?.closesAccounts === true,
+      out,
+    );
     this.#hasGrantedAll = true;
   }
 
@@ -322,12 +352,19 @@ export class Link<M> implements LinkCapacity {
         if (message.announcement.isComplete && this.#options.sends) this.#outgoing.start(peer, out);
         return null;
       case 'grant':
-        for (const [account, limit] of message.limits) this.#outgoing.credit.grant(account, limit);
+        for (const [account, limit] of message.limits) {
+          this.#outgoing.credit.grant(account, limit);
+          this.#resumed.push(account);
+        }
+        return null;
+      case 'closeAccounts':
+        for (const account of message.accounts) this.#outgoing.credit.close(account);
         return null;
       case 'begun':
         return this.#outgoing.handleBegun(message.progress, out);
       case 'taken':
         this.#recordRefusals(message.upTo, message.refused);
+        this.window.confirm(message.upTo, nowMs);
         this.#outgoing.handleTaken(message.upTo, message.refused, out);
         return null;
       case 'ended':

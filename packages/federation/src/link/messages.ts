@@ -15,6 +15,8 @@ export interface LinkHello {
   readonly takes: boolean;
   /** This side answers `locate`. Absent: it runs an older program, or is not Lockstep. */
   readonly locates?: boolean;
+  /** This side understands `closeAccounts`. Absent: the same. */
+  readonly closesAccounts?: boolean;
 }
 
 /**
@@ -30,6 +32,11 @@ export type LinkMessage<M> =
    * falls.
    */
   | { readonly type: 'grant'; readonly limits: readonly (readonly [account: string, limit: number])[] }
+  /**
+   * From the receiver, if the sender's hello has `closesAccounts`: nobody wants these destinations or patterns any more.
+   * Both sides forget their credit, and a later grant counts from 0.
+   */
+  | { readonly type: 'closeAccounts'; readonly accounts: readonly string[] }
   /** From the sender: continues this series. */
   | { readonly type: 'begin'; readonly series: SeriesId }
   /**

@@ -4,12 +4,17 @@ import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress
 import type { LinkAction } from './actions.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
+import { SendWindow } from './send-window.ts';
 
 /** What a link knows of a message that is bound to it. */
 export interface BoundMessage {
   readonly destination: string;
   /** The destination or pattern whose credit the message uses, as `MessageRouter` chose it; null: none. */
   readonly account: string | null;
+  /** Size of header block and body. */
+  readonly size?: number;
+  /** Null for a topic's message. */
+  readonly place?: object | null;
 }
 
 /** The committed state that the sending side of a link reads. */
@@ -43,6 +48,7 @@ export class OutgoingMessages<M> {
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;
   #credit = new LinkCredit();
+  readonly window: SendWindow = new SendWindow();
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
@@ -58,7 +64,7 @@ export class OutgoingMessages<M> {
     return this.#credit;
   }
 
-  /** Messages that the receiver has confirmed, over all connections. */
+  /** Messages that the receiver has stored, over all connections. */
   get confirmedCount(): number {
     return this.#confirmedCount;
   }
@@ -134,7 +140,8 @@ export class OutgoingMessages<M> {
     // Messages that an earlier master has sent are not counted.
     if (this.#countedSeries === null || compareSeries(this.#countedSeries.id, series.id) !== 0)
       this.#countedSeries = { id: series.id, upTo: progress.received };
-    this.#countConfirmed(progress.received);
+    this.#countConfirmed(progress.received, progress.refused);
+    this.window.clear();
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
     this.#settlingUpTo = series.settled;
@@ -148,7 +155,7 @@ export class OutgoingMessages<M> {
     const series = this.#store.bound();
     if (this.#phase !== 'open' || series === null || upTo <= this.#settlingUpTo || upTo > series.last) return;
     this.#settlingUpTo = upTo;
-    this.#countConfirmed(upTo);
+    this.#countConfirmed(upTo, refused);
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
   }
 
@@ -171,9 +178,10 @@ export class OutgoingMessages<M> {
     return null;
   }
 
-  #countConfirmed(upTo: number): void {
+  #countConfirmed(upTo: number, refused: readonly RefusedNumber[]): void {
     if (this.#countedSeries === null || upTo <= this.#countedSeries.upTo) return;
-    this.#confirmedCount += upTo - this.#countedSeries.upTo;
+    const from = this.#countedSeries.upTo;
+    this.#confirmedCount += upTo - from - refused.filter(({ number }) => number > from && number <= upTo).length;
     this.#countedSeries.upTo = upTo;
   }
 
@@ -183,7 +191,8 @@ export class OutgoingMessages<M> {
       const message = series.at(number);
       // Settled since: the receiver already had it.
       if (message === undefined) continue;
-      const { account } = message;
+      const { account, size = 0, place } = message;
+      if (place !== null) this.window.recordSent(number, size);
       this.#credit.spend(account);
       out.push({ type: 'sendBound', series: series.id, number, settled: series.settled, account });
     }

@@ -1,3 +1,4 @@
+import { hasWildcard } from '@lockstep/core';
 import type { LinkPort } from '@lockstep/core';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
@@ -5,73 +6,132 @@ import { isTopicDemand } from '../demand/network-demand.ts';
 import { presenceDestination } from '../demand/demand-route.ts';
 import type { AvailableCredit } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
+import type { RemoteDemandPort } from './remote-demand-port.ts';
 
 type Port = Pick<LinkPort, 'capacityFor' | 'now'>;
 
-/** Tracks the destinations for which each link may have to grant new credit. */
+/** Accounts that are examined for a link in one turn. */
+const examinedPerTurnMax = 500;
+
+/** The accounts for which one link may have to grant credit. */
+interface WatchedAccounts {
+  readonly changed: Set<string>;
+  /** Accounts that are examined in every turn, because no event announces their capacity. */
+  readonly polled: Set<string>;
+  /** Accounts whose capacity is used up. They wait for `markRoom`. */
+  readonly busy: Set<string>;
+  /** All accounts, after the link has connected; null: they were examined. */
+  all: Iterator<string> | null;
+  /** The last turn has left changed accounts. */
+  isBehind: boolean;
+}
+
+/** Tracks the destinations for which each link may have to grant new credit. Idle ones cost a turn nothing. */
 export class CreditWatch {
   readonly #port: Port;
   readonly #demand: NetworkDemand;
   readonly #router: MessageRouter;
-  /** Queues and patterns with local demand. */
-  readonly #locallyWanted = new Set<string>();
-  readonly #watched = new Map<string, Set<string>>();
+  readonly #blocked: Pick<RemoteDemandPort, 'waitsForLink'>;
+  readonly #watched = new Map<string, WatchedAccounts>();
 
-  constructor(port: Port, demand: NetworkDemand, router: MessageRouter) {
+  constructor(
+    port: Port,
+    demand: NetworkDemand,
+    router: MessageRouter,
+    blocked: Pick<RemoteDemandPort, 'waitsForLink'>,
+  ) {
     this.#port = port;
     this.#demand = demand;
     this.#router = router;
+    this.#blocked = blocked;
   }
 
-  setLocalDemand(destination: string, isWanted: boolean): void {
-    if (isTopicDemand(destination)) return;
-    if (isWanted) this.#locallyWanted.add(destination);
-    else this.#locallyWanted.delete(destination);
-    this.markChanged(destination, null);
+  /** Starts to watch the accounts of a link that has connected. */
+  open(link: string): void {
+    const all = this.#demand.destinations();
+    this.#watched.set(link, { changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
   }
 
-  add(link: string): void {
-    this.#watched.set(link, new Set());
-  }
-
-  remove(link: string): void {
+  close(link: string): void {
     this.#watched.delete(link);
+  }
+
+  /** True if a link needs another turn to examine its accounts. */
+  get isBehind(): boolean {
+    for (const { isBehind } of this.#watched.values()) if (isBehind) return true;
+    return false;
   }
 
   /** A message has arrived for `account` over that link. */
   markReceived(link: string, account: string): void {
-    this.#watched.get(link)?.add(account);
+    this.#watched.get(link)?.changed.add(account);
   }
 
-  /** The capacity for `account` may have changed for all links except `except`. */
+  /** The demand or the credit for `account` has changed, which concerns all links except `except`. */
   markChanged(account: string, except: string | null): void {
-    for (const [link, watched] of this.#watched) if (link !== except) watched.add(account);
+    if (!isAccount(account)) return;
+    for (const [link, { changed }] of this.#watched) if (link !== except) changed.add(account);
+  }
+
+  /** The queue or its consumers may have more room than before. */
+  markRoom(queue: string): void {
+    for (const { changed, busy } of this.#watched.values()) if (busy.has(queue)) changed.add(queue);
   }
 
   /** See `LinkStore.availableCredit`. `peer`: the broker behind the link. */
-  *availableFor(link: string, peer: string, all: boolean): Iterable<AvailableCredit> {
+  *availableFor(link: string, peer: string): Iterable<AvailableCredit> {
     const watched = this.#watched.get(link)!;
-    if (all) this.#watchAll(watched);
-    for (const account of watched) {
-      const { freeCapacity, totalCapacity, arriving, queueSpace } = this.#port.capacityFor(account);
-      const forwardable = this.#router.forwardableFor(account, peer, this.#port.now());
-      // A later message or new demand adds the account again.
-      const isSettled = freeCapacity + forwardable > 0 ? freeCapacity * 2 >= totalCapacity : !this.#isWanted(account);
+    const { polled, busy } = watched;
+    for (const account of takeDue(watched)) {
+      const { waiting, ...capacity } = this.#port.capacityFor(account);
+      const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
+      let hasBacklog = false;
+      const forwardable = this.#router.forwardableFor(account, peer, this.#port.now(), (next) => {
+        if (!this.#blocked.waitsForLink(account, next)) return null;
+        hasBacklog = true;
+        return waiting;
+      });
+      const room = freeCapacity + forwardable;
+      const isEnded = room === 0 && !this.#isWanted(account, peer);
       // The queue's limits hold credit back until some of its messages are gone.
-      const isHeldBack = queueSpace < freeCapacity + forwardable;
-      if (isSettled && !isHeldBack && arriving === 0) watched.delete(account);
-      yield { account, freeCapacity, totalCapacity, forwardable, arriving, queueSpace };
+      const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || queueSpace < room || hasBacklog);
+      busy.delete(account);
+      if (arriving > 0 || (isBusy && hasWildcard(account))) polled.add(account);
+      else if (isBusy) busy.add(account);
+      yield { account, ...capacity, forwardable, isEnded };
     }
   }
 
-  #isWanted(account: string): boolean {
-    return this.#locallyWanted.has(account) || this.#demand.routesNamed(account).length > 0;
+  #isWanted(account: string, peer: string): boolean {
+    if (this.#demand.ownDemand(account) !== null) return true;
+    return this.#demand.routesNamed(account).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
   }
+}
 
-  #watchAll(watched: Set<string>): void {
-    for (const account of this.#locallyWanted) watched.add(account);
-    for (const { route } of this.#demand.allRoutes())
-      if (route.destination !== presenceDestination && !isTopicDemand(route.destination))
-        watched.add(route.destination);
+function isAccount(destination: string): boolean {
+  return destination !== presenceDestination && !isTopicDemand(destination);
+}
+
+/** Removes the accounts for this turn from the sets, and returns them. */
+function takeDue(watched: WatchedAccounts): ReadonlySet<string> {
+  const { changed, polled, busy } = watched;
+  for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
+    const next = watched.all.next();
+    if (next.done === true) watched.all = null;
+    else if (isAccount(next.value)) changed.add(next.value);
   }
+  const due = new Set<string>();
+  const take = (from: Set<string>, count: number): void => {
+    for (const account of from) {
+      if (count-- === 0) return;
+      from.delete(account);
+      due.add(account);
+    }
+  };
+  take(changed, examinedPerTurnMax);
+  take(polled, examinedPerTurnMax);
+  // One in each turn, so that a limit that an operator has raised is noticed.
+  take(busy, 1);
+  watched.isBehind = watched.all !== null || changed.size > 0;
+  return due;
 }

@@ -1,7 +1,16 @@
 import { temporaryDestinationDemand, isTemporary } from '@lockstep/core';
-import type { ForwardedMessage, LinkCommand, LinkPort, LinkedBroker, RemoteBacklog, SeriesId } from '@lockstep/core';
+import type {
+  ForwardedMessage,
+  LinkCommand,
+  LinkPort,
+  LinkedBroker,
+  LocalDemand,
+  RemoteBacklog,
+  SeriesId,
+} from '@lockstep/core';
 import type { Random } from '@lockstep/kernel';
 
+import type { BrokerDemand } from '../demand/demand-route.ts';
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkAction } from '../link/actions.ts';
 import { Link } from '../link/link.ts';
@@ -33,6 +42,7 @@ interface StartedLinks {
   readonly self: LinkedBroker;
   readonly demand: NetworkDemand;
   readonly router: MessageRouter;
+  readonly remoteDemand: RemoteDemandPort;
   readonly creditWatch: CreditWatch;
   readonly interests: InterestSynchronizer;
   readonly forwards: TopicForwards<ForwardedMessage>;
@@ -54,7 +64,6 @@ export class MasterLinks implements BrokerLinks {
   readonly #host: ConnectionHost;
   readonly #linkOptions = new Map<string, BrokerLink>();
   readonly #links = new Map<string, Link<ForwardedMessage>>();
-  readonly #equalPriorityLinks = new Set<string>();
   readonly #outboxes = new Map<string, LinkOutbox>();
   /** Inputs that arrived before the links had started. */
   readonly #earlyInputs: { readonly link: string; readonly input: Input }[] = [];
@@ -83,10 +92,9 @@ export class MasterLinks implements BrokerLinks {
     const statics = this.#linkOptions.get(name)?.statics ?? [];
     this.#linkOptions.delete(name);
     this.#links.delete(name);
-    this.#equalPriorityLinks.delete(name);
     this.#outboxes.delete(name);
     if (this.#started === null) return;
-    this.#started.creditWatch.remove(name);
+    this.#started.creditWatch.close(name);
     this.#announceStatics(statics);
   }
 
@@ -101,11 +109,12 @@ export class MasterLinks implements BrokerLinks {
     if (started === null) return;
     while (this.#proposals[0]?.() === true) this.#proposals.shift();
     this.#updateLocalDemand(started);
+    for (const queue of this.#port.takeChangedCapacity()) started.creditWatch.markRoom(queue);
     for (const name of [...this.#links.keys()]) this.#step(name, { type: 'tick' });
     this.#applyRemoteDemand(started);
     this.#forwardTopics(started);
     started.away.advance();
-    if (this.#port.handleNewCredit()) this.#isFlushDue = true;
+    if (this.#resumeQueues(started) || started.creditWatch.isBehind) this.#isFlushDue = true;
     for (const name of [...this.#outboxes.keys()]) this.#sendPending(name);
   }
 
@@ -177,18 +186,24 @@ export class MasterLinks implements BrokerLinks {
     const port = this.#port;
     const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
     const router = new MessageRouter(demand, this.#links, replayDelay);
-    const creditWatch = new CreditWatch(port, demand, router);
+    const remoteDemand = new RemoteDemandPort({
+      demand,
+      router,
+      links: this.#links,
+      prefersLocal: (link) => this.#linkOptions.get(link)!.preferLocal,
+      now: () => port.now(),
+      pass: (link, account, message) => this.#sendTransient(link, account, message),
+    });
+    const creditWatch = new CreditWatch(port, demand, router, remoteDemand);
     const interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
     const forwards = new TopicForwards(router, this.#links);
     const away = new AwayBrokers(port, this.#links, demand, interests, forwards);
-    const started = { self, demand, router, creditWatch, interests, forwards, away };
+    const started = { self, demand, router, remoteDemand, creditWatch, interests, forwards, away };
     this.#started = started;
     this.#updateLocalDemand(started);
     demand.setDemand(temporaryDestinationDemand, { credit: null, durable: false, selectors: null });
     for (const topic of port.endedTopics()) if (port.demandFor(topic) === null) demand.endDemand(topic);
-    const pass = (link: string, account: string | null, message: ForwardedMessage, bytes: number): void =>
-      this.#sendTransient(link, account, message, bytes);
-    port.connect(new RemoteDemandPort(demand, router, this.#links, this.#equalPriorityLinks, () => port.now(), pass));
+    port.connect(remoteDemand);
     for (const options of this.#linkOptions.values()) this.#openLink(options, started);
     for (const { link, input } of this.#earlyInputs.splice(0)) this.notify(link, input);
     return started;
@@ -196,10 +211,23 @@ export class MasterLinks implements BrokerLinks {
 
   #updateLocalDemand({ demand, creditWatch }: StartedLinks): void {
     for (const destination of this.#port.takeChangedDemand()) {
-      const want = this.#port.demandFor(destination);
+      const before = demand.ownDemand(destination);
+      const want = withClaim(this.#port.demandFor(destination), destination, demand, this.#port.now());
       demand.setDemand(destination, want);
-      creditWatch.setLocalDemand(destination, want !== null);
+      creditWatch.markChanged(destination, null);
+      if (want?.exclusive !== before?.exclusive) this.#port.handleDemandChange([destination]);
     }
+  }
+
+  /** Lets the dispatcher and the other links use new credit. True: they need another turn. */
+  #resumeQueues({ remoteDemand, creditWatch }: StartedLinks): boolean {
+    for (const [name, link] of this.#links)
+      for (const account of link.takeResumed()) {
+        remoteDemand.resume(account, name);
+        creditWatch.markChanged(account, name);
+      }
+    const resumed = remoteDemand.takeResumed();
+    return this.#port.handleNewCredit(resumed) || resumed.length > 0;
   }
 
   /** Applies changes in the demand of other brokers. */
@@ -225,8 +253,6 @@ export class MasterLinks implements BrokerLinks {
 
   #openLink(options: BrokerLink, { self, demand, creditWatch, router }: StartedLinks): void {
     const { name } = options;
-    creditWatch.add(name);
-    if (!options.preferLocal) this.#equalPriorityLinks.add(name);
     this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#host.send(name, message)));
     const store = this.#storeFor(name, router, creditWatch);
     this.#links.set(name, new Link({ ...options, self }, demand, store, this.#options.random, this.#port.now()));
@@ -250,7 +276,10 @@ export class MasterLinks implements BrokerLinks {
       received: (lane) => port.received(lane),
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       refusalFor: (message) => port.refusalOf(message),
-      availableCredit: (all) => creditWatch.availableFor(name, this.#links.get(name)!.peer, all),
+      availableCredit: (all) => {
+        if (all) creditWatch.open(name);
+        return creditWatch.availableFor(name, this.#links.get(name)!.peer);
+      },
       hasDetour: () => this.#hasDetour(name, router),
       isTwin: ({ broker, incarnation }) =>
         [...this.#links.values()].some(
@@ -287,13 +316,14 @@ export class MasterLinks implements BrokerLinks {
     const { message } = input;
     if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
       creditWatch.markReceived(name, message.account);
-    else if (message.type === 'grant') for (const [account] of message.limits) creditWatch.markChanged(account, name);
   }
 
   #step(name: string, input: Input): void {
     if (input.type === 'connected' || input.type === 'disconnected') this.#outboxes.get(name)!.clear();
     const actions: LinkAction<ForwardedMessage>[] = [];
-    this.#links.get(name)!.step(input, this.#port.now(), actions);
+    const link = this.#links.get(name)!;
+    link.step(input, this.#port.now(), actions);
+    if (link.state !== 'open') this.#started!.creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
   }
 
@@ -320,10 +350,10 @@ export class MasterLinks implements BrokerLinks {
     }
   }
 
-  /** Sends a transient message over the link. */
-  #sendTransient(name: string, account: string | null, message: ForwardedMessage, bytes: number): void {
+  /** Sends a transient message over a link that has reserved capacity for it. */
+  #sendTransient(name: string, account: string | null, message: ForwardedMessage): void {
     const actions: LinkAction<ForwardedMessage>[] = [];
-    this.#links.get(name)?.sendTransient(message, account, bytes, this.#port.now(), actions);
+    this.#links.get(name)?.sendTransient(message, account, actions);
     for (const action of actions) this.#perform(name, action);
   }
 
@@ -345,8 +375,10 @@ export class MasterLinks implements BrokerLinks {
     const bytes = headerBlock.length + body.length;
     const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
     const brokers = to.map(([name]) => name);
-    for (const [link, reached] of this.#started!.router.routeTopicMessage(routed, brokers, nowMs).byLink)
-      this.#sendTransient(link, null, { ...message, path, to: to.filter(([name]) => reached.includes(name)) }, bytes);
+    for (const [link, reached] of this.#started!.router.routeTopicMessage(routed, brokers, nowMs).byLink) {
+      this.#links.get(link)!.reserve(null, bytes, nowMs);
+      this.#sendTransient(link, null, { ...message, path, to: to.filter(([name]) => reached.includes(name)) });
+    }
   }
 
   #proposeCommand(command: LinkCommand): void {
@@ -367,6 +399,26 @@ export class MasterLinks implements BrokerLinks {
     this.#host.close(name, reason);
     this.#step(name, { type: 'disconnected', reason, refused: unreadable });
   }
+}
+
+/**
+ * Turns the demand of local clients into what other brokers learn. A new exclusive consumer comes after all known ones,
+ * whatever the clocks say. One that already holds messages comes first: it was exclusive under the previous master.
+ */
+function withClaim(
+  local: LocalDemand | null,
+  queue: string,
+  demand: NetworkDemand,
+  nowMs: number,
+): BrokerDemand | null {
+  if (local === null) return null;
+  const { exclusive, ...want } = local;
+  if (exclusive === undefined) return want;
+  const before = demand.ownDemand(queue)?.exclusive;
+  if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
+  const known = demand.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
+  const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
+  return { ...want, exclusive: { priority: exclusive.priority, sinceMs } };
 }
 
 /**

@@ -1,89 +1,171 @@
-import type { ForwardedMessage, RemoteDemandSource, OfferedMessage, ChosenLinkCredit } from '@lockstep/core';
+import { hasWildcard } from '@lockstep/core';
+import type {
+  ChosenLinkCredit,
+  ForwardedMessage,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemandSource,
+} from '@lockstep/core';
 
+import { presenceDestination } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import type { BrokerDemand } from '../demand/demand-route.ts';
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
+/** A static link gets what no consumer has capacity for, however far away. */
+const staticDistance = 1000;
+/** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
+const resumedPerTurnMax = 100;
+/** In place of a pattern: the queues that wait because the link as a whole is busy. */
+const wholeLink = '';
 
-/** Tells the dispatcher about other brokers' demand for this broker's messages. */
+export interface RemoteDemandParts {
+  readonly demand: NetworkDemand;
+  readonly router: MessageRouter;
+  readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
+  /** False: the link has the same rank as local clients. */
+  readonly prefersLocal: (link: string) => boolean;
+  readonly now: () => number;
+  /** Sends a transient message. */
+  readonly pass: (link: string, account: string | null, message: ForwardedMessage) => void;
+}
+
+/** Tells the dispatcher about other brokers' demand for this broker's messages, and when links have credit again. */
 export class RemoteDemandPort implements RemoteDemandSource {
-  readonly #demand: NetworkDemand;
-  readonly #router: MessageRouter;
-  readonly #links: ReadonlyMap<string, Link<ForwardedMessage>>;
-  /** Links that have the same priority as local clients. */
-  readonly #equalPriorityLinks: ReadonlySet<string>;
-  readonly #now: () => number;
-  readonly #pass: (link: string, account: string | null, message: ForwardedMessage, bytes: number) => void;
-  readonly #selectors = new WeakMap<BrokerDemand, string>();
+  readonly #parts: RemoteDemandParts;
+  /**
+   * Queues that wait for capacity that they share with others, by link and pattern. Queues that wait for their own
+   * credit need no entry, because its grant names them.
+   */
+  readonly #blocked = new Map<string, Map<string, Set<string>>>();
+  /** The queue that each link has served last. */
+  readonly #lastServed = new Map<string, string>();
+  #resumed: QueueOnLink[] = [];
 
-  constructor(
-    demand: NetworkDemand,
-    router: MessageRouter,
-    links: ReadonlyMap<string, Link<ForwardedMessage>>,
-    equalPriorityLinks: ReadonlySet<string>,
-    now: () => number,
-    pass: (link: string, account: string | null, message: ForwardedMessage, bytes: number) => void,
-  ) {
-    this.#pass = pass;
-    this.#demand = demand;
-    this.#router = router;
-    this.#links = links;
-    this.#equalPriorityLinks = equalPriorityLinks;
-    this.#now = now;
+  constructor(parts: RemoteDemandParts) {
+    this.#parts = parts;
   }
 
-  selectorsFor(queue: string): readonly string[] {
-    const found = new Set<string>();
-    for (const { route } of this.#demand.routesFor(queue))
-      if (route.want !== null) found.add(this.#selectorOf(route.want));
-    for (const link of this.#links.values()) if (link.isStatic(queue)) found.add('');
-    return [...found];
+  consumersFor(queue: string): readonly RemoteConsumer[] {
+    const { demand, links, prefersLocal } = this.#parts;
+    const routes = demand.routesFor(queue);
+    const exclusiveLink = demand.findExclusive(queue)?.link;
+    return [...links.values()].flatMap((link): RemoteConsumer[] => {
+      const { name, peer, messageBytesMax: bytesMax } = link;
+      const behind = routes.filter((found) => found.link === name);
+      const isStatic = link.isStatic(queue);
+      if (behind.length === 0 && !isStatic) return [];
+      const selectors = behind.flatMap(({ route }) => route.want?.selectors ?? ['']);
+      const hops = isStatic ? staticDistance : Math.min(...behind.map(({ route }) => route.path.length));
+      return [
+        {
+          link: name,
+          peer,
+          bytesMax,
+          brokers: behind.map(({ broker }) => broker),
+          selectors: isStatic || selectors.includes('') ? null : selectors,
+          distance: behind.length > 0 && !prefersLocal(name) ? 0 : hops,
+          exclusive: name === exclusiveLink,
+        },
+      ];
+    });
   }
 
-  hasCredit(queue: string, selector: string): boolean {
-    const nowMs = this.#now();
-    for (const { link: name, route } of this.#demand.routesFor(queue)) {
-      const link = this.#links.get(name);
-      if (link === undefined || route.want === null || this.#selectorOf(route.want) !== selector) continue;
-      if (link.availableFor(route.destination, nowMs) > 0 && link.passes(queue, 0, nowMs)) return true;
+  isReachable(broker: string): boolean {
+    return this.#parts.demand.findRoute(presenceDestination, broker) !== undefined;
+  }
+
+  hasCredit(queue: string, name: string): boolean {
+    const { demand, router, links, now } = this.#parts;
+    const [link, nowMs] = [links.get(name), now()];
+    if (link === undefined) return false;
+    if (!hasRoom(link, wholeLink, nowMs)) this.#block(name, wholeLink, queue);
+    else if (router.hasCapacity(queue, link, nowMs)) return true;
+    else if (link.passes(queue, 0, nowMs))
+      for (const { link: via, route } of demand.routesFor(queue))
+        if (via === name && hasWildcard(route.destination)) this.#block(name, route.destination, queue);
+    return false;
+  }
+
+  /** True if messages of the queue wait because the link is busy. */
+  waitsForLink(queue: string, link: string): boolean {
+    return this.#blocked.get(link)?.get(wholeLink)?.has(queue) === true;
+  }
+
+  /** The link may have credit for the queue again. */
+  resume(queue: string, link: string): void {
+    this.#resumed.push([queue, link]);
+  }
+
+  /** Returns queues for which links may have credit again. If there are any, call it again in the next turn. */
+  takeResumed(): readonly QueueOnLink[] {
+    for (const [name, byPattern] of this.#blocked) {
+      const link = this.#parts.links.get(name);
+      for (const [pattern, queues] of byPattern) {
+        const isOver =
+          link === undefined || (pattern !== wholeLink && this.#parts.demand.routesNamed(pattern).length === 0);
+        if (!isOver && hasRoom(link, pattern, this.#parts.now())) this.#resumeSome(name, queues);
+        if (isOver || queues.size === 0) byPattern.delete(pattern);
+      }
+      if (byPattern.size === 0) this.#blocked.delete(name);
     }
-    return selector === '' && this.#router.hasStaticCapacity(queue, nowMs);
+    return this.#resumed.splice(0);
   }
 
-  prefersLocal(queue: string): boolean {
-    return !this.#demand.routesFor(queue).some(({ link }) => this.#equalPriorityLinks.has(link));
-  }
-
-  choose(message: OfferedMessage, link: string | null): ChosenLinkCredit | number | null {
-    const nowMs = this.#now();
+  choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null {
+    const nowMs = this.#parts.now();
+    if (this.#parts.links.get(link)?.window.isOpen !== true) return null;
     // The message was stored before the broker's clock was set back, so it counts as old.
     const isFromFuture = message.arrivedMs > nowMs + clockDifferenceMsMax;
-    return this.#router.routeQueueMessage(isFromFuture ? { ...message, arrivedMs: -Infinity } : message, nowMs, link);
+    this.#lastServed.set(link, message.destination);
+    return this.#parts.router.routeQueueMessage(
+      isFromFuture ? { ...message, arrivedMs: -Infinity } : message,
+      nowMs,
+      link,
+    );
   }
 
-  reserve({ link, account }: ChosenLinkCredit, bytes: number): void {
-    this.#links.get(link)!.reserve(account, bytes, this.#now());
+  reserve({ link: name, account }: ChosenLinkCredit, bytes: number): void {
+    const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
+    link.reserve(account, bytes, nowMs);
+    link.window.reserve(bytes, nowMs);
   }
 
-  sendUnstored({ link, account }: ChosenLinkCredit, message: ForwardedMessage, bytes: number): void {
-    // Sending reserves the capacity again.
-    this.returnCredit({ link, account });
-    this.#pass(link, account, message, bytes);
+  sendUnstored({ link, account }: ChosenLinkCredit, message: ForwardedMessage): void {
+    this.#parts.links.get(link)?.window.cancelReservation();
+    this.#parts.pass(link, account, message);
   }
 
-  returnCredit({ link, account }: ChosenLinkCredit): void {
-    this.#links.get(link)?.cancelReservation(account);
+  returnCredit({ link: name, account }: ChosenLinkCredit): void {
+    const link = this.#parts.links.get(name);
+    link?.cancelReservation(account);
+    link?.window.cancelReservation();
+    if (account !== null) this.resume(account, name);
   }
 
-  /** One selector that matches whatever any consumer selects; empty: everything. */
-  #selectorOf(want: BrokerDemand): string {
-    const known = this.#selectors.get(want);
-    if (known !== undefined) return known;
-    const text = want.selectors === null ? '' : want.selectors.map((selector) => `(${selector})`).join(' OR ');
-    this.#selectors.set(want, text);
-    return text;
+  #block(link: string, pattern: string, queue: string): void {
+    const byPattern = this.#blocked.get(link) ?? new Map<string, Set<string>>();
+    this.#blocked.set(link, byPattern.set(pattern, (byPattern.get(pattern) ?? new Set<string>()).add(queue)));
   }
+
+  #resumeSome(link: string, queues: Set<string>): void {
+    // The first queue may use all the capacity, so they take turns.
+    const last = this.#lastServed.get(link);
+    if (last !== undefined && queues.delete(last)) queues.add(last);
+    let count = 0;
+    for (const queue of queues) {
+      if (count++ === resumedPerTurnMax) return;
+      queues.delete(queue);
+      this.resume(queue, link);
+    }
+  }
+}
+
+function hasRoom(link: Link<ForwardedMessage>, pattern: string, nowMs: number): boolean {
+  return (
+    link.window.isOpen && (pattern === wholeLink ? link.windowAvailable(nowMs) : link.availableFor(pattern, nowMs)) > 0
+  );
 }

@@ -8,6 +8,11 @@ export interface LinkCapacity {
   readonly peer: string;
   /** Messages of that destination or pattern that the link can take now. */
   availableFor(destination: string, nowMs: number): number;
+  /**
+   * Messages of that destination or pattern that this broker may accept in order to pass them on over the link.
+   * `backlog`: messages that wait here because the line is busy; null: none do.
+   */
+  creditFor(destination: string, backlog: number | null): number;
   /** Messages that the link can take now, regardless of the credit for their destinations. */
   windowAvailable(nowMs: number): number;
   /** Whether the link takes messages of that queue without demand. */
@@ -76,15 +81,13 @@ export class MessageRouter {
   /**
    * Returns the link to the nearest broker with capacity for a queue's message; among equally near ones, to the one
    * with the most. A number: only a broker that the message has passed has capacity, and the message may return there
-   * at that time. null: no broker has capacity. `follows`: the link that other messages of the same group have taken;
-   * the message takes it too while there is demand behind it.
+   * at that time. null: no broker has capacity. `only`: the one link to consider; null: all.
    */
-  routeQueueMessage(message: WaitingMessage, nowMs: number, follows: string | null = null): ChosenLink | number | null {
-    const groupLink = follows !== null && this.isWanted(message.destination, follows) ? follows : null;
+  routeQueueMessage(message: WaitingMessage, nowMs: number, only: string | null = null): ChosenLink | number | null {
     let best: (ChosenLink & { readonly hops: number; readonly room: number }) | null = null;
     let earliestMs = Infinity;
     for (const { link: name, route } of this.#demand.routesFor(message.destination)) {
-      const link = groupLink === null || groupLink === name ? this.#links.get(name) : undefined;
+      const link = only === null || only === name ? this.#links.get(name) : undefined;
       if (link === undefined || !link.passes(message.destination, message.bytes, nowMs)) continue;
       const selectors = route.want?.selectors ?? null;
       if (selectors !== null && !selectors.some(message.selects)) continue;
@@ -100,7 +103,7 @@ export class MessageRouter {
       best = { link: name, account: route.destination, hops, room };
     }
     if (best !== null) return { link: best.link, account: best.account };
-    return this.#staticFor(message, nowMs) ?? (earliestMs === Infinity ? null : earliestMs);
+    return this.#staticFor(message, nowMs, only) ?? (earliestMs === Infinity ? null : earliestMs);
   }
 
   /** Whether messages of that queue that are bound to the link stay bound until it reconnects, or are taken back. */
@@ -113,10 +116,11 @@ export class MessageRouter {
     return this.#demand.routesFor(queue).some((found) => found.link === link);
   }
 
-  /** Whether some link takes messages of that queue without credit now. */
-  hasStaticCapacity(queue: string, nowMs: number): boolean {
-    for (const link of this.#links.values()) if (this.#takesStatic(link, queue, 0, nowMs)) return true;
-    return false;
+  /** Whether the link takes a message of that queue now, for credit or without. */
+  hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
+    for (const { link: name, route } of this.#demand.routesFor(queue))
+      if (name === link.name && link.availableFor(route.destination, nowMs) > 0) return link.passes(queue, 0, nowMs);
+    return this.#takesStatic(link, queue, 0, nowMs);
   }
 
   /** Finds the next link on the way to each of these brokers. Brokers that can't be reached now are left out. */
@@ -138,8 +142,14 @@ export class MessageRouter {
   /**
    * How many messages that arrive from `from`, the remote broker of a link, could continue over other links because of
    * demand for `destination`. Together with the capacity of local consumers, this is the credit for that broker.
+   * `backlogAt`: see `LinkCapacity.creditFor`.
    */
-  forwardableFor(destination: string, from: string, nowMs: number): number {
+  forwardableFor(
+    destination: string,
+    from: string,
+    nowMs: number,
+    backlogAt: (link: string) => number | null = () => null,
+  ): number {
     let room = 0;
     const counted = new Set<string>();
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
@@ -147,7 +157,7 @@ export class MessageRouter {
       if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
       if (!link.passes(destination, 0, nowMs)) continue;
       counted.add(name);
-      room += link.availableFor(route.destination, nowMs);
+      room += link.creditFor(route.destination, backlogAt(name));
     }
     return room;
   }
@@ -166,9 +176,13 @@ export class MessageRouter {
    * Excludes brokers that the message has passed: with such links in both directions it would move back and forth
    * forever.
    */
-  #staticFor({ destination, path, bytes }: WaitingMessage, nowMs: number): ChosenLink | null {
+  #staticFor({ destination, path, bytes }: WaitingMessage, nowMs: number, only: string | null): ChosenLink | null {
     for (const link of this.#links.values())
-      if (!path.includes(link.peer) && this.#takesStatic(link, destination, bytes, nowMs))
+      if (
+        (only ?? link.name) === link.name &&
+        !path.includes(link.peer) &&
+        this.#takesStatic(link, destination, bytes, nowMs)
+      )
         return { link: link.name, account: null };
     return null;
   }

@@ -267,7 +267,11 @@ export class Net {
   /** The two sites of each link. */
   readonly #ends = new Map<string, readonly [Site, Site]>();
   readonly #open = new Set<string>();
-  #wires: { readonly link: string; readonly to: Site; readonly input: LinkInput<ForwardedMessage> }[] = [];
+  /** Delay and speed of links, the same in each direction. Others take no time. */
+  readonly lines: Map<string, { readonly delayMs: number; readonly bytesPerSecond: number }> = new Map();
+  /** When each direction of a line has sent everything. */
+  readonly #freeMs = new Map<string, number>();
+  #wires: { link: string; to: Site; input: LinkInput<ForwardedMessage>; dueMs?: number }[] = [];
 
   constructor(...names: readonly string[]) {
     for (const name of names) this.sites.set(name, new Site(name, this));
@@ -298,7 +302,11 @@ export class Net {
     if (!this.#open.has(link)) return;
     const to = this.#other(link, from);
     for (const said of this.tamper(from, message)) {
-      this.#wires.push({ link, to, input: { type: 'received', message: said } });
+      const { delayMs, bytesPerSecond } = this.lines.get(link) ?? { delayMs: 0, bytesPerSecond: Infinity };
+      const bytes = 'message' in said ? said.message.body.length + said.message.headerBlock.length : 100;
+      const sentMs = Math.max(this.nowMs, this.#freeMs.get(link + to.name) ?? 0) + (bytes * 1000) / bytesPerSecond;
+      this.#freeMs.set(link + to.name, sentMs);
+      this.#wires.push({ link, to, input: { type: 'received', message: said }, dueMs: sentMs + delayMs });
     }
   }
 
@@ -321,10 +329,11 @@ export class Net {
       if (!site.isStopped && site.apply()) isBusy = true;
       if (site.turn()) isBusy = true;
     }
-    const wires = this.#wires;
-    this.#wires = [];
+    const isDue = ({ dueMs = 0 }: { dueMs?: number }): boolean => dueMs <= this.nowMs;
+    const wires = this.#wires.filter(isDue);
+    this.#wires = this.#wires.filter((wire) => !isDue(wire));
     for (const { link, to, input } of wires) to.links?.notify(link, input);
-    return isBusy || wires.length > 0 || this.#wires.length > 0;
+    return isBusy || wires.length > 0 || this.#wires.some(isDue);
   }
 
   /** Runs all sites for the given simulated time. */

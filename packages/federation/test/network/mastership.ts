@@ -151,7 +151,8 @@ export class Mastership {
   /** Sends a non-persistent message, which is lost if the connection breaks. */
   pass(link: string, mail: Mail): void {
     const actions: LinkAction<Mail>[] = [];
-    this.links.get(link)!.sendTransient(mail, null, 0, this.broker.world.nowMs, actions);
+    this.links.get(link)!.reserve(null, 0, this.broker.world.nowMs);
+    this.links.get(link)!.sendTransient(mail, null, actions);
     for (const action of actions) this.#act(link, action);
   }
 

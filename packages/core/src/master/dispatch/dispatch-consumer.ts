@@ -30,7 +30,8 @@ export class DispatchConsumer {
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
-  readonly attributes: ConsumerAttributes;
+  /** Only those of a link's consumer change: see `QueueDispatch.update`. */
+  attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
   /** Listed among its queue's ready consumers, which maintain the links. */

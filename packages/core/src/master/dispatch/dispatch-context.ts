@@ -26,6 +26,8 @@ export interface DispatchContext {
   acceptsLateSettlement(heldByAnother: boolean): boolean;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: QueueDispatch, dead: DeadLetters, count: number): void;
+  /** Queues that may have room for more messages from other brokers. Null: not recorded. */
+  readonly changedCapacity: Set<string> | null;
   /** The queue may have messages to deliver. */
   wake(queue: QueueDispatch): void;
   /** The queue has no consumers and no in-flight messages. */

@@ -65,6 +65,7 @@ export class Dispatcher implements DispatchContext {
   changedDestinations: Set<string> | null = null;
   /** Queues that were created or deleted; the reader clears the set. Null: not recorded. */
   changedQueues: Set<string> | null = null;
+  changedCapacity: Set<string> | null = null;
   #lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
@@ -264,7 +265,7 @@ export class Dispatcher implements DispatchContext {
 
   filterOf(selector: string): MessageFilter {
     return selector.startsWith(linkSelectorPrefix)
-      ? this.#linkConsumers!.filterOf(selector)
+      ? this.#linkConsumers!.filterOf(selector.slice(linkSelectorPrefix.length))
       : this.#options.filterOf(selector);
   }
 

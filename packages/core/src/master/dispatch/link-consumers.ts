@@ -1,6 +1,7 @@
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { Message } from '../../model/effects.ts';
-import type { RemoteDemandSource, ChosenLinkCredit } from '../../links/link-port.ts';
+import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readMessageOrigin } from '../../model/read-message.ts';
 import type { MessageOrigin } from '../../model/read-message.ts';
@@ -13,17 +14,16 @@ import { PrefetchWindow } from '../../model/prefetch-window.ts';
 
 /** Lower than every client's priority, so that all local consumers with capacity are served first. */
 const lowestPriority = -1_000_000_000;
+/** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
+const exclusivePriority = Number.MAX_SAFE_INTEGER;
 /** Delay before messages that no link accepted are offered again, milliseconds. */
 const retryMs = 1000;
-/** Message groups whose link is remembered, for all queues. */
-const rememberedGroupsMax = 10_000;
+/** How long a broker that can't be reached keeps its groups and exclusive queues: enough for a fail-over. */
+const keptMs = 10_000;
 /** Compiled selectors that are cached. Request/reply traffic uses a new selector for each request. */
 const filtersMax = 1000;
 
-/**
- * Prefix of these consumers' selectors. No client's selector starts with it, so that clients never share a queue view
- * with them.
- */
+/** These consumers' selectors are this prefix and the link's name. No client's selector starts with it. */
 export const linkSelectorPrefix = '\0';
 
 /** A queue message that was assigned to a link. */
@@ -62,9 +62,21 @@ class LinkWindow extends PrefetchWindow {
   }
 }
 
+/** The consumer that stands for the demand for a queue behind a link. */
+interface LinkConsumer {
+  readonly consumer: DispatchConsumer;
+  remote: RemoteConsumer;
+  /** The credit for the message that its filter has just accepted. */
+  chosen: ChosenLinkCredit | null;
+  /** When one of its brokers became unreachable; null: none is. */
+  lostAtMs: number | null;
+  /** The link has rejected a message, and all are offered again soon. */
+  isRetrying: boolean;
+}
+
 /**
- * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and selector. Messages
- * for links are thereby chosen like those for any consumer: by priority, selector and group.
+ * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
+ * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
  */
 export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
@@ -72,53 +84,41 @@ export class LinkConsumers implements ConsumerNode {
   readonly isAttached = true;
   readonly #remoteDemand: RemoteDemandSource;
   readonly #ports: LinkConsumersPorts;
-  readonly #byQueue = new Map<string, Map<string, DispatchConsumer>>();
-  readonly #byKey = new Map<ConsumerKey, DispatchConsumer>();
+  /** By queue, then link. */
+  readonly #byQueue = new Map<string, Map<string, LinkConsumer>>();
+  readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
   #lastKey = 0;
-  /** Consumers whose links had no capacity when they were asked. */
-  readonly #starved = new Set<DispatchConsumer>();
-  /** Queues with messages that no link accepted. */
-  readonly #rejectedQueues = new Set<string>();
-  /** The link for the message that a filter has just accepted. */
-  #chosenLink: ChosenLinkCredit | null = null;
   #assigned: ForwardedQueueMessage[] = [];
   readonly #filters = new Map<string, MessageFilter>();
-  /** Link by queue and message group. */
-  readonly #groupLinks = new Map<string, string>();
 
   constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
     this.#remoteDemand = remoteDemand;
     this.#ports = ports;
   }
 
-  /** Updates the consumers of a queue after its remote demand changed or the queue was created. */
+  /** Updates the consumers of a queue after its demand changed or the queue was created. */
   updateDemand(queue: string): void {
-    const wanted = this.#ports.queues.has(queue) ? this.#remoteDemand.selectorsFor(queue) : [];
-    const existing = this.#byQueue.get(queue);
-    if (existing === undefined && wanted.length === 0) return;
-    const consumers = existing ?? new Map<string, DispatchConsumer>();
-    this.#byQueue.set(queue, consumers);
-    for (const [selector, consumer] of consumers)
-      if (!wanted.includes(selector)) this.#removeConsumer(consumer, selector);
-    for (const selector of wanted) if (!consumers.has(selector)) this.#addConsumer(queue, selector);
-    if (consumers.size === 0) this.#byQueue.delete(queue);
-  }
-
-  /** Queues with remote demand. */
-  get queues(): Iterable<string> {
-    return this.#byQueue.keys();
-  }
-
-  /** Serves the consumers whose links have capacity again. Returns whether there were any. */
-  resumeWaiting(): boolean {
-    let hasRoom = false;
-    for (const consumer of this.#starved) {
-      if (!consumer.window.hasCapacity) continue;
-      this.#starved.delete(consumer);
-      consumer.queue.setServed(consumer, true);
-      hasRoom = true;
+    const wanted = this.#ports.queues.has(queue) ? this.#remoteDemand.consumersFor(queue) : [];
+    const added = new Map(wanted.map((remote) => [remote.link, remote]));
+    for (const [link, known] of this.#byQueue.get(queue) ?? []) {
+      const remote = added.get(link);
+      added.delete(link);
+      if (this.#waitsForBroker(known, remote)) continue;
+      if (remote === undefined) this.#remove(known);
+      else this.#update(known, remote);
     }
-    return hasRoom;
+    for (const remote of added.values()) this.#add(queue, remote);
+  }
+
+  /** Serves the consumers whose links have capacity again. Returns whether any has messages to take. */
+  resume(resumed: readonly QueueOnLink[]): boolean {
+    let hasWork = false;
+    for (const [queue, link] of resumed) {
+      const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+      consumer?.queue.setServed(consumer, true);
+      hasWork ||= consumer?.queue.isAwake === true;
+    }
+    return hasWork;
   }
 
   /** Returns the messages assigned to links since the last call, in order. */
@@ -134,32 +134,23 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   close(): void {
-    for (const queue of [...this.#byQueue.keys()])
-      for (const [selector, consumer] of this.#byQueue.get(queue)!) this.#removeConsumer(consumer, selector);
-    this.#byQueue.clear();
+    for (const known of this.#byKey.values()) this.#remove(known);
   }
 
-  /**
-   * Returns the filter for a selector that begins with `linkSelectorPrefix`. It also checks whether a link accepts the
-   * message at present.
-   */
-  filterOf(marked: string): MessageFilter {
-    const selector = marked.slice(linkSelectorPrefix.length);
+  /** Returns the filter for the consumers of a link. */
+  filterOf(link: string): MessageFilter {
     return {
       matches: (message, redelivered, deliveryCount) => {
         const selects = (text: string): boolean => this.#localFilter(text).matches(message, redelivered, deliveryCount);
-        return (selector === '' || selects(selector)) && this.#chooseLink(message.destination, message, selects);
+        return this.#takes(this.#byQueue.get(message.destination)!.get(link)!, message, selects);
       },
     };
   }
 
   deliver(key: ConsumerKey, position: number, size: number): void {
-    const consumer = this.#byKey.get(key)!;
-    const link = this.#chosenLink!;
-    const { name: queue, list } = consumer.queue.queue;
-    this.#remoteDemand.reserve(link, size);
-    this.#assigned.push({ consumer, queue, position, ...link });
-    if (list.group !== 0) this.#rememberGroupLink(`${queue} ${groupKeyWithoutFlag(list.group)}`, link.link);
+    const { consumer, chosen } = this.#byKey.get(key)!;
+    this.#remoteDemand.reserve(chosen!, size);
+    this.#assigned.push({ consumer, queue: consumer.queue.queue.name, position, ...chosen! });
   }
 
   #localFilter(selector: string): MessageFilter {
@@ -172,23 +163,9 @@ export class LinkConsumers implements ConsumerNode {
     return filter;
   }
 
-  #rememberGroupLink(group: string, link: string): void {
-    this.#groupLinks.delete(group);
-    this.#groupLinks.set(group, link);
-    if (this.#groupLinks.size <= rememberedGroupsMax) return;
-    const [earliest] = this.#groupLinks.keys();
-    this.#groupLinks.delete(earliest!);
-  }
-
-  #addConsumer(queue: string, selector: string): void {
+  #add(queue: string, remote: RemoteConsumer): void {
     const key = ++this.#lastKey;
-    const priority = this.#remoteDemand.prefersLocal(queue) ? lowestPriority : 0;
-    const window: PrefetchWindow = new LinkWindow(() => {
-      const hasRoom = this.#remoteDemand.hasCredit(queue, selector);
-      const consumer = this.#byKey.get(key);
-      if (!hasRoom && consumer !== undefined) this.#starved.add(consumer);
-      return hasRoom;
-    });
+    const window = new LinkWindow(() => this.#remoteDemand.hasCredit(queue, remote.link));
     const request = {
       consumer: key,
       destination: queue,
@@ -197,57 +174,109 @@ export class LinkConsumers implements ConsumerNode {
       window: 0,
       binding: null,
     };
-    const attributes = { ...noConsumerAttributes, priority, selector: linkSelectorPrefix + selector };
-    const consumer = this.#ports.dispatcher.subscribeLink(this, { ...request, attributes }, window);
-    this.#byKey.set(key, consumer);
-    this.#byQueue.get(queue)!.set(selector, consumer);
+    const consumer = this.#ports.dispatcher.subscribeLink(
+      this,
+      { ...request, attributes: attributesOf(remote) },
+      window,
+    );
+    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false };
+    this.#byKey.set(key, known);
+    this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
     consumer.queue.setServed(consumer, true);
-    if (!window.hasCapacity) this.#starved.add(consumer);
   }
 
-  #removeConsumer(consumer: DispatchConsumer, selector: string): void {
+  #update(known: LinkConsumer, remote: RemoteConsumer): void {
+    const { consumer } = known;
+    const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
+    known.remote = remote;
+    known.lostAtMs = null;
+    if (isSame) consumer.queue.setServed(consumer, true);
+    else consumer.queue.update(consumer, attributesOf(remote));
+  }
+
+  #remove({ consumer, remote }: LinkConsumer): void {
+    const { name } = consumer.queue.queue;
+    const consumers = this.#byQueue.get(name)!;
+    consumers.delete(remote.link);
+    if (consumers.size === 0) this.#byQueue.delete(name);
     this.#byKey.delete(consumer.key);
-    this.#starved.delete(consumer);
-    this.#byQueue.get(consumer.queue.queue.name)?.delete(selector);
     this.#ports.dispatcher.unsubscribe(consumer);
   }
 
-  /** Chooses a link for the message that the queue's list has found. */
-  #chooseLink(name: string, message: Message, selects: (selector: string) => boolean): boolean {
-    if (this.#ports.isExclusive(name)) {
-      this.#retryLater(name);
+  /**
+   * True if the consumer stays as it is for now. Its demand has vanished with a link, so the clients behind it may still
+   * hold messages of its groups, or of a queue that is exclusively theirs.
+   */
+  #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
+    const { consumer, remote } = known;
+    const losesMessages = remote.exclusive ? next?.exclusive !== true : next === undefined && consumer.queue.hasGroups;
+    if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker))) return false;
+    if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
+    const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
+    this.#ports.timers.after(keptMs, () => {
+      if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
+      known.lostAtMs = -Infinity;
+      this.updateDemand(consumer.queue.queue.name);
+    });
+    return true;
+  }
+
+  /** Decides about the message that the queue's list has found. */
+  #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
+    const { consumer, remote } = known;
+    const { name, list } = consumer.queue.queue;
+    if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
+    const { path, arrivedMs } = this.#ports.originInMemory(list.position) ?? readMessageOrigin(message);
+    // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
+    const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
+    if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+    const choice = this.#remoteDemand.choose(
+      { destination: name, path, arrivedMs, bytes: list.size, selects },
+      remote.link,
+    );
+    if (typeof choice === 'number') {
+      this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;
     }
-    const { list } = this.#ports.queues.get(name)!;
-    const { path, arrivedMs } = this.#ports.originInMemory(list.position) ?? readMessageOrigin(message);
-    const group =
-      list.group === 0 ? null : (this.#groupLinks.get(`${name} ${groupKeyWithoutFlag(list.group)}`) ?? null);
-    const choice = this.#remoteDemand.choose({ destination: name, path, arrivedMs, bytes: list.size, selects }, group);
-    if (choice !== null && typeof choice === 'object') {
-      this.#chosenLink = choice;
-      return true;
+    known.chosen = choice;
+    // A consumer without capacity is only asked whether a message of its group should wait for it.
+    return choice !== null || !consumer.window.hasCapacity || this.#retryLater(known);
+  }
+
+  /** True if a client here selects the message, or a link to a broker that it has not passed. */
+  #isWantedAhead(
+    { queue }: DispatchConsumer,
+    path: readonly string[],
+    selects: (selector: string) => boolean,
+  ): boolean {
+    for (const other of queue.consumers) {
+      if (queue.isStandby(other)) continue;
+      const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
+      const { selector } = other.attributes;
+      if (
+        remote === null
+          ? selector === '' || selects(selector)
+          : !path.includes(remote.peer) && (remote.selectors?.some(selects) ?? true)
+      )
+        return true;
     }
-    if (typeof choice === 'number') this.#ports.dispatcher.examineAt(name, list.position, choice);
-    else this.#retryLater(name);
     return false;
   }
 
-  /** Offers the queue's messages again later: a link with capacity did not accept some of them. */
-  #retryLater(queue: string): void {
-    if (this.#rejectedQueues.has(queue)) return;
-    this.#rejectedQueues.add(queue);
+  /** Offers the queue's messages again later: the link has rejected one for a reason that may pass. */
+  #retryLater(known: LinkConsumer): false {
+    if (known.isRetrying) return false;
+    known.isRetrying = true;
     this.#ports.timers.after(retryMs, () => {
-      this.#rejectedQueues.delete(queue);
-      const consumers = [...(this.#byQueue.get(queue) ?? [])];
-      for (const [selector, consumer] of consumers) {
-        this.#removeConsumer(consumer, selector);
-        this.#addConsumer(queue, selector);
-      }
+      const { consumer } = known;
+      known.isRetrying = false;
+      if (!consumer.isGone) consumer.queue.update(consumer, consumer.attributes);
     });
+    return false;
   }
 }
 
-/** Removes the flag that marks the closing message of the group. */
-function groupKeyWithoutFlag(key: number): number {
-  return key - (key % 2);
+function attributesOf({ link, distance, exclusive }: RemoteConsumer): ConsumerAttributes {
+  const priority = exclusive ? exclusivePriority : distance === 0 ? 0 : lowestPriority - distance;
+  return { ...noConsumerAttributes, priority, exclusive, selector: linkSelectorPrefix + link };
 }

@@ -1,5 +1,6 @@
 import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
+import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { packDelivery } from '../../model/packed-delivery.ts';
 import type { MessageList } from '../../state/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queue.ts';
@@ -89,6 +90,11 @@ export class QueueDispatch implements QueueListener {
     return this.#exclusive.isStandby(consumer);
   }
 
+  /** Some message has had a group. */
+  get hasGroups(): boolean {
+    return this.#picker.hasGroups;
+  }
+
   /** The consumer for which the message found by the list is reserved by its group. */
   groupOwner(): DispatchConsumer | null {
     return this.#picker.groupOwner();
@@ -110,6 +116,17 @@ export class QueueDispatch implements QueueListener {
   add(consumer: DispatchConsumer): void {
     this.consumers.add(consumer);
     this.#exclusive.add(consumer);
+  }
+
+  /** Gives a link's consumer a new rank, and offers it all messages again. It keeps its groups. */
+  update(consumer: DispatchConsumer, attributes: ConsumerAttributes): void {
+    const wasExclusive = consumer.attributes.exclusive;
+    this.#exclusive.remove(consumer);
+    consumer.attributes = attributes;
+    this.#exclusive.add(consumer);
+    this.#readyConsumers.setPriority(consumer, attributes.priority);
+    this.#picker.views.restart(consumer.view);
+    for (const other of wasExclusive ? this.consumers : [consumer]) this.#listIfReady(other);
   }
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
@@ -342,6 +359,7 @@ export class QueueDispatch implements QueueListener {
 
   onRemoving(): void {
     const { holder, size } = this.queue.list;
+    this.#context.changedCapacity?.add(this.queue.name);
     if (holder === 0) return;
     this.#endInFlight();
     // The start of a settlement frees the consumer's window. A message that is deleted with its queue has none.
@@ -359,6 +377,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   onResumed(): void {
+    this.#context.changedCapacity?.add(this.queue.name);
     this.#context.wake(this);
   }
 
@@ -392,6 +411,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Lists the consumer as ready if it has capacity. */
   #listIfReady(consumer: DispatchConsumer): void {
+    this.#context.changedCapacity?.add(this.queue.name);
     if (consumer.isServed && consumer.window.admits()) this.#readyConsumers.add(consumer);
     if (this.hasWork) this.#context.wake(this);
   }

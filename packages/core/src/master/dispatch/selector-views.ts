@@ -15,7 +15,7 @@ export class SelectorView {
   readonly selector: string;
   /** Null: it selects all messages. */
   readonly filter: MessageFilter | null;
-  readonly cursors: QueueCursors;
+  cursors: QueueCursors;
   /** Positions of selected messages that wait for their group's owner, by group key. */
   readonly waiting: Map<number, QueuePlaces> = new Map();
   consumers = 0;
@@ -87,6 +87,14 @@ export class SelectorViews {
     if (view.consumers > 0) return;
     this.#views.splice(this.#views.indexOf(view), 1);
     if (view.isDry) this.#dry--;
+  }
+
+  /** The view examines all messages again. */
+  restart(view: SelectorView): void {
+    view.cursors = new QueueCursors(this.#list);
+    view.waiting.clear();
+    if (view.isDry) this.#dry--;
+    view.isDry = false;
   }
 
   /** Starts a round through the consumers, in which waiting views may continue. */

@@ -1,0 +1,71 @@
+import { Fifo } from '@lockstep/core';
+
+/** Bytes that may always be in flight. A line of 200 kB/s needs a third of a second for them. */
+const bytesMin = 64 * 1024;
+/** How long a message may wait in the buffers of a slow line, where none of a higher priority can overtake it. */
+const bufferedMs = 500;
+
+/**
+ * Limits the bytes of queue messages that a link has in flight, so that a backlog waits in its queue and not in the
+ * line. The limit is what the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It
+ * therefore doubles with each round trip, until the line is the bottleneck.
+ */
+export class SendWindow {
+  #limit = bytesMin;
+  /** Sizes of the messages that are being bound. */
+  #reserved: number[] = [];
+  #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
+  /** Bytes of both. */
+  #inFlight = 0;
+  readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
+  #confirmedBytes = 0;
+  #roundTripMs = 0;
+  /** When a message entered the empty window. It waits behind no other, so it measures the round trip. */
+  #probeMs: number | null = null;
+
+  /** True if another message may follow, whatever its size. */
+  get isOpen(): boolean {
+    return this.#inFlight < this.#limit;
+  }
+
+  reserve(bytes: number, nowMs: number): void {
+    if (this.#inFlight === 0) this.#probeMs = nowMs;
+    this.#reserved.push(bytes);
+    this.#inFlight += bytes;
+  }
+
+  cancelReservation(): void {
+    this.#inFlight -= this.#reserved.pop() ?? 0;
+  }
+
+  recordSent(number: number, bytes: number): void {
+    this.cancelReservation();
+    this.#sent.push({ number, bytes });
+    this.#inFlight += bytes;
+  }
+
+  /** The remote broker has answered all numbers up to this one. */
+  confirm(upTo: number, nowMs: number): void {
+    const isLarge = (this.#sent.peek()?.bytes ?? 0) > bytesMin;
+    let bytes = 0;
+    while ((this.#sent.peek()?.number ?? Infinity) <= upTo) bytes += this.#sent.shift()!.bytes;
+    if (bytes === 0) return;
+    this.#inFlight -= bytes;
+    // The time of a large message is mostly that of its bytes.
+    if (this.#probeMs !== null) this.#roundTripMs = Math.min(nowMs - this.#probeMs, isLarge ? bufferedMs : Infinity);
+    this.#probeMs = null;
+    this.#confirmed.push({ atMs: nowMs, bytes });
+    this.#confirmedBytes += bytes;
+    const fromMs = nowMs - 1.5 * Math.max(0, this.#roundTripMs) - bufferedMs;
+    while (this.#confirmed.peek()!.atMs < fromMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
+    this.#limit = Math.max(bytesMin, this.#confirmedBytes);
+  }
+
+  /** Nothing is in flight: the link sends all unconfirmed messages again. */
+  clear(): void {
+    this.#reserved = [];
+    this.#sent = new Fifo();
+    this.#inFlight = 0;
+    this.#probeMs = null;
+  }
+}
