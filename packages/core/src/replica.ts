@@ -88,6 +88,16 @@ export class Replica {
     this.#commands.lostEntries.addBeginning(firstPosition);
   }
 
+  /**
+   * For a log that has lost its end, before a snapshot replaces it. Linked brokers have seen numbers that this state
+   * would assign again, so they must take it for a later incarnation.
+   */
+  reincarnate(nowMs: number): void {
+    const { links } = this.#state;
+    const { broker, incarnation } = links.self;
+    if (incarnation > 0) links.setIdentity({ broker, incarnation: Math.max(Math.floor(nowMs), incarnation + 1) });
+  }
+
   /** Queues that had the message of a lost entry until a later command removed it. */
   removedLostFrom(position: LogPosition): ReadonlySet<string> {
     return this.#commands.lostEntries.removedFrom(position);

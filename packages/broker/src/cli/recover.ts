@@ -9,6 +9,7 @@ import { NodeDisk } from '../ports/node-disk.ts';
 import { NodeRandom } from '../ports/node-random.ts';
 import { requireKnownFormats, requireStoppedNode } from './offline/offline-data.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
+import { SingleMemberLog } from './offline/single-member-log.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { fileErrorText } from './file-errors.ts';
 import { printText } from './standard-output.ts';
@@ -45,6 +46,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
         log: silentLogger,
       };
       const clusterId = await becomeSoleMember(ports);
+      await SingleMemberLog.skipLostEnd(directory);
       printText(
         `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
       );

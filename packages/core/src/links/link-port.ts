@@ -159,6 +159,8 @@ export interface LinkPort {
   connect(far: RemoteDemandSource): void;
   /** The demand of other brokers has changed for these destinations or patterns. */
   handleDemandChange(destinations: Iterable<string>): void;
+  /** The link has connected, and the demand behind it is complete. */
+  handleLinkUp(link: string): void;
   /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
 

@@ -27,7 +27,7 @@ import type { RemoteInterest } from '../links/remote-interests.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Proposer } from './proposer.ts';
-import { readMessage, readMessageOrigin } from '../model/read-message.ts';
+import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
@@ -223,6 +223,12 @@ export class MasterLinkPort implements LinkPort {
     }
   }
 
+  handleLinkUp(link: string): void {
+    this.#parts.dispatcher.awaitedLinks.release(link, (queue, groups) =>
+      this.#linkConsumers?.restoreGroups(queue, link, groups),
+    );
+  }
+
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
     // Also here, because a master that has no answer from a majority does not dispatch.
     const isOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
@@ -301,7 +307,8 @@ export class MasterLinkPort implements LinkPort {
     const { destination, position, forward, place } = copy;
     const message = readMessage(record, { position, destination, deadLetter: place?.traits?.deadLetter ?? null });
     const { timestampMs, envelope, headerBlock, body, deadLetter } = message;
-    const path = [...readMessageOrigin(message).path, this.#state.links.self.broker].slice(-pathBrokersMax);
+    const passed = (place === null ? readMessageOrigin : readOriginInQueue)(message).path;
+    const path = [...passed, this.#state.links.self.broker].slice(-pathBrokersMax);
     const { origin, to } = forward ?? { origin: '', to: [] };
     // The record of a present or former dead letter has an expiry time that does not apply any more.
     const attributes =
@@ -374,10 +381,20 @@ export class MasterLinkPort implements LinkPort {
       if (sameLink === undefined) byLink.set(message.link, [message]);
       else sameLink.push(message);
     }
-    for (const [link, messages] of byLink) this.#bind(link, messages);
+    const marksExclusive = this.#parts.options.featureLevel() >= 3;
+    const isExclusive = ({ consumer }: ForwardedQueueMessage): boolean =>
+      marksExclusive && consumer.attributes.exclusive;
+    for (const [link, messages] of byLink) {
+      this.#bind(
+        'bind',
+        link,
+        messages.filter((message) => !isExclusive(message)),
+      );
+      this.#bind('bindExclusive', link, messages.filter(isExclusive));
+    }
   }
 
-  #bind(link: string, messages: readonly ForwardedQueueMessage[]): void {
+  #bind(type: 'bind' | 'bindExclusive', link: string, messages: readonly ForwardedQueueMessage[]): void {
     const { dispatcher } = this.#parts;
     const settling: ForwardedQueueMessage[] = [];
     for (const message of messages) {
@@ -386,7 +403,7 @@ export class MasterLinkPort implements LinkPort {
         settling.push(message);
       else this.#remoteDemand?.returnCredit(message);
     }
-    if (settling.length === 0 || this.#propose({ type: 'bind', link, messages: settling })) return;
+    if (settling.length === 0 || this.#propose({ type, link, messages: settling })) return;
     for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
     this.#linkConsumers?.restoreForwarded(settling);
   }

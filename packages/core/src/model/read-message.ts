@@ -23,6 +23,8 @@ class StoredMessage implements Message {
   readonly attributes: MessageAttributes | null;
   readonly topic: string | null;
   readonly #record: Uint8Array;
+  readonly #routeFrom: number;
+  readonly #routeTo: number;
   readonly #headerFrom: number;
   readonly #headerTo: number;
 
@@ -38,6 +40,8 @@ class StoredMessage implements Message {
     this.attributes = readAttributes(input);
     const routeLength = input.number();
     const routeFrom = input.skip(routeLength);
+    this.#routeFrom = routeFrom;
+    this.#routeTo = input.at;
     // Consumers of a topic's backlog expect the topic as the destination.
     const isOfTopic =
       isTopicBacklog(destination) || (deadLetter !== null && isTopicBacklog(deadLetter.originalDestination));
@@ -73,6 +77,11 @@ class StoredMessage implements Message {
     return input.number();
   }
 
+  /** The destination for which the record was written. */
+  get route(): string {
+    return decodeText(this.#record.subarray(this.#routeFrom, this.#routeTo));
+  }
+
   get way(): MessageOrigin {
     if (!isTakeOver(this.#record[1])) return localOrigin;
     input.start(this.#record);
@@ -94,6 +103,15 @@ const localOrigin: MessageOrigin = { path: [], arrivedMs: 0 };
 
 export function readMessageOrigin(message: Message): MessageOrigin {
   return message instanceof StoredMessage ? message.way : localOrigin;
+}
+
+/**
+ * The route on which a queue's message has reached that queue. A dead letter or a moved message begins a new one, so
+ * that it can take a static link to a broker that it has passed before.
+ */
+export function readOriginInQueue(message: Message): MessageOrigin {
+  const origin = readMessageOrigin(message);
+  return origin === localOrigin || (message as StoredMessage).route === message.destination ? origin : localOrigin;
 }
 
 /**

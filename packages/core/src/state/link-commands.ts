@@ -22,7 +22,7 @@ import { addForward, boundQueues, enqueueInto } from './enqueue-message.ts';
 import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
-type Entry<T extends LinkEntry['type']> = Extract<LinkEntry, { type: T }>;
+type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
 
 /**
  * Applies the log's entries about links to other brokers. An outdated entry has no effect, because a new master may
@@ -72,6 +72,7 @@ export class LinkCommands {
         this.#findReceived(entry.series).end(entry.series);
         break;
       case 'bind':
+      case 'bindExclusive':
         this.#bind(entry);
         break;
       case 'bindTopic':
@@ -151,13 +152,16 @@ export class LinkCommands {
     bound.set(link, { series: new BoundSeries(id, peer), detouredTo: 0 });
   }
 
-  #bind({ link, messages }: Entry<'bind'>): void {
+  #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
     const series = this.#links.bound.get(link)?.series;
     for (const { queue: name, position, account } of messages) {
       const queue = this.#state.queues.get(name);
       const isThere = queue?.list.find(position) === true;
-      if (isThere && series !== undefined) series.bind(this.#removeForLink(queue, account));
-      else {
+      if (isThere && series !== undefined) {
+        const { group } = queue.list;
+        if (group !== 0 || type === 'bindExclusive') this.#links.recordOwner({ queue: name, group, link });
+        series.bind(this.#removeForLink(queue, account));
+      } else {
         if (isThere) queue.listener?.onUnchanged();
         this.#links.changes?.missed.push({ link, account });
       }

@@ -70,6 +70,16 @@ export interface LinkChanges {
   readonly topics: Set<string>;
 }
 
+/** A link that has received messages which no other consumer may overtake. */
+export interface OwningLink {
+  readonly queue: string;
+  /** See `groupKeyOf`; 0: the queue's exclusive consumer is behind the link. */
+  readonly group: number;
+  readonly link: string;
+}
+
+const owningLinksMax = 16_384;
+
 /** Number of remembered topics whose last durable subscription was deleted. */
 const endedMax = 1000;
 
@@ -100,15 +110,29 @@ export class ReplicatedLinkState {
   /** Messages sent to and received from other brokers. Not part of the replicated state. */
   sentHistory: TransferHistory = new TransferHistory();
   receivedHistory: TransferHistory = new TransferHistory();
+  /** By queue and group, the latest last. For the next master; not part of the replicated state either. */
+  owningLinks: Map<string, OwningLink> = new Map();
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
 
   /** Continues the history of `earlier`, which this state replaces. It comes from a snapshot made at `applied`. */
-  continueHistory({ sentHistory: left, receivedHistory: came }: ReplicatedLinkState, applied: number): void {
+  continueHistory(
+    { sentHistory: left, receivedHistory: came, owningLinks }: ReplicatedLinkState,
+    applied: number,
+  ): void {
+    this.owningLinks = owningLinks;
     this.sentHistory = left;
     this.receivedHistory = came;
     left.skippedTo(applied);
     came.skippedTo(applied);
+  }
+
+  recordOwner(owner: OwningLink): void {
+    const closesGroup = owner.group % 2;
+    const key = `${owner.group - closesGroup} ${owner.queue}`;
+    this.owningLinks.delete(key);
+    if (closesGroup === 0) this.owningLinks.set(key, owner);
+    if (this.owningLinks.size > owningLinksMax) this.owningLinks.delete(this.owningLinks.keys().next().value!);
   }
 
   /** True if any other broker has subscribers for any topic. */

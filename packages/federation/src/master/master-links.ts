@@ -316,6 +316,7 @@ export class MasterLinks implements BrokerLinks {
     const { message } = input;
     if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
       creditWatch.markReceived(name, message.account);
+    else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
   }
 
   #step(name: string, input: Input): void {

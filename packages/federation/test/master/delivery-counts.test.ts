@@ -91,3 +91,18 @@ t.test('a message that a consumer has had arrives as redelivered', (t) => {
   }
   t.end();
 });
+
+t.test('a static link takes dead letters back to the broker from which their messages came', (t) => {
+  const net = new Net('hub', 'branch');
+  net.link('branch', 'hub', { statics: [deadLetterQueue] });
+  net.run();
+  const [hub, branch] = [net.at('hub'), net.at('branch')];
+  branch.subscribe('hoarder', '/queue/q');
+  hub.publish('/queue/q', 'bad');
+  net.run();
+  const settlement = { subscription: 1, outcome: 'dead-letter', tags: [branch.last!.tag] };
+  branch.ask({ type: 'settle', session: 'hoarder', settlement });
+  net.run(2000);
+  t.equal(hub.broker.status.describeQueue(deadLetterQueue).depth, 1);
+  t.end();
+});

@@ -91,9 +91,11 @@ t.test('a group waits through a short break of its link, and moves on after a lo
   join(net, 'b', 'far', 10);
   send(net, 'a', '1', 'g');
   join(net, 'a', 'near', 10);
-  net.at('b').changeMaster(false);
-  send(net, 'a', '2', 'g');
-  t.same(delivered(net), ['b: 12']);
+  for (const name of ['b', 'a']) {
+    net.at(name).changeMaster(false);
+    send(net, 'a', name, 'g');
+  }
+  t.same(delivered(net), ['b: 1ba']);
   net.down.add('b-a');
   net.break('b-a', null);
   send(net, 'a', '3', 'g');
@@ -131,6 +133,7 @@ t.test('an exclusive consumer keeps the queue through a fail-over, and loses it 
   const net = chain('b', 'a', 'c');
   join(net, 'c', 'hoarder', 10, exclusive);
   join(net, 'b', 'only', 10, exclusive);
+  join(net, 'a', 'plain', 10);
   send(net, 'a', '1');
   for (const name of ['c', 'b', 'a']) {
     net.at(name).changeMaster(false);

@@ -95,7 +95,7 @@ export class SnapshotInstaller {
   async #installShape({ index, term, configuration }: Installation, hardState: HardState | null): Promise<boolean> {
     const { storage, applier, stopped, installed } = this.#ports;
     this.#isInstallingShape = true;
-    const shape = await storage.createStatelessSnapshot(index, term, configuration);
+    const shape = await storage.createSnapshot(index, term, configuration);
     if (stopped()) return false;
     await storage.installSnapshot(shape, hardState, { committedIndex: 0, live: noLiveRecords });
     if (stopped()) return false;

@@ -259,8 +259,13 @@ export interface Storage {
    * same snapshot, also across a restart; deletes what was received of another one.
    */
   receiveSnapshot(index: number, term: number, bytes: number): Promise<SnapshotReceiver>;
-  /** Makes a complete snapshot without state, ready to install: all that a witness keeps of a snapshot. */
-  createStatelessSnapshot(index: number, term: number, configuration: ConfigurationAt): Promise<SnapshotReceiver>;
+  /** Makes a complete snapshot, ready to install. Without `chunks` it has no state: all that a witness keeps. */
+  createSnapshot(
+    index: number,
+    term: number,
+    configuration: ConfigurationAt | null,
+    chunks?: Iterable<Uint8Array>,
+  ): Promise<SnapshotReceiver>;
   /**
    * Makes a received snapshot the newest and empties the journal after it, atomically with respect to crashes, together
    * with `hardState`. The record store stays, and receives the log's records that are in `kept`.

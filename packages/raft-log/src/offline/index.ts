@@ -10,7 +10,7 @@ export { createMissingSegments } from './missing-segments.ts';
 export { RecordTable } from './record-table.ts';
 export { rewriteRecords } from './rewrite-records.ts';
 export { acceptMissingSegments, rewriteSegments, resetHardState } from './rewrite.ts';
-export { becomeSoleMember } from './sole-member.ts';
+export { becomeSoleMember, skipLostEntries } from './sole-member.ts';
 export { readSnapshotChunks, surveyData } from './survey.ts';
 export type { Survey, SurveyedSnapshot } from './survey.ts';
 export type { Damage, DamageKind, OnProgress, ReadableDisk } from './types.ts';

@@ -1,10 +1,17 @@
-import type { Clock, Disk, Logger, NodeId, Random } from '@lockstep/kernel';
+import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep/kernel';
 import { makeClusterId } from '../driver/cluster-bootstrap.ts';
 import { supportedLevels } from '../driver/levels.ts';
+import { LiveSet } from '../driver/live-set.ts';
+import { loadState } from '../driver/snapshots/load-state.ts';
 import type { Identity, Storage } from '../driver/storage-types.ts';
 import { openStorage } from '../driver/storage/open-storage.ts';
-import { makeConfigurationEntry } from '../driver/storage/record.ts';
-import { configurationOf } from '../node/index.ts';
+import { entryPayload, makeConfigurationEntry } from '../driver/storage/record.ts';
+import type { StateMachine } from '../driver/types.ts';
+import { configurationOf, entryKind } from '../node/index.ts';
+
+/** More entries than a log is expected to have lost at its end. */
+const lostEntriesMax = 1_000_000_000;
+const readBytesMax = 4 * 1024 * 1024;
 
 export interface SoleMemberPorts {
   readonly disk: Disk;
@@ -20,8 +27,7 @@ export interface SoleMemberPorts {
  * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
  */
 export async function becomeSoleMember({ disk, clock, random, log }: SoleMemberPorts): Promise<string> {
-  // The segment size matters only for the little that is written here.
-  const storage = await openStorage({ disk, clock, log, segmentBytes: 1024 * 1024, fsync: 'always', alone: true });
+  const storage = await open({ disk, clock, log });
   try {
     const { identity } = storage;
     if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
@@ -44,6 +50,42 @@ export async function becomeSoleMember({ disk, clock, random, log }: SoleMemberP
   } finally {
     await storage.close();
   }
+}
+
+/**
+ * For the only member, whose log may have lost its end: continues the log far behind it, so that no position is used
+ * twice. `machine` gets all commands, and its snapshot replaces the log. After a crash, the log is as it was before or
+ * as it is afterwards.
+ * @throws CorruptionError, NewerFormatError, DiskError
+ */
+export async function skipLostEntries(ports: Omit<SoleMemberPorts, 'random'>, machine: StateMachine): Promise<void> {
+  const storage = await open(ports);
+  try {
+    const { hardState, snapshotIndex, lastIndex, configurations } = storage.recovered;
+    const live = snapshotIndex === 0 ? new LiveSet() : await loadState(storage, machine, snapshotIndex);
+    for (let next = snapshotIndex + 1; next <= lastIndex;) {
+      const entries = await storage.read(next, lastIndex, readBytesMax);
+      next = entries.at(-1)!.index + 1;
+      for (const entry of entries)
+        if (entry.kind === entryKind.command)
+          machine.apply([{ position: entry.index as LogPosition, payload: entryPayload(entry) }], live);
+    }
+    const configuration = configurations.at(-1) ?? null;
+    const snapshot = await storage.createSnapshot(
+      lastIndex + lostEntriesMax,
+      hardState.term,
+      configuration,
+      machine.snapshot(),
+    );
+    await storage.installSnapshot(snapshot, null, { committedIndex: lastIndex, live });
+  } finally {
+    await storage.close();
+  }
+}
+
+function open(ports: Omit<SoleMemberPorts, 'random'>): Promise<Storage> {
+  // The segment size matters only for the little that is written here.
+  return openStorage({ ...ports, segmentBytes: 1024 * 1024, fsync: 'always', alone: true });
 }
 
 /** Appends the new configuration in a term above all earlier ones, so that this node's earlier votes do not matter. */

@@ -12,7 +12,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
   const installer = new SnapshotInstaller({
     log: silentLogger,
     storage: {
-      createStatelessSnapshot: async (index: number) => ({ index }) as SnapshotReceiver,
+      createSnapshot: async (index: number) => ({ index }) as SnapshotReceiver,
       installSnapshot: () => new Promise<void>((resolve) => (done = resolve)),
     } as unknown as Storage,
     applier: {

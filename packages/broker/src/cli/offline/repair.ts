@@ -88,11 +88,12 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
   const lost = new Set(damages.flatMap(({ messages }) => messages.map(({ id }) => id)));
   for (const index of state.lost) if (!state.settled.has(index)) lost.add(String(index));
   if (lost.size === 0) return 'the data listed above is lost';
-  // Nothing shows how many entries followed the last intact one.
-  const lacksEnd = damages.some(
-    ({ weight, kind, entries }) => weight === 'lost' && kind === 'record' && entries === null,
-  );
-  return `at ${lacksEnd ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
+  return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
+}
+
+/** True if nothing shows how many entries followed the last intact one. */
+function lacksEnd(damages: readonly AssessedDamage[]): boolean {
+  return damages.some(({ weight, kind, entries }) => weight === 'lost' && kind === 'record' && entries === null);
 }
 
 /** Repairs the data, and returns the directory with the old files; null: no file was replaced. */
@@ -126,6 +127,8 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       await resetHardState(disk, survey);
     } else await acceptMissingSegments(disk);
     await discardLostMessages(directory, survey, state);
+    const endsBeforeSnapshot = found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
+    if (lacksEnd(damages) || endsBeforeSnapshot) await SingleMemberLog.skipLostEnd(directory);
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);

@@ -6,6 +6,7 @@ import { entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding } from '@lockstep/node';
 import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
+import { skipLostEntries } from '@lockstep/raft-log/offline';
 
 import { NodeClock } from '../../ports/node-clock.ts';
 import { NodeDisk } from '../../ports/node-disk.ts';
@@ -63,6 +64,17 @@ export class SingleMemberLog {
     });
     await singleLog.#waitUntil(() => singleLog.#isLeader);
     return singleLog;
+  }
+
+  /** For a log that may have lost its end: new messages get ids that no lost one had, and links a new incarnation. */
+  static async skipLostEnd(directory: string): Promise<void> {
+    const singleLog = new SingleMemberLog();
+    const [clock, machine] = [singleLog.#clock, singleLog.#createStateMachine()];
+    const snapshot = (): Iterable<Uint8Array> => {
+      singleLog.#replica.reincarnate(clock.wallMs());
+      return machine.snapshot();
+    };
+    await skipLostEntries({ disk: new NodeDisk(directory), clock, log: silentLogger }, { ...machine, snapshot });
   }
 
   get messages(): number {

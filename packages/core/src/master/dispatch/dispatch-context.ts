@@ -2,6 +2,7 @@ import type { TurnBudget } from '@lockstep/kernel';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Timers } from '../../time/timers.ts';
+import type { AwaitedLinks } from './awaited-links.ts';
 import type { DispatchConsumer } from './dispatch-consumer.ts';
 import type { QueueDispatch } from './queue-dispatch.ts';
 import type { SelectorScan } from './selector-scan.ts';
@@ -19,6 +20,7 @@ export interface DispatchContext {
   readonly inspection: SelectorScan<QueueDispatch>;
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
+  readonly awaitedLinks: AwaitedLinks;
   /**
    * Returns whether a settlement by a consumer that does not hold the message is accepted, given that another consumer
    * may hold it.

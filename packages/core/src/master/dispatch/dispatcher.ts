@@ -11,6 +11,7 @@ import type { ConsumerRequest } from '../../stream/messages.ts';
 import type { DispatchDetails, HolderDetails } from '../../model/status.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
+import { AwaitedLinks } from './awaited-links.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { linkSelectorPrefix } from './link-consumers.ts';
@@ -56,6 +57,7 @@ export class Dispatcher implements DispatchContext {
   readonly now: () => number;
   readonly timers: Timers;
   readonly inspection: SelectorScan<QueueDispatch>;
+  readonly awaitedLinks: AwaitedLinks;
   readonly #queues = new Map<string, QueueDispatch>();
   readonly #consumers = new Map<number, DispatchConsumer>();
   #awakeQueues: QueueDispatch[] = [];
@@ -78,6 +80,9 @@ export class Dispatcher implements DispatchContext {
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
+    this.awaitedLinks = new AwaitedLinks(state.links.owningLinks.values(), this.timers, (queue) =>
+      this.resumeQueue(queue),
+    );
     const wake = (queue: QueueDispatch): void => this.wake(queue);
     this.inspection = new SelectorScan(
       options.records,

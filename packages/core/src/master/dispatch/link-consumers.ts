@@ -3,11 +3,12 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { Message } from '../../model/effects.ts';
 import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
-import { readMessageOrigin } from '../../model/read-message.ts';
+import { readOriginInQueue } from '../../model/read-message.ts';
 import type { MessageOrigin } from '../../model/read-message.ts';
 import type { Queue } from '../../state/queue.ts';
 import type { ConsumerKey } from '../../stream/messages.ts';
 import type { Timers } from '../../time/timers.ts';
+import { linkPatienceMs } from './awaited-links.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { DispatchConsumer, ConsumerNode } from './dispatch-consumer.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
@@ -18,8 +19,6 @@ const lowestPriority = -1_000_000_000;
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
 /** Delay before messages that no link accepted are offered again, milliseconds. */
 const retryMs = 1000;
-/** How long a broker that can't be reached keeps its groups and exclusive queues: enough for a fail-over. */
-const keptMs = 10_000;
 /** Compiled selectors that are cached. Request/reply traffic uses a new selector for each request. */
 const filtersMax = 1000;
 
@@ -108,6 +107,13 @@ export class LinkConsumers implements ConsumerNode {
       else this.#update(known, remote);
     }
     for (const remote of added.values()) this.#add(queue, remote);
+  }
+
+  /** Gives the link back the groups that it had under the previous master, if there is still demand behind it. */
+  restoreGroups(queue: string, link: string, groups: readonly number[]): void {
+    this.updateDemand(queue);
+    const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
+    for (const group of groups) consumer?.queue.restoreGroup(consumer, group);
   }
 
   /** Serves the consumers whose links have capacity again. Returns whether any has messages to take. */
@@ -213,7 +219,7 @@ export class LinkConsumers implements ConsumerNode {
     if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
-    this.#ports.timers.after(keptMs, () => {
+    this.#ports.timers.after(linkPatienceMs, () => {
       if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
       known.lostAtMs = -Infinity;
       this.updateDemand(consumer.queue.queue.name);
@@ -226,7 +232,7 @@ export class LinkConsumers implements ConsumerNode {
     const { consumer, remote } = known;
     const { name, list } = consumer.queue.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
-    const { path, arrivedMs } = this.#ports.originInMemory(list.position) ?? readMessageOrigin(message);
+    const { path, arrivedMs } = this.#ports.originInMemory(list.position) ?? readOriginInQueue(message);
     // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);

@@ -152,6 +152,11 @@ export class MessageGroups {
     }
   }
 
+  /** Gives the consumer a group that it had under the previous master, unless another consumer has it by now. */
+  restore(consumer: DispatchConsumer, key: number): void {
+    if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
+  }
+
   /** Releases the groups of consumers that are gone or no longer served, as far as nothing of them is in flight. */
   releaseInactive(): void {
     const { isActive } = this.#ports;

@@ -120,6 +120,11 @@ export class MessagePicker<T extends InspectionClient> {
     this.#groups?.addConsumer(consumer);
   }
 
+  /** See `MessageGroups.restore`. */
+  restoreGroup(consumer: DispatchConsumer, key: number): void {
+    this.#getOrCreateGroups.restore(consumer, key);
+  }
+
   /** Records that some consumers are no longer served. */
   releaseInactive(): void {
     this.#groups?.releaseInactive();

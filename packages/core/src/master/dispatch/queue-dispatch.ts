@@ -129,6 +129,11 @@ export class QueueDispatch implements QueueListener {
     for (const other of wasExclusive ? this.consumers : [consumer]) this.#listIfReady(other);
   }
 
+  /** See `MessageGroups.restore`. */
+  restoreGroup(consumer: DispatchConsumer, key: number): void {
+    this.#picker.restoreGroup(consumer, key);
+  }
+
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
   setServed(consumer: DispatchConsumer, served: boolean): void {
     const wasServed = consumer.isServed;
@@ -190,6 +195,7 @@ export class QueueDispatch implements QueueListener {
   /** Delivers messages as far as the consumers have capacity. */
   dispatch(): void {
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
+    if (this.#context.awaitedLinks.holds(this.queue.name)) return;
     if (this.#exclusive.isUnassigned) {
       // Messages that the previous exclusive consumer returns must come first.
       if (this.settling > 0) return;

@@ -34,6 +34,8 @@ const kind = {
   bind: 7,
   bindTopic: 8,
   interests: 9,
+  /** Needs feature level 3. */
+  bindExclusive: 50,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -44,8 +46,8 @@ export type LinkEntry =
   | Exclude<LinkCommand, { type: 'takeOver' }>
   /** Gives the broker a new identity for others, unless another such command was applied before. */
   | { readonly type: 'incarnate'; readonly after: number; readonly self: LinkedBroker }
-  /** All messages that a turn binds to one link. */
-  | { readonly type: 'bind'; readonly link: string; readonly messages: readonly QueueBinding[] }
+  /** All messages that a turn binds to one link. `bindExclusive`: they go to their queue's exclusive consumer. */
+  | { readonly type: 'bind' | 'bindExclusive'; readonly link: string; readonly messages: readonly QueueBinding[] }
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
 
@@ -80,6 +82,7 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       writeSeries(out, entry.series);
       break;
     case 'bind':
+    case 'bindExclusive':
       writeText(out, entry.link);
       writeBindings(out, entry.messages);
       break;
@@ -116,6 +119,8 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
       return { type: 'endReceived', series: readSeries(input) };
     case kind.bind:
       return { type: 'bind', link: readText(input), messages: readBindings(input) };
+    case kind.bindExclusive:
+      return { type: 'bindExclusive', link: readText(input), messages: readBindings(input) };
     case kind.bindTopic: {
       const read = (): TopicBinding => ({ position: input.number(), to: readList(input, () => readText(input)) });
       return { type: 'bindTopic', link: readText(input), messages: readList(input, read) };

@@ -334,8 +334,13 @@ export class FileStorage implements Storage {
     return this.#snapshots.receive(index, term, bytes);
   }
 
-  createStatelessSnapshot(index: number, term: number, configuration: ConfigurationAt): Promise<LocalSnapshotReceiver> {
-    return this.#snapshots.createStatelessSnapshot(index, term, configuration);
+  createSnapshot(
+    index: number,
+    term: number,
+    configuration: ConfigurationAt | null,
+    chunks: Iterable<Uint8Array> = [],
+  ): Promise<LocalSnapshotReceiver> {
+    return this.#snapshots.createSnapshot(index, term, configuration, chunks);
   }
 
   async installSnapshot(

@@ -192,12 +192,13 @@ export class SnapshotStore {
     return new LocalSnapshotReceiver(this.#disk, index, term, path, file, Math.min(bytes, await file.size()));
   }
 
-  async createStatelessSnapshot(
+  async createSnapshot(
     index: number,
     term: number,
-    configuration: ConfigurationAt,
+    configuration: ConfigurationAt | null,
+    chunks: Iterable<Uint8Array>,
   ): Promise<LocalSnapshotReceiver> {
-    const { info, temporary } = await this.prepare(index, term, configuration, []);
+    const { info, temporary } = await this.prepare(index, term, configuration, chunks);
     const file = await this.#disk.open(temporary, 'update');
     const shape = new LocalSnapshotReceiver(this.#disk, index, term, temporary, file, info.bytes);
     const fault = await shape.finish(() => {});

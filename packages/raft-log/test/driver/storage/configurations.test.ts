@@ -125,7 +125,7 @@ t.test('the shape of a snapshot survives a crash of the witness', async (t) => {
   const storage = await open(disk);
   await written(storage, { entries: entries(1, 9, 2) });
   await storage.installSnapshot(
-    await storage.createStatelessSnapshot(50, 3, configurationAt(7, 'a', 'b', 'c')),
+    await storage.createSnapshot(50, 3, configurationAt(7, 'a', 'b', 'c')),
     null,
     nothingKept,
   );

@@ -1,0 +1,49 @@
+import type { OwningLink } from '../../state/replicated-link-state.ts';
+import type { Timers } from '../../time/timers.ts';
+
+/** How long a broker that can't be reached keeps its groups and exclusive queues: enough for a fail-over. */
+export const linkPatienceMs = 10_000;
+
+/**
+ * The queues from which a new master delivers nothing until their links are up again. The previous master has sent
+ * messages of their groups, or for their exclusive consumer, over these links, and a consumer there may still hold them.
+ */
+export class AwaitedLinks {
+  /** Group keys by queue, then link. */
+  readonly #byQueue = new Map<string, Map<string, number[]>>();
+  readonly #resume: (queue: string) => void;
+
+  /** `resume`: the queue waits for no link any more. */
+  constructor(owners: Iterable<OwningLink>, timers: Timers, resume: (queue: string) => void) {
+    this.#resume = resume;
+    for (const { queue, group, link } of owners) {
+      const byLink = this.#byQueue.get(queue) ?? new Map<string, number[]>();
+      const groups = byLink.get(link) ?? [];
+      if (group !== 0) groups.push(group);
+      this.#byQueue.set(queue, byLink.set(link, groups));
+    }
+    if (this.#byQueue.size === 0) return;
+    timers.after(linkPatienceMs, () => {
+      const queues = [...this.#byQueue.keys()];
+      this.#byQueue.clear();
+      for (const queue of queues) resume(queue);
+    });
+  }
+
+  holds(queue: string): boolean {
+    return this.#byQueue.size > 0 && this.#byQueue.has(queue);
+  }
+
+  /** The link is up, and its demand is known. `restore` gets the groups that it had, before their queue resumes. */
+  release(link: string, restore: (queue: string, groups: readonly number[]) => void): void {
+    for (const [queue, byLink] of this.#byQueue) {
+      const groups = byLink.get(link);
+      if (groups === undefined) continue;
+      restore(queue, groups);
+      byLink.delete(link);
+      if (byLink.size > 0) continue;
+      this.#byQueue.delete(queue);
+      this.#resume(queue);
+    }
+  }
+}
