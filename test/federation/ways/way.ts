@@ -23,6 +23,11 @@ export class WayClient {
     return this.messages.map(({ body }) => body.toString()).join(' ');
   }
 
+  /** The last message of its present connection. */
+  get latest(): RawFrame | undefined {
+    return this.#raw.frames.findLast(({ command }) => command === 'MESSAGE');
+  }
+
   get isOpen(): boolean {
     return !this.#raw.socket.destroyed;
   }
@@ -135,10 +140,9 @@ export class Way {
   /** Both ends are that node from now on, and the clients connect to it. */
   async moveTo(node: ProcessNode): Promise<void> {
     this.ends = { near: node, far: node };
-    for (const client of this.#clients.filter(({ isOpen }) => isOpen)) {
-      client.drop();
-      await client.open(node);
-    }
+    const open = this.#clients.filter(({ isOpen }) => isOpen);
+    this.close();
+    for (const client of open) await client.open(node);
   }
 
   close(): void {
