@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { Edge } from './edge/edge.ts';
 import { Master } from './master/master.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
-import { commandType, isTakeOver } from './model/commands/format.ts';
+import { commandType } from './model/commands/format.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import { isRetainedQueue, isTopicBacklog } from './model/destinations/topic-route.ts';
@@ -14,6 +14,15 @@ import { StatusReader } from './status-reader.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
 import { StreamRules } from './stream/stream-rules.ts';
 import { BrokerTime } from './time/broker-time.ts';
+
+/** Commands whose topic messages each node delivers to its own subscribers. */
+const typesForSubscribers: ReadonlySet<number> = new Set([
+  commandType.fire,
+  commandType.takeOver,
+  commandType.takeOverWithHistory,
+  commandType.publishedToAll,
+  commandType.relayed,
+]);
 
 export interface BrokerRestore {
   write(chunk: Uint8Array): void;
@@ -60,7 +69,8 @@ export class Broker {
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
     this.master = new Master({ state, names, rules, time, options: shared });
-    this.status = new StatusReader({ state, master: this.master, records, monotonicMs });
+    const isUpToDate = (): boolean => this.master.isActive || this.edge.isAccepting;
+    this.status = new StatusReader({ state, master: this.master, records, monotonicMs, isUpToDate });
   }
 
   /**
@@ -70,8 +80,7 @@ export class Broker {
   apply(position: LogPosition, command: Uint8Array, records: LiveRecords, effects: BrokerEffect[]): void {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
-    const isForSubscribers = command[1] === commandType.fire || isTakeOver(command[1]);
-    if (isDone && isForSubscribers) this.edge.publishLogged(position, command);
+    if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
     this.master.handleApplied(command);
   }
 
@@ -90,9 +99,9 @@ export class Broker {
     return {
       write: (chunk) => restore.write(chunk),
       finish: (effects) => {
-        const hasMissed = restore.finish();
+        restore.finish();
         this.master.resign();
-        this.edge.handleRestored(this.#replica.state, hasMissed, effects);
+        this.edge.handleRestored(this.#replica.state, effects);
       },
     };
   }

@@ -112,6 +112,7 @@ export type {
   DeadLetterCounts,
   QueueDetails,
   QueueStatus,
+  QueueUsage,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

@@ -19,6 +19,8 @@ export interface ClientContext {
 /** What a client does with each of its connections. */
 export interface Script {
   readonly headers?: string;
+  /** The client stays at a node that is silent. */
+  readonly isPatient?: boolean;
   /** The connection is there. `consumer` names it. */
   readonly begin: (consumer: string) => void;
   readonly hear: (frame: RawFrame, consumer: string) => void;
@@ -64,11 +66,11 @@ export class Connection {
   }
 
   async #connect(): Promise<void> {
-    const { places } = this.#context;
+    const { places, dialect } = this.#context;
     while (!this.#isOver) {
       const place = places[this.#next++ % places.length]!;
       try {
-        this.#follow(await RawClient.open(place.port), place);
+        this.#follow(await RawClient.open(place.port, dialect.tls?.ca), place);
         return;
       } catch {
         await new Promise((resolve) => setTimeout(resolve, againMs));
@@ -80,7 +82,9 @@ export class Connection {
     this.#socket = client;
     const { history, dialect } = this.#context;
     const consumer = `${this.#name} (${++this.#count})`;
-    const patience = setTimeout(() => client.drop(), silenceMs);
+    const patience = setTimeout(() => {
+      if (this.#script.isPatient !== true || this.#client === null) client.drop();
+    }, silenceMs);
     client.socket.on('data', () => {
       patience.refresh();
       for (const frame of client.frames.splice(0)) {

@@ -45,6 +45,7 @@ import { MasterRecordReader } from './master-record-reader.ts';
 import { RemoteBacklogs } from './remote-backlogs.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { TopicDistribution } from './topic-distribution.ts';
 import type { TopicRouter } from './topic-router.ts';
 
 export interface MasterLinkPortParts {
@@ -57,6 +58,7 @@ export interface MasterLinkPortParts {
   readonly limits: StoreLimits;
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
+  readonly distribution: TopicDistribution;
   readonly connections: () => Iterable<EdgeConnection>;
   /** Nodes that may have consumers and have yet to attach. */
   readonly awaited: () => readonly string[];
@@ -74,8 +76,6 @@ export interface MasterLinkPortParts {
 const pathBrokersMax = 32;
 /** Queues whose remote demand is looked up in one turn. */
 const demandUpdatesPerTurn = 500;
-/** After this time, nodes that have not attached are no longer awaited, milliseconds. */
-const awaitNodesMs = 10_000;
 
 /**
  * The master's port for links to other brokers. It is created when the first link asks for it, so that a broker without
@@ -91,7 +91,6 @@ export class MasterLinkPort implements LinkPort {
   readonly #incoming: IncomingLinkMessages;
   readonly #records: MasterRecordReader;
   readonly #changes: LinkChanges;
-  readonly #startedMs: number;
   #remoteDemand: RemoteDemandSource | null = null;
   #unstored: ForwardedMessage[] = [];
   #linkConsumers: LinkConsumers | null = null;
@@ -107,7 +106,6 @@ export class MasterLinkPort implements LinkPort {
     this.#state = state;
     this.startPosition = startPosition;
     this.now = parts.now;
-    this.#startedMs = this.now();
     this.#changes = { forwards: new Set(state.links.forwards.keys()), missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
@@ -138,13 +136,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   get isComplete(): boolean {
-    if (this.now() - this.#startedMs >= awaitNodesMs) return true;
-    if (this.#parts.awaited().length > 0) return false;
-    const attached = new Set<string>();
-    for (const connection of this.#parts.connections())
-      if (connection.attachedNode !== null) attached.add(connection.node);
-    const { isGone } = this.#parts.options;
-    return [...this.#state.streams.keys()].every((node) => attached.has(node) || isGone(node));
+    return this.#parts.awaited().length === 0;
   }
 
   bound(link: string): BoundSeries<BoundCopy> | null {
@@ -342,12 +334,15 @@ export class MasterLinkPort implements LinkPort {
   }
 
   deliverUnstored({ destination, timestampMs, path, ...message }: ForwardedMessage): void {
-    const { advisories, memory, topicDispatcher } = this.#parts;
-    if (isTopic(destination))
-      return advisories.publishMessage({ destination, timestampMs, message: copyMessage(message) });
+    const { advisories, memory, topicDispatcher, distribution } = this.#parts;
+    const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
+    if (isTopic(destination)) {
+      const publication = { type: 'publish', ...received } as const;
+      // A node of an earlier version drops a message that an advisory has overtaken.
+      return distribution.isConfirmed ? distribution.add(publication) : topicDispatcher.publish(publication, false);
+    }
     if (this.#isAbandoned(destination)) return undefined;
-    const way = { path, arrivedMs: this.now() };
-    const added = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message), way };
+    const added = { ...received, way: { path, arrivedMs: this.now() } };
     memory.add(added, message);
     this.#localDemand.recordArrival(destination);
     topicDispatcher.announceMemoryMessage(destination);
