@@ -6,6 +6,7 @@ import type {
   DemandRoute,
   BrokerDemand,
   ExclusiveClaim,
+  FormerClaims,
 } from '../demand/demand-route.ts';
 import type { LinkMessage } from '../link/messages.ts';
 
@@ -76,6 +77,15 @@ function readClaim(value: unknown): ExclusiveClaim {
   const { priority, sinceMs } = readObject(value);
   check(Number.isSafeInteger(priority));
   return { priority: priority as number, sinceMs: readNatural(sinceMs) };
+}
+
+function readFormerClaims(value: unknown): FormerClaims {
+  const { broker, queues } = readObject(value);
+  const readQueue = (one: unknown): FormerClaims['queues'][number] => {
+    const [queue, claim] = readArray(one, (item) => item);
+    return [readString(queue), readClaim(claim)];
+  };
+  return { broker: readString(broker), queues: readArray(queues, readQueue) };
 }
 
 function readRoutes(value: unknown): readonly DemandRoute[] {
@@ -172,6 +182,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         takes: readBoolean(fields['takes']),
         ...(fields['locates'] === true ? { locates: true } : {}),
         ...(fields['closesAccounts'] === true ? { closesAccounts: true } : {}),
+        ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
       };
     case 'demand':
       return { type, announcement: readAnnouncement(fields['advert']) };

@@ -24,6 +24,12 @@ export interface ExclusiveClaim {
   readonly sinceMs: number;
 }
 
+/** The claims that a broker had when its link broke. */
+export interface FormerClaims {
+  readonly broker: string;
+  readonly queues: readonly (readonly [queue: string, claim: ExclusiveClaim])[];
+}
+
 /** A broker's demand for a destination, and the path to that broker. */
 export interface DemandRoute {
   /** A name, a pattern, or `presenceDestination`. */

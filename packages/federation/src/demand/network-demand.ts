@@ -7,7 +7,7 @@ import { AnnouncedRoutes } from './announced-routes.ts';
 import type { LinkFilter } from './link-filter.ts';
 import { LostRoutes } from './lost-routes.ts';
 import { isSameDemand, presenceDestination } from './demand-route.ts';
-import type { DemandAnnouncement, DemandRoute, BrokerDemand } from './demand-route.ts';
+import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 import { Announcements } from './announcements.ts';
 
 export interface NetworkDemandOptions {
@@ -196,6 +196,25 @@ export class NetworkDemand {
         [winner, best] = [found, claim];
     }
     return winner;
+  }
+
+  /** The claims of another broker; null: it has none. */
+  claimsOf(broker: string): FormerClaims | null {
+    const queues: [string, ExclusiveClaim][] = [];
+    for (const { broker: owner, route } of this.#best.all())
+      if (owner === broker && route.want?.exclusive !== undefined)
+        queues.push([route.destination, route.want.exclusive]);
+    return queues.length === 0 ? null : { broker, queues };
+  }
+
+  /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
+  restoreClaims({ broker, queues }: FormerClaims): void {
+    if (broker !== this.#options.broker) return;
+    for (const [queue, exclusive] of queues) {
+      const want = this.ownDemand(queue);
+      if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
+        this.setDemand(queue, { ...want, exclusive });
+    }
   }
 
   /** Routes to all other brokers. */

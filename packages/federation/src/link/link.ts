@@ -1,6 +1,8 @@
 import type { RefusedNumber } from '@lockstep/core';
 import type { Random } from '@lockstep/kernel';
 
+import { presenceDestination } from '../demand/demand-route.ts';
+import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
@@ -38,6 +40,7 @@ export class Link<M> implements LinkCapacity {
   #state: LinkPhase = 'waiting';
   #peer: LinkHello | null = null;
   #lastPeer: string | null = null;
+  #formerClaims: FormerClaims | null = null;
   #retryMs = 0;
   #nextAnnouncementMs = 0;
   /** When the connection was lost, or this mastership began; null: the link is up. */
@@ -227,15 +230,17 @@ export class Link<M> implements LinkCapacity {
     }
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    out.push({
-      type: 'send',
-      message: { type: 'hello', ...self, link: name, sends, takes, locates: true, closesAccounts: true },
-    });
+    const hello = { type: 'hello', ...self, link: name, sends, takes, locates: true, closesAccounts: true } as const;
+    const formerClaims = this.#formerClaims;
+    out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
 
   #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
+    // A connection that has ended before the demand arrived says nothing about the claims.
+    if (this.#demand.findRoute(presenceDestination, this.peer) !== undefined)
+      this.#formerClaims = this.#demand.claimsOf(this.peer);
     this.#demand.closeLink(this.name);
     this.#outgoing.stop(refused);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);
@@ -314,6 +319,7 @@ export class Link<M> implements LinkCapacity {
     this.#hasGrantedAll = false;
     this.#isDetouring = false;
     this.#nextAnnouncementMs = nowMs;
+    if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
     this.#demand.openLink(this.name, hello.broker, this.#options.filter);
     this.#announceDemand(nowMs, out);
     return undefined;

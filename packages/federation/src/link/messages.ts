@@ -1,6 +1,6 @@
 import type { RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
 
 /** The first message in either direction of a connection. */
 export interface LinkHello {
@@ -17,6 +17,8 @@ export interface LinkHello {
   readonly locates?: boolean;
   /** This side understands `closeAccounts`. Absent: the same. */
   readonly closesAccounts?: boolean;
+  /** Those of the other side, which a new master there does not know. */
+  readonly formerClaims?: FormerClaims;
 }
 
 /**

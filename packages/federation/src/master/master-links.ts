@@ -317,6 +317,8 @@ export class MasterLinks implements BrokerLinks {
     if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
       creditWatch.markReceived(name, message.account);
     else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
+    else if (message.type === 'hello')
+      this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
   }
 
   #step(name: string, input: Input): void {

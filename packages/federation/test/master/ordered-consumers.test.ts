@@ -131,7 +131,7 @@ t.test('an exclusive consumer with a higher priority takes the queue over', (t) 
 
 t.test('an exclusive consumer keeps the queue through a fail-over, and loses it when its link stays down', (t) => {
   const net = chain('b', 'a', 'c');
-  join(net, 'c', 'hoarder', 10, exclusive);
+  join(net, 'c', 'only', 10, exclusive);
   join(net, 'b', 'only', 10, exclusive);
   join(net, 'a', 'plain', 10);
   send(net, 'a', '1');

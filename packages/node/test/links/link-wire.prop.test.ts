@@ -59,6 +59,15 @@ const carried = record({
 });
 
 const control: fc.Arbitrary<Message> = fc.oneof(
+  record({ type: fc.constant('closeAccounts' as const), accounts: list(text) }),
+  record({
+    ...{ type: fc.constant('hello' as const), broker: id, incarnation: natural, link: text },
+    ...{ sends: fc.boolean(), takes: fc.boolean(), closesAccounts: fc.constant(true) },
+    formerClaims: record({
+      broker: id,
+      queues: list(fc.tuple(text, record({ priority: fc.integer(), sinceMs: natural }))),
+    }),
+  }),
   record({
     ...{ type: fc.constant('hello' as const), broker: id, incarnation: natural, link: text },
     ...{ sends: fc.boolean(), takes: fc.boolean() },
