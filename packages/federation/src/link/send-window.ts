@@ -51,12 +51,14 @@ export class SendWindow {
     while ((this.#sent.peek()?.number ?? Infinity) <= upTo) bytes += this.#sent.shift()!.bytes;
     if (bytes === 0) return;
     this.#inFlight -= bytes;
-    // The time of a large message is mostly that of its bytes.
-    if (this.#probeMs !== null) this.#roundTripMs = Math.min(nowMs - this.#probeMs, isLarge ? bufferedMs : Infinity);
+    // The time of a large message is mostly that of its bytes. One slow sample may be a pause of either broker, and a
+    // line that it fills would not be measured again.
+    const roundTripMsMax = Math.min(4 * this.#roundTripMs + 100, isLarge ? bufferedMs : Infinity);
+    if (this.#probeMs !== null) this.#roundTripMs = Math.max(0, Math.min(nowMs - this.#probeMs, roundTripMsMax));
     this.#probeMs = null;
     this.#confirmed.push({ atMs: nowMs, bytes });
     this.#confirmedBytes += bytes;
-    const fromMs = nowMs - 1.5 * Math.max(0, this.#roundTripMs) - bufferedMs;
+    const fromMs = nowMs - 1.5 * this.#roundTripMs - bufferedMs;
     while (this.#confirmed.peek()!.atMs < fromMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
     this.#limit = Math.max(bytesMin, this.#confirmedBytes);
   }

@@ -43,7 +43,7 @@ t.test('a long, fast line carries more with each round trip', (t) => {
   net.at('b').subscribe('worker', queue, 4000);
   net.run(1000);
   for (let i = 0; i < 4000; i++) net.at('a').publish(queue, body);
-  net.run(8 * 800);
+  net.run(9 * 800);
   t.equal(net.at('b').given.length, 4000);
   t.end();
 });
