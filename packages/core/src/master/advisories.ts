@@ -5,6 +5,7 @@ import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
 import type { BrokerOptions } from '../model/options.ts';
+import { jobQueue } from '../schedule/job.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
@@ -134,5 +135,6 @@ export class Advisories {
 
 /** Excludes advisories about advisories, which would never end, and destinations that clients do not know. */
 function isPublic(destination: string): boolean {
-  return !matchesAdvisories(destination) && !isClientDestination(destination) && !isOwnerRecord(destination);
+  if (matchesAdvisories(destination) || destination === jobQueue) return false;
+  return !isClientDestination(destination) && !isOwnerRecord(destination);
 }

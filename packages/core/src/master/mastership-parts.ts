@@ -26,6 +26,7 @@ import { ProposalPosition } from './proposal-position.ts';
 import type { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
+import { RecordCopier } from './record-copier.ts';
 import { SendLimits } from './send-limits.ts';
 import { SettlementWriter } from './settlement-writer.ts';
 import { StoreLimits } from './store-limits.ts';
@@ -54,6 +55,7 @@ export interface MastershipParts extends NodeMessageHandlerParts {
   readonly marks: ConsumerMarks;
   readonly limits: StoreLimits;
   readonly overflow: QueueOverflow;
+  readonly copier: RecordCopier;
   readonly queueAdmin: QueueAdmin;
   readonly createLinks: (startPosition: number) => MasterLinkPort;
 }
@@ -94,7 +96,7 @@ export function createMastershipParts(
   };
   const onAckTimeout = (consumer: DispatchConsumer): void => timekeeping.returnOverdue(consumer);
   const dispatcher = new Dispatcher(state, dispatchLimits, { ...options, now, timers, advisories, onAckTimeout });
-  const settlements = new MasterSettlements(proposer, dispatcher, names);
+  const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer);
   const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes());
@@ -103,10 +105,12 @@ export function createMastershipParts(
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
     ...{ topicDispatcher, distribution, connections, advisories },
   };
+  const leaseExpiry = new LeaseExpiry(state, proposer);
   const topicBacklogs = new TopicBacklogs({
     ...shared,
     awaitedFor: (queue) => attachments.findAwaitedFor(queue),
     isAttached: (name) => (byNode.get(name)?.attachedNode ?? null) !== null,
+    hasLeaseExpired: (name) => leaseExpiry.hasExpired(name),
     subscribe: (attachedNode, request) => attachments.subscribe(attachedNode, request),
     idleFromMs: () => timekeeping.idleFromMs,
   });
@@ -124,8 +128,9 @@ export function createMastershipParts(
       consumersOf: (destination) => dispatcher.consumersOf(destination),
       removeClaim: ({ receiver, key }) => attachments.unsubscribe(receiver as AttachedNode, key),
     }),
-    leaseExpiry: new LeaseExpiry(state, proposer),
+    leaseExpiry,
     sendLimits: new SendLimits(options, connections),
+    copier: new RecordCopier(state, proposer, options),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
     queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, memory, topicBacklogs.changes, starts),
     createLinks: (startPosition) =>

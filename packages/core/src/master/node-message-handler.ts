@@ -95,6 +95,9 @@ export class NodeMessageHandler {
       case 'confirmed':
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
+      case 'hurry':
+        this.#parts.distribution.hurry();
+        return 'accepted';
       case 'sync':
         connection.send({ type: 'synced', number: message.number, applied: this.#parts.state.applied });
         return 'accepted';
@@ -139,6 +142,8 @@ export class NodeMessageHandler {
     const { epoch, topics } = message;
     // The node has applied more than its master, or its lease expiry is in flight, which decides what it holds.
     if (epoch > this.#parts.state.applied || this.#parts.leaseExpiry.isInFlight(epoch)) return 'later';
+    // The node learns from the applied log which exclusive queues its clients have lost.
+    if (this.#parts.topicBacklogs.declared.isDeletingAt(connection.node)) return 'later';
     this.#parts.topicDispatcher.removeNode(connection);
     this.#parts.topicBacklogs.consumers.dropRequests(connection);
     connection.lastAttachedNode?.detach();
