@@ -72,6 +72,7 @@ export {
   hasInnerMultiLevelWildcard,
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
+export { DestinationIndex } from './model/destinations/destination-index.ts';
 export { isVirtualTopicQueue, virtualTopicOf } from './edge/bound-queue.ts';
 export {
   endsWithConsumers,
@@ -112,7 +113,7 @@ export type {
   DeadLetterCounts,
   QueueDetails,
   QueueStatus,
-  QueueUsage,
+  QueueCounters,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

@@ -160,6 +160,7 @@ export class Mastership {
   flush(dispatch: boolean): void {
     if (this.#parts.starts.startPosition === null && !this.#proposeStart()) return;
     this.#parts.leaseExpiry.propose();
+    this.#parts.attachments.flush();
     this.#parts.copier.flush();
     for (const connection of [...this.#waiting]) this.#processWaiting(connection);
     this.#parts.topicBacklogs.flush(dispatch);
