@@ -46,7 +46,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
         log: silentLogger,
       };
       const clusterId = await becomeSoleMember(ports);
-      await SingleMemberLog.skipLostEnd(directory);
+      await SingleMemberLog.skipLostEnd(ports.disk);
       printText(
         `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
       );

@@ -7,10 +7,15 @@ import { formatQuantity, formatList, formatDuration } from './wording.ts';
 /** Messages are ready, and consumers of other brokers may want them. */
 export function linkReasons(
   queue: string,
-  { ready }: DispatchDetails,
+  { ready, consumers }: DispatchDetails,
   { links, nowMs }: ExplainInput,
 ): readonly Reason[] {
   if (ready === 0) return [];
+  const isExclusiveElsewhere =
+    consumers.some(({ state }) => state === 'standby') && !consumers.some(({ exclusive }) => exclusive);
+  const standby = isExclusiveElsewhere
+    ? '. The exclusive consumer (activemq.exclusive) is at another broker, and those here are on standby'
+    : '';
   const remoteDemand = links.remoteDemand(queue).map(({ link, broker, room, isStatic, refusedForMs }): Reason => {
     if (refusedForMs !== null) {
       const text = `broker ${broker} refuses messages of ${queue} (through link ${link}), probably because the queue or the storage there is full: check it on that broker with \`lockstep explain ${queue}\`. The link tries again in ${formatDuration(refusedForMs)}`;
@@ -23,7 +28,7 @@ export function linkReasons(
     const text = isStatic
       ? `link ${link} forwards messages of ${queue} without demand (\`static\`) and ${capacity}`
       : `consumers of broker ${broker} want messages of ${queue} (through link ${link}) and ${capacity}`;
-    return { code: 'far-consumers', text, link, broker, room };
+    return { code: 'far-consumers', text: text + standby, link, broker, room };
   });
   const downLinks = links.details.filter(({ state }) => state !== 'open');
   const lostDemand = remoteDemand.length > 0 ? [] : links.lostDemand(queue);

@@ -97,6 +97,10 @@ function holderReasons(
     case 'ready': {
       if (holder === null || consumer?.isFull !== true) return [];
       const which = group === null ? '' : ` ${group}`;
+      if (holder.node === '') {
+        const text = `its group${which} (JMSXGroupID) belongs to a consumer at another broker, and the link can take no more now: see \`lockstep links\`, and \`lockstep explain\` at that broker`;
+        return [{ code: 'group-held', text, ready: 1, consumer: holder, group }];
+      }
       const text = `its group${which} (JMSXGroupID) belongs to ${formatClient(holder)}, which can take no more: it holds ${formatHeldMessages(holder)}. It must acknowledge them; if it hangs, stop it, and the group moves to another consumer`;
       return [{ code: 'group-held', text, ready: 1, consumer: holder, group }];
     }

@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { linkReasons } from '../../src/explain/link-reasons.ts';
 import { queueReasons } from '../../src/explain/queue-reasons.ts';
-import { dispatch, facts, nowMs, queue } from './bench.ts';
+import { consumer, dispatch, facts, nowMs, queue } from './bench.ts';
 
 const down = {
   ...({ name: 'nice', state: 'waiting', peer: null, downSinceMs: nowMs - 5000 } as const),
@@ -25,6 +25,8 @@ t.test('messages that wait for remote consumers are reported with their link and
       text: 'link nice has been down for 5.0 s: nobody is there; consumers beyond it ',
     },
   ]);
+  const onStandby = dispatch({ ready: 3, consumers: [consumer({ state: 'standby' })] });
+  t.match(linkReasons('/queue/q', onStandby, facts({ links }))[0]!.text, /exclusive consumer .* is at another broker/);
   t.same(linkReasons('/queue/q', dispatch({ ready: 0 }), facts({ links })), [], 'no message waits');
   t.end();
 });

@@ -132,7 +132,7 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
     } else await acceptMissingSegments(disk);
     await discardLostMessages(disk, survey, state);
     const endsBeforeSnapshot = found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
-    if (lacksEnd(damages) || endsBeforeSnapshot) await SingleMemberLog.skipLostEnd(directory);
+    if (lacksEnd(damages) || endsBeforeSnapshot) await SingleMemberLog.skipLostEnd(disk);
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);

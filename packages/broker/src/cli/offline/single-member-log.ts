@@ -66,14 +66,14 @@ export class SingleMemberLog {
   }
 
   /** For a log that may have lost its end: new messages get ids that no lost one had, and links a new incarnation. */
-  static async skipLostEnd(directory: string): Promise<void> {
+  static async skipLostEnd(disk: Disk): Promise<void> {
     const singleLog = new SingleMemberLog();
     const [clock, machine] = [singleLog.#clock, singleLog.#createStateMachine()];
     const snapshot = (): Iterable<Uint8Array> => {
       singleLog.#replica.reincarnate(clock.wallMs());
       return machine.snapshot();
     };
-    await skipLostEntries({ disk: new NodeDisk(directory), clock, log: silentLogger }, { ...machine, snapshot });
+    await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
   }
 
   get messages(): number {
