@@ -1,4 +1,6 @@
 import type { MessageAttributes } from '../model/attributes.ts';
+import { isDefaultDeadLetterQueue } from '../model/destination-policy.ts';
+import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { DeadLetter } from '../model/effects.ts';
 
 /** A broker that must receive a topic message, and the number that the origin has assigned for it. */
@@ -39,4 +41,22 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
   readonly to: readonly ForwardingTarget[];
+}
+
+export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: number): MessageAttributes | null {
+  return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
+}
+
+/** Removes the expiry time of a received dead letter. Versions up to 0.2.0 do not mark them, so its queue tells. */
+export function withoutOldExpiry(
+  message: ForwardedMessage,
+  policyOf: (destination: string) => DestinationPolicy,
+): ForwardedMessage {
+  const { destination, attributes, deadLetter = null } = message;
+  if (attributes === null || attributes.expiresAtMs === 0) return message;
+  const isDead =
+    deadLetter !== null ||
+    isDefaultDeadLetterQueue(destination) ||
+    policyOf(destination).deadLetterQueue === destination;
+  return isDead ? { ...message, attributes: withExpiry(attributes, 0) } : message;
 }

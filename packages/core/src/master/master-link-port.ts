@@ -1,9 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
-import type { MessageAttributes } from '../model/attributes.ts';
 import { linkCommand, receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
-import { isDefaultDeadLetterQueue } from '../model/destination-policy.ts';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
@@ -12,6 +10,7 @@ import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { LinkConsumers } from './dispatch/link-consumers.ts';
 import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
+import { withExpiry, withoutOldExpiry } from '../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, TopicBinding } from '../links/link-command.ts';
 import type {
@@ -253,9 +252,8 @@ export class MasterLinkPort implements LinkPort {
   }
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
-    const command = this.#mustNotExpire(received.message)
-      ? { ...received, message: { ...received.message, attributes: withExpiry(received.message.attributes, 0) } }
-      : received;
+    const message = withoutOldExpiry(received.message, this.#parts.options.policyOf);
+    const command = message === received.message ? received : { ...received, message };
     const { destination, timestampMs } = command.message;
     let route = destination;
     if (isTopic(destination) && command.refusal === null) {
@@ -276,13 +274,6 @@ export class MasterLinkPort implements LinkPort {
     this.#incoming.add(destination, position);
     this.#localDemand.recordArrival(destination);
     return true;
-  }
-
-  /** True for dead letters. Versions up to 0.2.0 do not mark them, and send them with their old expiry time. */
-  #mustNotExpire({ destination, attributes, deadLetter }: ForwardedMessage): boolean {
-    if (attributes === null || attributes.expiresAtMs === 0) return false;
-    if (deadLetter || isDefaultDeadLetterQueue(destination)) return true;
-    return this.#parts.options.policyOf(destination).deadLetterQueue === destination;
   }
 
   refusalOf({ destination, headerBlock, body }: ForwardedMessage): TransferRefusal | null {
@@ -473,8 +464,4 @@ export class MasterLinkPort implements LinkPort {
   #propose(entry: LinkEntry): boolean {
     return this.#parts.proposer.propose([linkCommand(entry)], entry.type === 'settleSeries') !== null;
   }
-}
-
-function withExpiry(attributes: MessageAttributes | null, expiresAtMs: number): MessageAttributes | null {
-  return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
 }

@@ -167,7 +167,7 @@ export class SingleMemberLog {
       snapshot: () => this.#replica.snapshot(),
       restore: (refersTo) => {
         const restore = this.#replica.restore(refersTo);
-        return { write: (chunk) => restore.write(chunk), finish: () => void restore.finish() };
+        return { write: (chunk) => restore.write(chunk), finish: () => restore.finish() };
       },
       leadershipChanged: ({ leading }) => {
         this.#isLeader = leading;
