@@ -19,6 +19,7 @@ import { BrokerTime } from './time/broker-time.ts';
 const typesForSubscribers: ReadonlySet<number> = new Set([
   commandType.fire,
   commandType.takeOver,
+  commandType.takeOverWithHistory,
   commandType.publishedToAll,
   commandType.relayed,
 ]);

@@ -7,7 +7,7 @@ import { AnnouncedRoutes } from './announced-routes.ts';
 import type { LinkFilter } from './link-filter.ts';
 import { LostRoutes } from './lost-routes.ts';
 import { isSameDemand, presenceDestination } from './demand-route.ts';
-import type { DemandAnnouncement, DemandRoute, BrokerDemand } from './demand-route.ts';
+import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 import { Announcements } from './announcements.ts';
 
 export interface NetworkDemandOptions {
@@ -171,6 +171,50 @@ export class NetworkDemand {
    */
   findRoute(destination: string, broker: string): FoundRoute | undefined {
     return this.#best.get(destination, broker);
+  }
+
+  /** The demand of this broker's own consumers for exactly that name. */
+  ownDemand(destination: string): BrokerDemand | null {
+    return this.#own.get(destination)?.want ?? null;
+  }
+
+  /** Destinations that this broker or others have announced, some of them more than once. */
+  *destinations(): IterableIterator<string> {
+    yield* this.#own.keys();
+    for (const { route } of this.#best.all()) yield route.destination;
+  }
+
+  /** The route to the queue's exclusive consumer; undefined: there is none, or it is a client of this broker. */
+  findExclusive(queue: string): FoundRoute | undefined {
+    let winner: FoundRoute | undefined;
+    let best = this.ownDemand(queue)?.exclusive;
+    for (const found of this.routesFor(queue)) {
+      const claim = found.route.want?.exclusive;
+      if (claim === undefined) continue;
+      const order = best === undefined ? -1 : best.priority - claim.priority || claim.sinceMs - best.sinceMs;
+      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.#options.broker)))
+        [winner, best] = [found, claim];
+    }
+    return winner;
+  }
+
+  /** The claims of another broker; null: it has none. */
+  claimsOf(broker: string): FormerClaims | null {
+    const queues: [string, ExclusiveClaim][] = [];
+    for (const { broker: owner, route } of this.#best.all())
+      if (owner === broker && route.want?.exclusive !== undefined)
+        queues.push([route.destination, route.want.exclusive]);
+    return queues.length === 0 ? null : { broker, queues };
+  }
+
+  /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
+  restoreClaims({ broker, queues }: FormerClaims): void {
+    if (broker !== this.#options.broker) return;
+    for (const [queue, exclusive] of queues) {
+      const want = this.ownDemand(queue);
+      if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
+        this.setDemand(queue, { ...want, exclusive });
+    }
   }
 
   /** Routes to all other brokers. */
