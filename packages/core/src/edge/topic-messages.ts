@@ -1,6 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { advisoryPrefix } from '../model/advisories/fact.ts';
-import { commandType } from '../model/commands/format.ts';
+import { commandType, isTakeOver } from '../model/commands/format.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { readPublicationHead } from '../model/commands/topics.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
@@ -33,7 +33,7 @@ export class TopicMessages {
 
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
   publishLogged(position: LogPosition, command: Uint8Array): void {
-    const isOfJobOrLink = command[1] === commandType.fire || command[1] === commandType.takeOver;
+    const isOfJobOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
     const head = isOfJobOrLink ? null : readPublicationHead(position, command);
     // The entries before this node's stream are older than all its subscriptions.
     if ((head !== null && !this.#isNew(head)) || this.#stream.epoch === 0 || this.#topics.isEmpty) return;

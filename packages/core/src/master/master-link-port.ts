@@ -10,18 +10,26 @@ import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { LinkConsumers } from './dispatch/link-consumers.ts';
 import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
+import { withExpiry, withoutOldExpiry } from '../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, TopicBinding } from '../links/link-command.ts';
-import type { LinkPort, LocalCapacity, LocalDemand, RemoteDemandSource, TopicForward } from '../links/link-port.ts';
+import type {
+  LinkPort,
+  LocalCapacity,
+  LocalDemand,
+  QueueOnLink,
+  RemoteDemandSource,
+  TopicForward,
+} from '../links/link-port.ts';
 import type { TransferRefusal, SeriesProgress } from '../links/received-series.ts';
 import type { RemoteInterest } from '../links/remote-interests.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Proposer } from './proposer.ts';
-import { readMessage, readMessageOrigin } from '../model/read-message.ts';
+import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
-import { deliveriesIn } from '../state/message-chunk.ts';
+import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
 import { isInMemory } from '../state/queue-position.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -33,7 +41,6 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
-import { ReceivedDeliveryCounts } from './received-delivery-counts.ts';
 import { RemoteBacklogs } from './remote-backlogs.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
@@ -66,6 +73,8 @@ export interface MasterLinkPortParts {
 
 /** Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
+/** Queues whose remote demand is looked up in one turn. */
+const demandUpdatesPerTurn = 500;
 
 /**
  * The master's port for links to other brokers. It is created when the first link asks for it, so that a broker without
@@ -80,12 +89,13 @@ export class MasterLinkPort implements LinkPort {
   readonly #localDemand: LocalDemandTracker;
   readonly #incoming: IncomingLinkMessages;
   readonly #records: MasterRecordReader;
-  readonly #deliveryCounts: ReceivedDeliveryCounts;
   readonly #changes: LinkChanges;
   #remoteDemand: RemoteDemandSource | null = null;
   #unstored: ForwardedMessage[] = [];
   #linkConsumers: LinkConsumers | null = null;
-  readonly #created = new Set<string>();
+  /** Queues whose remote demand may have changed, and searches through all queues for more of them. */
+  readonly #outdated = new Set<string>();
+  readonly #searches: Iterator<void>[] = [];
   /** The last incarnation for which a successor was proposed. */
   #proposed = -1;
 
@@ -100,7 +110,6 @@ export class MasterLinkPort implements LinkPort {
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
     this.#incoming = new IncomingLinkMessages(state);
     this.#records = new MasterRecordReader(options.records);
-    this.#deliveryCounts = new ReceivedDeliveryCounts(parts);
     this.backlogs = new RemoteBacklogs(parts);
     topicDispatcher.onUnstored = (message) => this.#collectUnstored(message);
   }
@@ -110,6 +119,7 @@ export class MasterLinkPort implements LinkPort {
     this.#parts.topicDispatcher.onUnstored = null;
     this.#state.links.changes = null;
     this.#parts.dispatcher.changedQueues = null;
+    this.#parts.dispatcher.changedCapacity = null;
     this.#linkConsumers?.close();
     this.#linkConsumers = null;
   }
@@ -160,14 +170,23 @@ export class MasterLinkPort implements LinkPort {
     return this.#localDemand.takeChanged();
   }
 
+  takeChangedCapacity(): Iterable<string> {
+    const { dispatcher } = this.#parts;
+    const changed = dispatcher.changedCapacity;
+    if (changed?.size === 0) return [];
+    dispatcher.changedCapacity = new Set();
+    return changed ?? [];
+  }
+
   demandFor(destination: string): LocalDemand | null {
     return this.#localDemand.demandFor(destination);
   }
 
   capacityFor(destination: string): LocalCapacity {
-    const { freeCapacity, totalCapacity } = this.#localDemand.capacityFor(destination);
+    const isArriving = (queue: string): boolean => this.#incoming.countFor(queue) > 0;
+    const { freeCapacity, totalCapacity, waiting } = this.#localDemand.capacityFor(destination, isArriving);
     const queueSpace = hasWildcard(destination) ? Infinity : this.#parts.limits.countFree(destination);
-    return { arriving: this.#incoming.countFor(destination), freeCapacity, totalCapacity, queueSpace };
+    return { arriving: this.#incoming.countFor(destination), freeCapacity, totalCapacity, queueSpace, waiting };
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
@@ -183,22 +202,29 @@ export class MasterLinkPort implements LinkPort {
       isExclusive: (queue) => bindings.exclusive.size > 0 && isLockedFor('', bindings.get(queue)),
       originInMemory: (position) => this.#parts.memory.get(position)?.way,
     });
-    dispatcher.changedQueues = this.#created;
-    for (const queue of queues.keys()) this.#updateDemand(queue);
+    dispatcher.changedQueues = this.#outdated;
+    this.#searches.push(this.#search(() => true));
   }
 
   handleDemandChange(destinations: Iterable<string>): void {
     for (const destination of destinations) {
-      if (!hasWildcard(destination)) this.#updateDemand(destination);
-      else {
-        const pattern = DestinationPattern.parse(destination);
-        for (const queue of this.#state.queues.keys()) if (pattern?.covers(queue) === true) this.#updateDemand(queue);
-      }
+      const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
+      if (pattern === undefined) this.#outdated.add(destination);
+      else this.#searches.push(this.#search((queue) => pattern.covers(queue)));
     }
   }
 
-  handleNewCredit(): boolean {
-    return this.#linkConsumers?.resumeWaiting() ?? false;
+  handleLinkUp(link: string): void {
+    this.#parts.dispatcher.awaitedLinks.release(link, (queue, groups) =>
+      this.#linkConsumers?.restoreGroups(queue, link, groups),
+    );
+  }
+
+  handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
+    // Also here, because a master that has no answer from a majority does not dispatch.
+    const isOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
+    if (isOutdated) this.#updateDemand();
+    return this.#linkConsumers?.resume(resumed) === true || isOutdated;
   }
 
   takeForwards(): readonly TopicForward[] {
@@ -225,7 +251,9 @@ export class MasterLinkPort implements LinkPort {
     return this.#propose({ type: 'interests', changes });
   }
 
-  receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
+  receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
+    const message = withoutOldExpiry(received.message, this.#parts.options.policyOf);
+    const command = message === received.message ? received : { ...received, message };
     const { destination, timestampMs } = command.message;
     let route = destination;
     if (isTopic(destination) && command.refusal === null) {
@@ -234,17 +262,17 @@ export class MasterLinkPort implements LinkPort {
       const published = { stored: 0, destination, timestampMs, message: command.message };
       route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
     }
-    let bytes = receiveMessageCommand(command, route, this.now());
+    const keepsHistory = this.#parts.options.featureLevel() >= 3;
+    let bytes = receiveMessageCommand(command, route, this.now(), keepsHistory);
     // The command also contains the message's path and the queues of its topic.
     const isTooLarge = bytes.length > this.#parts.options.commandBytesMax;
-    if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now());
+    if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now(), false);
     const position = this.#parts.proposer.propose([bytes]);
     if (position === null) return false;
     this.#parts.limits.recordProposed(bytes);
     if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
     this.#incoming.add(destination, position);
-    const { deliveries = 0 } = command.message;
-    if (deliveries > 0) this.#deliveryCounts.add(destination, position, deliveries);
+    this.#localDemand.recordArrival(destination);
     return true;
   }
 
@@ -260,12 +288,30 @@ export class MasterLinkPort implements LinkPort {
     const record = this.#records.take(copy.position);
     if (record === null || record === undefined) return record;
     const { destination, position, forward, place } = copy;
-    const message = readMessage(record, { position, destination, deadLetter: null });
-    const { timestampMs, envelope, headerBlock, body, attributes } = message;
-    const path = [...readMessageOrigin(message).path, this.#state.links.self.broker].slice(-pathBrokersMax);
+    const message = readMessage(record, { position, destination, deadLetter: place?.traits?.deadLetter ?? null });
+    const { timestampMs, envelope, headerBlock, body, deadLetter } = message;
+    const passed = (place === null ? readMessageOrigin : readOriginInQueue)(message).path;
+    const path = [...passed, this.#state.links.self.broker].slice(-pathBrokersMax);
     const { origin, to } = forward ?? { origin: '', to: [] };
-    const deliveries = place === null ? 0 : deliveriesIn(place.counts);
-    return { destination, timestampMs, envelope, headerBlock, body, attributes, path, origin, to, deliveries };
+    // The record of a present or former dead letter has an expiry time that does not apply any more.
+    const attributes =
+      place === null ? message.attributes : withExpiry(message.attributes, place.traits?.expiresAtMs ?? 0);
+    const counts = place?.counts ?? 0;
+    const [deliveries, redelivered] = [deliveriesIn(counts), (counts & returnedFlag) !== 0];
+    return {
+      destination,
+      timestampMs,
+      envelope,
+      headerBlock,
+      body,
+      attributes,
+      path,
+      origin,
+      to,
+      deliveries,
+      redelivered,
+      deadLetter,
+    };
   }
 
   read(copies: readonly BoundCopy[]): void {
@@ -278,7 +324,7 @@ export class MasterLinkPort implements LinkPort {
     return passing;
   }
 
-  deliverUnstored({ destination, timestampMs, path, deliveries = 0, ...message }: ForwardedMessage): void {
+  deliverUnstored({ destination, timestampMs, path, ...message }: ForwardedMessage): void {
     const { advisories, memory, topicDispatcher, distribution } = this.#parts;
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
     if (isTopic(destination)) {
@@ -288,7 +334,8 @@ export class MasterLinkPort implements LinkPort {
     }
     if (this.#isAbandoned(destination)) return undefined;
     const added = { ...received, way: { path, arrivedMs: this.now() } };
-    memory.add(added, deliveries);
+    memory.add(added, message);
+    this.#localDemand.recordArrival(destination);
     topicDispatcher.announceMemoryMessage(destination);
     return undefined;
   }
@@ -299,10 +346,8 @@ export class MasterLinkPort implements LinkPort {
 
   /** Applies the changes since the last dispatch to the links' consumers. */
   beforeDispatch(): void {
-    this.#deliveryCounts.restore();
     if (this.#linkConsumers === null) return;
-    for (const queue of this.#created) this.#updateDemand(queue);
-    this.#created.clear();
+    this.#updateDemand();
     for (const taken of this.#changes.missed.splice(0)) this.#remoteDemand?.returnCredit(taken);
     for (const { queue, position, count } of this.#changes.refused.splice(0))
       this.#handleRefused(queue, position, count);
@@ -322,10 +367,20 @@ export class MasterLinkPort implements LinkPort {
       if (sameLink === undefined) byLink.set(message.link, [message]);
       else sameLink.push(message);
     }
-    for (const [link, messages] of byLink) this.#bind(link, messages);
+    const marksExclusive = this.#parts.options.featureLevel() >= 3;
+    const isExclusive = ({ consumer }: ForwardedQueueMessage): boolean =>
+      marksExclusive && consumer.attributes.exclusive;
+    for (const [link, messages] of byLink) {
+      this.#bind(
+        'bind',
+        link,
+        messages.filter((message) => !isExclusive(message)),
+      );
+      this.#bind('bindExclusive', link, messages.filter(isExclusive));
+    }
   }
 
-  #bind(link: string, messages: readonly ForwardedQueueMessage[]): void {
+  #bind(type: 'bind' | 'bindExclusive', link: string, messages: readonly ForwardedQueueMessage[]): void {
     const { dispatcher } = this.#parts;
     const settling: ForwardedQueueMessage[] = [];
     for (const message of messages) {
@@ -334,7 +389,7 @@ export class MasterLinkPort implements LinkPort {
         settling.push(message);
       else this.#remoteDemand?.returnCredit(message);
     }
-    if (settling.length === 0 || this.#propose({ type: 'bind', link, messages: settling })) return;
+    if (settling.length === 0 || this.#propose({ type, link, messages: settling })) return;
     for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
     this.#linkConsumers?.restoreForwarded(settling);
   }
@@ -354,21 +409,42 @@ export class MasterLinkPort implements LinkPort {
     const { consumer, position, queue: destination } = assigned;
     const found = memory.get(position);
     const { list } = consumer.queue.queue;
-    const { size, count: deliveries } = list.find(position) ? list : { size: 0, count: 0 };
-    if (found === undefined || consumer.isGone) return this.#remoteDemand?.returnCredit(assigned);
+    if (found === undefined || consumer.isGone || !list.find(position))
+      return this.#remoteDemand?.returnCredit(assigned);
+    const { count: deliveries, wasDelivered: redelivered } = list.found;
     const path = [...(found.way?.path ?? []), this.#state.links.self.broker].slice(-pathBrokersMax);
     const { timestampMs, message } = found;
     memory.settle(consumer, { outcome: 'ack', positions: [position] });
-    this.#remoteDemand?.sendUnstored(
-      assigned,
-      { destination, timestampMs, ...message, path, origin: '', to: [], deliveries },
-      size,
-    );
+    this.#remoteDemand?.sendUnstored(assigned, {
+      destination,
+      timestampMs,
+      ...message,
+      path,
+      origin: '',
+      to: [],
+      deliveries,
+      redelivered,
+    });
     return undefined;
   }
 
-  #updateDemand(queue: string): void {
-    if (queue.startsWith('/queue/')) this.#linkConsumers?.updateDemand(queue);
+  /** Updates the links' consumers for some of the outdated queues. */
+  #updateDemand(): void {
+    for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++)
+      if (this.#searches[0]!.next().done === true) this.#searches.shift();
+    let steps = 0;
+    for (const queue of this.#outdated) {
+      if (steps++ === demandUpdatesPerTurn) break;
+      this.#outdated.delete(queue);
+      if (queue.startsWith('/queue/')) this.#linkConsumers?.updateDemand(queue);
+    }
+  }
+
+  *#search(isOutdated: (queue: string) => boolean): Iterator<void> {
+    for (const queue of this.#state.queues.keys()) {
+      if (isOutdated(queue)) this.#outdated.add(queue);
+      yield;
+    }
   }
 
   /** The queue is a temporary one of this broker, and its owner is gone. */

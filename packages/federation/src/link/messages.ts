@@ -1,6 +1,6 @@
 import type { RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { DemandAnnouncement } from '../demand/demand-route.ts';
+import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
 
 /** The first message in either direction of a connection. */
 export interface LinkHello {
@@ -15,6 +15,10 @@ export interface LinkHello {
   readonly takes: boolean;
   /** This side answers `locate`. Absent: it runs an older program, or is not Lockstep. */
   readonly locates?: boolean;
+  /** This side understands `closeAccounts`. Absent: the same. */
+  readonly closesAccounts?: boolean;
+  /** Those of the other side, which a new master there does not know. */
+  readonly formerClaims?: FormerClaims;
 }
 
 /**
@@ -30,6 +34,11 @@ export type LinkMessage<M> =
    * falls.
    */
   | { readonly type: 'grant'; readonly limits: readonly (readonly [account: string, limit: number])[] }
+  /**
+   * From the receiver, if the sender's hello has `closesAccounts`: nobody wants these destinations or patterns any more.
+   * Both sides forget their credit, and a later grant counts from 0.
+   */
+  | { readonly type: 'closeAccounts'; readonly accounts: readonly string[] }
   /** From the sender: continues this series. */
   | { readonly type: 'begin'; readonly series: SeriesId }
   /**

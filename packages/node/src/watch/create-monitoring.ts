@@ -1,3 +1,4 @@
+import { isDefaultDeadLetterQueue } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
 import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import type { Clock } from '@lockstep/kernel';
@@ -13,7 +14,6 @@ import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
 import type { AskingNode } from '../ask-nodes.ts';
-import { isDefaultDeadLetterQueue } from '../destination-policies.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
 import type { BacklogService } from '../links/backlog-service.ts';
 import type { LinkService } from '../links/link-service.ts';

@@ -6,6 +6,7 @@ import { entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding } from '@lockstep/node';
 import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
+import { skipLostEntries } from '@lockstep/raft-log/offline';
 
 import { NodeClock } from '../../ports/node-clock.ts';
 import { NodeNetwork } from '../../ports/node-network.ts';
@@ -62,6 +63,17 @@ export class SingleMemberLog {
     });
     await singleLog.#waitUntil(() => singleLog.#isLeader);
     return singleLog;
+  }
+
+  /** For a log that may have lost its end: new messages get ids that no lost one had, and links a new incarnation. */
+  static async skipLostEnd(disk: Disk): Promise<void> {
+    const singleLog = new SingleMemberLog();
+    const [clock, machine] = [singleLog.#clock, singleLog.#createStateMachine()];
+    const snapshot = (): Iterable<Uint8Array> => {
+      singleLog.#replica.reincarnate(clock.wallMs());
+      return machine.snapshot();
+    };
+    await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
   }
 
   get messages(): number {
@@ -155,7 +167,7 @@ export class SingleMemberLog {
       snapshot: () => this.#replica.snapshot(),
       restore: (refersTo) => {
         const restore = this.#replica.restore(refersTo);
-        return { write: (chunk) => restore.write(chunk), finish: () => void restore.finish() };
+        return { write: (chunk) => restore.write(chunk), finish: () => restore.finish() };
       },
       leadershipChanged: ({ leading }) => {
         this.#isLeader = leading;

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { MessageAttributes } from '../attributes.ts';
+import { hasHistory } from '../../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, QueueBinding, TopicBinding } from '../../links/link-command.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { ByteReader } from './byte-reader.ts';
@@ -13,6 +13,7 @@ import {
   readRefused,
   readSeries,
   readText,
+  writeHistory,
   writeList,
   writePeer,
   writeRefused,
@@ -33,6 +34,8 @@ const kind = {
   bind: 7,
   bindTopic: 8,
   interests: 9,
+  /** Needs feature level 3. */
+  bindExclusive: 50,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -43,8 +46,8 @@ export type LinkEntry =
   | Exclude<LinkCommand, { type: 'takeOver' }>
   /** Gives the broker a new identity for others, unless another such command was applied before. */
   | { readonly type: 'incarnate'; readonly after: number; readonly self: LinkedBroker }
-  /** All messages that a turn binds to one link. */
-  | { readonly type: 'bind'; readonly link: string; readonly messages: readonly QueueBinding[] }
+  /** All messages that a turn binds to one link. `bindExclusive`: they go to their queue's exclusive consumer. */
+  | { readonly type: 'bind' | 'bindExclusive'; readonly link: string; readonly messages: readonly QueueBinding[] }
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
 
@@ -79,6 +82,7 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       writeSeries(out, entry.series);
       break;
     case 'bind':
+    case 'bindExclusive':
       writeText(out, entry.link);
       writeBindings(out, entry.messages);
       break;
@@ -115,6 +119,8 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
       return { type: 'endReceived', series: readSeries(input) };
     case kind.bind:
       return { type: 'bind', link: readText(input), messages: readBindings(input) };
+    case kind.bindExclusive:
+      return { type: 'bindExclusive', link: readText(input), messages: readBindings(input) };
     case kind.bindTopic: {
       const read = (): TopicBinding => ({ position: input.number(), to: readList(input, () => readText(input)) });
       return { type: 'bindTopic', link: readText(input), messages: readList(input, read) };
@@ -174,25 +180,28 @@ const takeOver = new ByteWriter(1024 * 1024);
 
 /**
  * Builds the command that stores or (with a refusal) rejects a message from a link. `route`: the destination; for a
- * topic it includes the choice of queues (`encodeTopicRoute`). The bytes are valid until the next call: allocating new
- * memory for each message would keep the garbage collector busy (bench `link-figures`).
+ * topic it includes the choice of queues (`encodeTopicRoute`). `keepsHistory`: all members can apply
+ * `takeOverWithHistory`. The bytes are valid until the next call: allocating new memory for each message would keep the
+ * garbage collector busy (bench `link-figures`).
  */
 export function receiveMessageCommand(
   command: Extract<LinkCommand, { type: 'takeOver' }>,
   route: string,
   arrivedMs: number,
+  keepsHistory: boolean,
 ): Uint8Array {
   const { message, series, number, settled, refusal } = command;
-  const { path, origin, to, timestampMs } = message;
-  const attributes: MessageAttributes | null = message.attributes;
+  const { path, origin, to, timestampMs, attributes } = message;
+  const withHistory = keepsHistory && refusal === null && hasHistory(message);
   const head = takeOverHead;
   head.clear();
   // A spread of `command` would take longer than everything else (bench `link-figures`).
   writeReceivedMessageHead(head, { series, number, settled, refusal, arrivedMs, path, origin, to });
+  if (withHistory) writeHistory(head, message);
   const out = takeOver;
   out.clear();
   out.byte(commandVersion);
-  out.byte(commandType.takeOver);
+  out.byte(withHistory ? commandType.takeOverWithHistory : commandType.takeOver);
   out.prefixed(head.view(0, head.length));
   if (refusal === null) {
     out.byte(commandType.enqueue);
