@@ -12,6 +12,7 @@ import type {
   ForwardedMessage,
   ConsumerAttributes,
   DestinationPolicy,
+  Effect,
   LiveRecords,
   MessageFilter,
   MessageAttributes,
@@ -23,6 +24,8 @@ import type { LogPosition, Random, SessionId } from '@lockstep/kernel';
 
 import { MasterLinks, passAll } from '../../src/index.ts';
 import type { BrokerLink, ConnectionHost, LinkInput, LinkMessage } from '../../src/index.ts';
+
+type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -68,8 +71,9 @@ export class Site implements ConnectionHost {
   readonly policies: Map<string, Partial<DestinationPolicy>> = new Map();
   /** The messages delivered to its sessions, as `session body`. */
   given: string[] = [];
-  /** Tag of the last of them. */
-  lastTag = 0;
+  /** The last of them. */
+  last: Delivery | null = null;
+  featureLevel = 3;
   broker: Broker;
   links: MasterLinks | null = null;
   applied = 0;
@@ -92,7 +96,12 @@ export class Site implements ConnectionHost {
       ...defaultPolicy,
       ...this.policies.get(destination),
     });
-    const limits = { policyOf, hasQueueLimits: () => this.policies.size > 0, sendsRefused };
+    const limits = {
+      featureLevel: () => this.featureLevel,
+      policyOf,
+      hasQueueLimits: () => this.policies.size > 0,
+      sendsRefused,
+    };
     this.options = { ...defaultBrokerOptions, run: `r-${name}`, ...clock, records, filterOf, ...limits };
     this.broker = new Broker(this.options);
     this.lead();
@@ -225,20 +234,20 @@ export class Site implements ConnectionHost {
 
   #realise(effects: readonly BrokerEffect[]): void {
     for (const effect of effects) {
-      if (effect.type === 'deliver') this.#give(effect.session, effect.subscription, effect.tag, effect.message.body);
+      if (effect.type === 'deliver') this.#give(effect);
       if (effect.type !== 'deliverStored') continue;
       const record = this.log.commands[effect.position - 1]!;
       if (!this.records.has(effect.position)) throw new Error(`the record of ${effect.position} was let go of`);
       if (!this.broker.edge.confirmDelivery(effect, record)) continue;
-      const { message } = toDelivery(effect, record);
-      this.#give(effect.session, effect.subscription, effect.tag, message.body);
+      this.#give(toDelivery(effect, record));
     }
   }
 
   /** Delivers a message, which the client acknowledges at once unless its name begins with `hoarder`. */
-  #give(session: SessionId, subscription: number, tag: number, body: Uint8Array): void {
-    this.given.push(`${session} ${decoder.decode(body)}`);
-    this.lastTag = tag;
+  #give(delivery: Delivery): void {
+    const { session, subscription, tag, message } = delivery;
+    this.given.push(`${session} ${decoder.decode(message.body)}`);
+    this.last = delivery;
     if (session.startsWith('hoarder')) return;
     this.ask({ type: 'settle', session, settlement: { subscription, outcome: 'ack', tags: [tag] } });
   }
@@ -258,7 +267,11 @@ export class Net {
   /** The two sites of each link. */
   readonly #ends = new Map<string, readonly [Site, Site]>();
   readonly #open = new Set<string>();
-  #wires: { readonly link: string; readonly to: Site; readonly input: LinkInput<ForwardedMessage> }[] = [];
+  /** Delay and speed of links, the same in each direction. Others take no time. */
+  readonly lines: Map<string, { readonly delayMs: number; readonly bytesPerSecond: number }> = new Map();
+  /** When each direction of a line has sent everything. */
+  readonly #freeMs = new Map<string, number>();
+  #wires: { link: string; to: Site; input: LinkInput<ForwardedMessage>; dueMs?: number }[] = [];
 
   constructor(...names: readonly string[]) {
     for (const name of names) this.sites.set(name, new Site(name, this));
@@ -289,7 +302,11 @@ export class Net {
     if (!this.#open.has(link)) return;
     const to = this.#other(link, from);
     for (const said of this.tamper(from, message)) {
-      this.#wires.push({ link, to, input: { type: 'received', message: said } });
+      const { delayMs, bytesPerSecond } = this.lines.get(link) ?? { delayMs: 0, bytesPerSecond: Infinity };
+      const bytes = 'message' in said ? said.message.body.length + said.message.headerBlock.length : 100;
+      const sentMs = Math.max(this.nowMs, this.#freeMs.get(link + to.name) ?? 0) + (bytes * 1000) / bytesPerSecond;
+      this.#freeMs.set(link + to.name, sentMs);
+      this.#wires.push({ link, to, input: { type: 'received', message: said }, dueMs: sentMs + delayMs });
     }
   }
 
@@ -312,10 +329,11 @@ export class Net {
       if (!site.isStopped && site.apply()) isBusy = true;
       if (site.turn()) isBusy = true;
     }
-    const wires = this.#wires;
-    this.#wires = [];
+    const isDue = ({ dueMs = 0 }: { dueMs?: number }): boolean => dueMs <= this.nowMs;
+    const wires = this.#wires.filter(isDue);
+    this.#wires = this.#wires.filter((wire) => !isDue(wire));
     for (const { link, to, input } of wires) to.links?.notify(link, input);
-    return isBusy || wires.length > 0 || this.#wires.length > 0;
+    return isBusy || wires.length > 0 || this.#wires.some(isDue);
   }
 
   /** Runs all sites for the given simulated time. */
