@@ -11,7 +11,7 @@ import { median } from '../shared/statistics.ts';
 
 const { runs, messages } = measurement(
   'bridge-figures',
-  "Messages go one at a time, from SEND here to MESSAGE there, and as a backlog that a consumer there drains. A link both ways sends each with a receipt, a link one way sends them in transactions. ActiveMQ waits for its disk. Installs Debian's ActiveMQ.",
+  "Messages go one at a time, from SEND here to MESSAGE there, and as a backlog that a consumer there drains. The link sends waiting messages in transactions. ActiveMQ waits for its disk. Installs Debian's ActiveMQ.",
 )
   .option('--runs <n>', 'backlogs, of which the median counts', wholeNumber, 5)
   .option('--messages <n>', 'messages of a backlog', wholeNumber, 5000)

@@ -8,6 +8,7 @@ export { killChild, stopChild, untilConnects } from './servers/foreign.ts';
 export { startLockstep } from './servers/lockstep.ts';
 export { rabbitMqEnvironment, spawnPortMapper, spawnRabbitMq } from './servers/rabbitmq-process.ts';
 export { startRabbitMq } from './servers/rabbitmq.ts';
+export type { RabbitMq } from './servers/rabbitmq.ts';
 export { columns, parse, render, summary, unexplained } from './table.ts';
 export type { Outcomes } from './table.ts';
 export { systems } from './networks/systems.ts';

@@ -5,6 +5,7 @@ import { Authority } from '../harness/certificates.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf, linkTo } from './bridged-broker.ts';
+import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
 import { client, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
 import { Network } from './network.ts';
 import { testOperationsWith } from './operations-with.ts';
@@ -123,4 +124,54 @@ t.test('queues that match a pattern are drained without local consumers, and no 
   sender.say('SEND\ndestination:/queue/other\n\nx\0');
   await until('consumers there to be known', () => other.bodies.length === 1);
   t.same([await network.depth('local', '/queue/old.orders'), there.bodies], [1000, []]);
+});
+
+t.test('dead letters of ActiveMQ keep their original destination, and `retry` returns them', async (t) => {
+  const rejecting = await client(t, remote);
+  await sendBodies(rejecting, '/queue/poison', ['dead']);
+  rejecting.say('SUBSCRIBE\nid:1\ndestination:/queue/poison\nack:client-individual\n\n\0');
+  const { headers } = await rejecting.frame('MESSAGE');
+  rejecting.say(`NACK\nid:${headers['ack']}\n\n\0UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0`);
+  await rejecting.receipt('gone');
+  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'] });
+  await local.untilDepth('/queue/ActiveMQ.DLQ', 1);
+  await local.run('retry', '/queue/ActiveMQ.DLQ');
+  const here = await Collector.of(await local.client(), '/queue/poison');
+  await until('the message', () => here.messages.length > 0);
+  t.same(here.bodies, ['dead']);
+});
+
+t.test('a full queue and a message that is too large do not hold up the other queues of a pattern', async (t) => {
+  const sender = await client(t, remote);
+  await sendBodies(sender, '/queue/shop.full', numbered(60));
+  const destinations = [{ match: '/queue/shop.full', maxMessages: 5, whenFull: 'reject' }];
+  const settings = { destinations, limits: { bodyBytes: '1KiB' } };
+  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/shop.>'], prefetch: 10 }, settings);
+  await local.untilDepth('/queue/shop.full', 5);
+  const large = 'x'.repeat(200_000);
+  await sendBodies(sender, '/queue/shop.other', [large, ...numbered(30)]);
+  await local.untilDepth('/queue/shop.other', 30);
+  await local.alarm('/queue/shop.other', /too large/);
+  const here = await Collector.of(await local.client(), '/queue/shop.full');
+  await until('all messages', () => here.messages.length >= 60);
+  t.same(here.bodies, numbered(60));
+  await local.run('pause', 'remote');
+  const there = await Collector.of(await client(t, remote), '/queue/shop.other');
+  await until('the large message', () => there.messages.length > 0);
+  t.same(there.bodies, [large]);
+});
+
+t.test('a drained map message arrives as JSON, and a text message unchanged', async (t) => {
+  const sender = await client(t, remote);
+  const map = '<map><entry><string>colour</string><string>red</string></entry></map>';
+  await sendBodies(sender, '/queue/maps', [map], 'transformation:jms-map-xml\n');
+  await sendBodies(sender, '/queue/maps', ['text']);
+  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/maps'] });
+  const here = await Collector.of(await local.client(), '/queue/maps');
+  await until('both messages', () => here.messages.length >= 2);
+  t.match(here.bodies, [/^{"map":.*"colour","red"/, 'text']);
+  t.same(
+    here.messages.map(({ headers }) => headers['transformation']),
+    ['jms-map-json', undefined],
+  );
 });

@@ -1,4 +1,4 @@
-/** Tests draining the queues of RabbitMQ during failures of the local nodes. */
+/** Tests draining the queues of RabbitMQ 4 during failures of the local nodes. */
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -10,7 +10,7 @@ import { Collector, linkOf } from './bridged-broker.ts';
 import { client, findMissing, localClient, sendAll } from './links-with.ts';
 
 const queues = ['/queue/plain', '/queue/brief', '/queue/killed', '/queue/transferred', '/queue/restarted'];
-const remote = await startRabbitMq();
+const remote = await startRabbitMq(null, { version: 4 });
 t.teardown(remote.stop);
 const { port, login, passcode } = remote;
 

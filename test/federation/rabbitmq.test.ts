@@ -36,7 +36,7 @@ t.test('messages pass to queues with their own arguments, and with a user-id', a
   }
   // RabbitMQ sends the receipts after the messages.
   await until('the link to have all receipts', async () => (await linkOf(local))?.bound === 0);
-  t.match(await linkOf(local), { state: 'open', lastError: { reason: /inequivalent arg/ } });
+  t.match(await linkOf(local), { state: 'open', lastError: null });
 });
 
 t.test('when consumers leave, unconsumed messages return to RabbitMQ without a reconnect', async (t) => {

@@ -9,16 +9,16 @@ export { Bridge } from './bridge/bridge.ts';
 export type { BridgeOptions } from './bridge/bridge.ts';
 export type {
   BridgeAction,
-  BridgedMessage,
+  BridgeObstacle,
+  ConnectionAction,
+  ConnectionFault,
+  LocalStore,
   RemoteEvent,
-  RemoteDelivery,
   RemoteSubscription,
 } from './bridge/bridge-host.ts';
-export { DrainProgress } from './bridge/drain-progress.ts';
+export { BridgeMemory } from './bridge/bridge-memory.ts';
+export { bridgeWindowBytes } from './bridge/sent-messages.ts';
 export type { DrainedQueue } from './bridge/drain-progress.ts';
-export { RemoteDurableSubscriptions } from './bridge/remote-durable-subscriptions.ts';
-export { RemoteErrors } from './bridge/remote-errors.ts';
-export { StoredRemoteIds } from './bridge/stored-remote-ids.ts';
 export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts';
 export type { LinkConnectionEvents, LinkHeartBeats } from './connection/link-connection.ts';
 export { NetworkDemand, isTopicDemand } from './demand/network-demand.ts';

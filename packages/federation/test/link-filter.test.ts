@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { removeCovered } from '../src/bridge/remove-covered.ts';
+import { removeCovered } from '../src/bridge/local-demand-view.ts';
 import { LinkFilter } from '../src/index.ts';
 
 t.test('passingParts returns the parts of a pattern that pass a link filter completely', (t) => {

@@ -46,21 +46,25 @@ export interface ActiveMqWishes {
   /** Waits for syncs, as ActiveMQ does by default. Tests that never kill the server do not need this. */
   readonly syncs?: boolean;
   readonly certificate?: Certificate;
+  /** `policyEntry` elements. */
+  readonly policies?: string;
 }
 
 /** Starts Debian's ActiveMQ with default settings and its scheduler, on loopback and with its own data directory. */
 export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<RestartableServer> {
-  const { advisories = false, syncs = false, certificate } = wishes;
+  const { advisories = false, syncs = false, certificate, policies } = wishes;
   const directory = await mkdtemp(join(tmpdir(), 'compatibility-activemq-'));
   const [port, tlsPort] = (await freePorts(2)) as [number, number];
   if (advisories) await addAdvisoryJars(directory);
   const keys = certificate === undefined ? null : keyStores(certificate, directory);
   const attributes = 'schedulerSupport="true"';
   const storeAttributes = syncs ? '' : 'journalDiskSyncStrategy="never"';
+  const entries = `<policyMap><policyEntries>${policies}</policyEntries></policyMap>`;
+  const policy = policies === undefined ? '' : `<destinationPolicy>${entries}</destinationPolicy>`;
   const spawn = async (): ReturnType<typeof spawnActiveMq> =>
     spawnActiveMq({
       ...{ name: 'peer', directory, attributes, storeAttributes },
-      elements: elements(port, tlsPort, keys),
+      elements: policy + elements(port, tlsPort, keys),
     });
   let child = await spawn();
   const stop = async (): Promise<void> => {

@@ -1,13 +1,29 @@
 import type { ChildProcess } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 
 import { RawClient } from '../../harness/raw-client.ts';
 import { until } from '../../harness/until.ts';
 import { installDebian, spawnServer } from './foreign.ts';
 
-/** Unlike the script in /usr/sbin, this one does not change the user. */
-const command = '/usr/lib/rabbitmq/bin/rabbitmq-server';
+/** Unlike the scripts in /usr/sbin, these do not change the user. */
+const debianPrograms = '/usr/lib/rabbitmq/bin';
+/** Where `.ci/run` installs RabbitMQ 4 from conda-forge. */
+const condaPrefix = process.env['RABBITMQ_4'] ?? join(homedir(), '.cache/lockstep/rabbitmq-4.2.5');
+
+/** 3: Debian's 3.10. 4: conda-forge's 4.2. */
+export type RabbitMqVersion = 3 | 4;
+
+/** Returns the path of one of RabbitMQ's programs. Throws if that version is not installed. */
+export function rabbitMqProgram(name: string, version: RabbitMqVersion = 3): string {
+  const program = join(version === 3 ? debianPrograms : join(condaPrefix, 'lib/rabbitmq/sbin'), name);
+  if (version === 3) installDebian('rabbitmq-server', program);
+  if (existsSync(program)) return program;
+  const install = `micromamba create -y -p ${condaPrefix} -c conda-forge rabbitmq-server=4.2.5`;
+  throw new Error(`RabbitMQ 4 is not installed: run \`${install}\`, or set RABBITMQ_4 to the folder that has it`);
+}
 
 export interface RabbitMqOptions {
   /** The name of the node, as `NAME@localhost`. */
@@ -22,13 +38,16 @@ export interface RabbitMqOptions {
   readonly mapper: number;
   /** Further lines for its configuration. */
   readonly settings?: string;
+  /** Default: 3. */
+  readonly version?: RabbitMqVersion;
 }
 
 /** Returns the environment in which RabbitMQ's programs find the node. */
-export function rabbitMqEnvironment({ home, node, mapper }: RabbitMqOptions): NodeJS.ProcessEnv {
+export function rabbitMqEnvironment({ home, node, mapper, version }: RabbitMqOptions): NodeJS.ProcessEnv {
   // Otherwise Erlang starts its own port mapper as a daemon, which would never end.
   const flags = { ERL_FLAGS: '-start_epmd false' };
-  return { ...mapperEnvironment(mapper), ...flags, HOME: home, RABBITMQ_NODENAME: node };
+  const erlang = version === 4 ? { PATH: `${join(condaPrefix, 'bin')}:${process.env['PATH']}` } : {};
+  return { ...mapperEnvironment(mapper), ...flags, ...erlang, HOME: home, RABBITMQ_NODENAME: node };
 }
 
 function mapperEnvironment(port: number): NodeJS.ProcessEnv {
@@ -37,7 +56,7 @@ function mapperEnvironment(port: number): NodeJS.ProcessEnv {
 
 /** Starts Erlang's port mapper, by which nodes find each other. Resolves when it accepts connections. */
 export async function spawnPortMapper(port: number, directory: string): Promise<ChildProcess> {
-  installDebian('rabbitmq-server', command);
+  rabbitMqProgram('rabbitmq-server');
   const child = await spawnServer('epmd', [], mapperEnvironment(port), directory);
   await until('Erlang’s port mapper', async () =>
     RawClient.open(port).then(
@@ -52,12 +71,12 @@ export async function spawnPortMapper(port: number, directory: string): Promise<
 }
 
 /**
- * Starts Debian's RabbitMQ with its STOMP plugin and the data in its directory. Resolves before it accepts connections. Its
+ * Starts RabbitMQ with its STOMP plugin and the data in its directory. Resolves before it accepts connections. Its
  * port mapper must run.
  */
 export async function spawnRabbitMq(options: RabbitMqOptions): Promise<ChildProcess> {
   const { directory, port, distribution, settings = '' } = options;
-  installDebian('rabbitmq-server', command);
+  const command = rabbitMqProgram('rabbitmq-server', options.version);
   await mkdir(join(directory, 'log'), { recursive: true });
   const lines = `listeners.tcp = none\nstomp.listeners.tcp.1 = 127.0.0.1:${port}\nlog.file.level = warning\n${settings}`;
   await writeFile(join(directory, 'rabbitmq.conf'), lines);

@@ -1,11 +1,47 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 
 import { freePorts } from '../../harness/free-ports.ts';
 import type { Certificate, RestartableServer } from '../server.ts';
 import { foreignPatienceMs, killChild, stopChild, untilConnects } from './foreign.ts';
-import { spawnPortMapper, spawnRabbitMq } from './rabbitmq-process.ts';
+import { rabbitMqEnvironment, rabbitMqProgram, spawnPortMapper, spawnRabbitMq } from './rabbitmq-process.ts';
+import type { RabbitMqVersion } from './rabbitmq-process.ts';
+
+export interface RabbitMqWishes {
+  /** Default: 3. */
+  readonly version?: RabbitMqVersion;
+  /** Further lines for `rabbitmq.conf`. */
+  readonly settings?: string;
+  /** Queues that exist from the start, each with its arguments. */
+  readonly queues?: Readonly<Record<string, object>>;
+  /** Routing keys of `amq.topic`, each with the queue that is bound to it. */
+  readonly bindings?: Readonly<Record<string, string>>;
+}
+
+export interface RabbitMq extends RestartableServer {
+  /** Runs `rabbitmqctl`. */
+  readonly control: (...args: readonly string[]) => Promise<void>;
+}
+
+/** The user `guest` may use every queue except those whose name begins with `forbidden`. */
+function definitions({ queues = {}, bindings = {} }: RabbitMqWishes): object {
+  const vhost = '/';
+  const allowed = '^(?!forbidden)';
+  return {
+    vhosts: [{ name: vhost }],
+    users: [{ name: 'guest', password: 'guest', tags: '' }],
+    permissions: [{ user: 'guest', vhost, configure: allowed, write: allowed, read: allowed }],
+    queues: Object.entries(queues).map(([name, given]) => {
+      return { name, vhost, durable: true, auto_delete: false, arguments: given };
+    }),
+    bindings: Object.entries(bindings).map(([key, destination]) => {
+      return { vhost, source: 'amq.topic', routing_key: key, destination, destination_type: 'queue', arguments: {} };
+    }),
+  };
+}
 
 /** Returns the lines of `rabbitmq.conf` for the TLS listener. */
 function tlsLines(port: number, { cert, key, ca }: Certificate): string {
@@ -14,13 +50,22 @@ function tlsLines(port: number, { cert, key, ca }: Certificate): string {
   return `stomp.listeners.ssl.1 = 127.0.0.1:${port}\n${files}\n${demand}\n`;
 }
 
-/** Starts Debian's RabbitMQ with default settings and its STOMP plugin, on loopback and with its own data directory. */
-export async function startRabbitMq(certificate: Certificate | null = null): Promise<RestartableServer> {
+/** Starts RabbitMQ with default settings and its STOMP plugin, on loopback and with its own data directory. */
+export async function startRabbitMq(
+  certificate: Certificate | null = null,
+  wishes: RabbitMqWishes = {},
+): Promise<RabbitMq> {
+  const { version = 3 } = wishes;
+  const controller = rabbitMqProgram('rabbitmqctl', version);
   const directory = await mkdtemp(join(tmpdir(), 'compatibility-rabbitmq-'));
   const [port, distribution, mapper, tls] = (await freePorts(4)) as [number, number, number, number];
-  const settings = certificate === null ? '' : tlsLines(tls, certificate);
+  let settings = (certificate === null ? '' : tlsLines(tls, certificate)) + (wishes.settings ?? '');
+  if (wishes.queues !== undefined) {
+    await writeFile(join(directory, 'definitions.json'), JSON.stringify(definitions(wishes)));
+    settings += `\nload_definitions = ${join(directory, 'definitions.json')}\n`;
+  }
   const ways = { port, distribution, mapper };
-  const options = { node: `peer${port}@localhost`, directory, home: directory, ...ways, settings };
+  const options = { node: `peer${port}@localhost`, directory, home: directory, ...ways, settings, version };
   const portMapper = await spawnPortMapper(mapper, directory);
   let running = await spawnRabbitMq(options);
   const connects = async (): Promise<void> =>
@@ -35,6 +80,9 @@ export async function startRabbitMq(certificate: Certificate | null = null): Pro
     running = await spawnRabbitMq(options);
     await connects();
   };
+  const control = async (...args: readonly string[]): Promise<void> => {
+    await promisify(execFile)(controller, args, { env: { ...process.env, ...rabbitMqEnvironment(options) } });
+  };
   const login = { host: '/', login: 'guest', passcode: 'guest' };
   try {
     await connects();
@@ -43,5 +91,5 @@ export async function startRabbitMq(certificate: Certificate | null = null): Pro
     throw error;
   }
   const ports = { port, tlsPort: certificate === null ? null : tls };
-  return { name: 'RabbitMQ', ...ports, ...login, patienceMs: foreignPatienceMs, stop, restart };
+  return { name: 'RabbitMQ', ...ports, ...login, patienceMs: foreignPatienceMs, stop, restart, control };
 }

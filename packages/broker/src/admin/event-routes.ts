@@ -2,12 +2,12 @@ import { z } from 'zod';
 
 import type { Access } from '@lockstep/stomp-server';
 
-import type { Alarm } from '@lockstep/node';
+import type { Alarm, LinkView } from '@lockstep/node';
 import { alarm } from './answers/alarms.ts';
 import { missingMembersHeader } from './client-routes.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
 import { refuseCrossOriginRequests } from './page-guard.ts';
-import { seesAll, visibleAlarms } from './visible.ts';
+import { seesAll, visibleAlarms, visibleLinks } from './visible.ts';
 
 /** A client with more unread bytes is disconnected. Browsers reconnect automatically. */
 const unreadBytesMax = 1024 * 1024;
@@ -51,7 +51,7 @@ export function addEventRoutes(server: TypedServer): void {
       const unsubscribe = node.events.subscribe((event, text) => {
         // The stream ends when the session or the user does.
         if (access.revoked !== null) return void raw.destroy();
-        raw.write(`event: ${event}\ndata: ${event === 'alarms' ? visibleAlarmsText(access, text) : text}\n\n`);
+        raw.write(`event: ${event}\ndata: ${visibleText(access, event, text)}\n\n`);
         if (raw.writableLength > unreadBytesMax) raw.destroy();
       });
       raw.on('close', unsubscribe);
@@ -59,7 +59,10 @@ export function addEventRoutes(server: TypedServer): void {
   );
 }
 
-/** Removes alarms that the user may not see from the JSON text. */
-function visibleAlarmsText(access: Access, text: string): string {
-  return seesAll(access) ? text : JSON.stringify(visibleAlarms(access, JSON.parse(text) as readonly Alarm[]));
+/** Removes what the user may not see from the JSON text of an event. */
+function visibleText(access: Access, event: string, text: string): string {
+  if (seesAll(access)) return text;
+  if (event === 'alarms') return JSON.stringify(visibleAlarms(access, JSON.parse(text) as readonly Alarm[]));
+  const links = event === 'links' ? (JSON.parse(text) as readonly LinkView[] | null) : null;
+  return links === null ? text : JSON.stringify(visibleLinks(access, links));
 }

@@ -5,6 +5,7 @@ import { done } from './answers/outcomes.ts';
 import { inputOf } from './openapi/check-input.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
 import { refuseCrossOriginRequests } from './page-guard.ts';
+import { visibleLinks } from './visible.ts';
 
 const NO_MASTER = { reason: 'no master answers, and only the master knows the links: try again later' };
 const CODES = { 'not-found': 404, refused: 409, 'no-leader': 503 } as const;
@@ -20,9 +21,9 @@ const summaries = {
 
 /** Adds the routes for links to other brokers. Every node accepts them and asks the master. */
 export function addLinkRoutes(server: TypedServer): void {
-  server.get('/api/v1/links', { schema: lists }, async ({ node }, reply) => {
+  server.get('/api/v1/links', { schema: lists }, async ({ access, node }, reply) => {
     const links = await node.links.list();
-    return links === null ? reply.code(503).send(NO_MASTER) : reply.send(links);
+    return links === null ? reply.code(503).send(NO_MASTER) : reply.send(visibleLinks(access, links));
   });
 
   for (const type of ['pause', 'resume', 'release'] as const) {

@@ -1,7 +1,7 @@
 import type { QueueStatus } from '@lockstep/core';
 import type { Access } from '@lockstep/stomp-server';
 
-import type { Alarm, Explanation, ListQuery, Page, RowDescription } from '@lockstep/node';
+import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import { PageMaker, sortQueueBy } from '@lockstep/node';
 import type { AdminNode } from './admin-server.ts';
 
@@ -67,6 +67,14 @@ export async function visibleQueuesPage(
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
   return alarms.filter(({ about }) => about === null || !about.startsWith('/') || sees(access, about));
+}
+
+/** Removes the obstacles of destinations that the user may not see. */
+export function visibleLinks(access: Access, links: readonly LinkView[]): readonly LinkView[] {
+  return links.map((link) => {
+    const obstacles = link.obstacles?.filter(({ destination }) => sees(access, destination));
+    return obstacles === undefined ? link : { ...link, obstacles };
+  });
 }
 
 /** Returns null for a message in a destination that the user may not see. */

@@ -34,7 +34,8 @@ export function showLinks(
     return [name, state === 'open' ? 'up' : state.toUpperCase(), peer ?? '–', origin, ...counts, `${duration}${why}`];
   });
   const table = textTable(['link', 'state', 'broker', 'direction', 'in flight', 'sent', 'received', ''], rows);
-  return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...away].join('\n');
+  const obstacles = links.flatMap((link) => link.obstacles ?? []).map(({ reason, remedy }) => `${reason}: ${remedy}`);
+  return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...obstacles, ...away].join('\n');
 }
 
 function backlogLine(

@@ -1,4 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
+import type { Refusal } from '../model/requests.ts';
 import type { BoundCopy } from '../state/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
@@ -173,6 +174,8 @@ export interface LinkPort {
   receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean;
   /** Returns the reason for refusing a received message; null: it is accepted. */
   refusalOf(message: ForwardedMessage): TransferRefusal | null;
+  /** Returns the limit that a received message would exceed now; null: none. */
+  readonly limits: { refusalOfReceived(message: { destination: string; size: number }): Refusal | null };
   /**
    * Returns a bound message in the form for the link; null: its record must first be read with `read`. Undefined: the
    * record can't be read.

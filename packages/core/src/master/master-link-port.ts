@@ -84,6 +84,7 @@ export class MasterLinkPort implements LinkPort {
   readonly startPosition: number;
   readonly now: () => number;
   readonly backlogs: RemoteBacklogs;
+  readonly limits: StoreLimits;
   readonly #parts: MasterLinkPortParts;
   readonly #state: ReplicatedState;
   readonly #localDemand: LocalDemandTracker;
@@ -105,6 +106,7 @@ export class MasterLinkPort implements LinkPort {
     this.#state = state;
     this.startPosition = startPosition;
     this.now = parts.now;
+    this.limits = parts.limits;
     this.#changes = { forwards: new Set(state.links.forwards.keys()), missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
@@ -277,11 +279,10 @@ export class MasterLinkPort implements LinkPort {
   }
 
   refusalOf({ destination, headerBlock, body }: ForwardedMessage): TransferRefusal | null {
-    const { options, limits } = this.#parts;
-    const size = headerBlock.length + body.length;
-    if (size > options.messageBytesMax) return 'message';
+    const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
+    if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
-    return limits.refusalOfReceived({ destination, size }) === null ? null : 'destination';
+    return limit === null ? null : 'destination';
   }
 
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {

@@ -82,6 +82,8 @@ export class StoreLimits {
 
   /** Like `refusalFor`, for a message from another broker. It waits there while its queue is full. */
   refusalOfReceived(message: StreamedMessage): Refusal | null {
+    const { messageBytesMax } = this.#options;
+    if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
     const before = { messages: 0, bytes: 0, queues: new Map() };
     const full = this.#options.hasQueueLimits() ? this.#queues.refusalOfReceived(message) : null;
     return full ?? this.refusalFor(message, before);

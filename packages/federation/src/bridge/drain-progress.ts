@@ -5,7 +5,7 @@ export interface DrainedQueue {
   /** The name or pattern in the configuration. */
   readonly queue: string;
   readonly messages: number;
-  /** When the last message was stored here, in milliseconds since the epoch; null: none was. */
+  /** When the last message was stored here, by the caller's clock, in milliseconds; null: none was. */
   readonly lastMs: number | null;
 }
 

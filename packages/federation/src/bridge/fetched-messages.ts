@@ -12,6 +12,7 @@ export interface TransferOutcome<M> {
 
 interface Transfer<M> {
   readonly delivery: RemoteDelivery<M>;
+  readonly message: M;
   readonly account: string | null;
 }
 
@@ -25,26 +26,27 @@ export class FetchedMessages<M> {
   #answered = 0;
   #last = 0;
   readonly #transfers = new Map<number, Transfer<M>>();
-  #bytes = 0;
 
   constructor(peer: string, link: string, openedMs: number) {
     this.#series = { broker: peer, link, incarnation: bridgeIncarnation, opened: openedMs };
   }
 
-  /** Size of the messages that have no reply yet. */
-  get bytes(): number {
-    return this.#bytes;
+  /** Whether the link has replied to `begin`. */
+  get isOpen(): boolean {
+    return this.#isOpen;
   }
 
   begin(out: BridgeAction<M>[]): void {
     out.push({ type: 'toLink', message: { type: 'begin', series: this.#series } });
   }
 
-  /** `account`: the destination or pattern whose credit the message uses; null: none. */
-  transfer(delivery: RemoteDelivery<M>, account: string | null, out: BridgeAction<M>[]): void {
+  /**
+   * `message`: the delivery's message as the link gets it. `account`: the destination or pattern whose credit it uses;
+   * null: none.
+   */
+  transfer(delivery: RemoteDelivery<M>, message: M, account: string | null, out: BridgeAction<M>[]): void {
     const number = ++this.#last;
-    this.#transfers.set(number, { delivery, account });
-    this.#bytes += messageSize(delivery);
+    this.#transfers.set(number, { delivery, message, account });
     if (this.#isOpen) this.#send(number, out);
   }
 
@@ -69,16 +71,14 @@ export class FetchedMessages<M> {
       const number = ++this.#answered;
       const { delivery } = this.#transfers.get(number)!;
       this.#transfers.delete(number);
-      this.#bytes -= messageSize(delivery);
       outcomes.push({ delivery, refusal: refused.find((one) => one.number === number)?.reason ?? null });
     }
     return outcomes;
   }
 
   #send(number: number, out: BridgeAction<M>[]): void {
-    const { delivery, account } = this.#transfers.get(number)!;
+    const { message, account } = this.#transfers.get(number)!;
     const settled = this.#answered;
-    const { message } = delivery;
     out.push({
       type: 'toLink',
       message: { type: 'handOver', series: this.#series, number, settled, account, message },

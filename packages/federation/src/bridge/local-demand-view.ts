@@ -1,4 +1,4 @@
-import { DestinationPattern } from '@lockstep/core';
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import type { DemandAnnouncement, BrokerDemand } from '../demand/demand-route.ts';
 import { isActiveMqCompatible } from './remote-selectors.ts';
@@ -79,4 +79,11 @@ export class LocalDemandView {
     const pattern = /^\/(queue|topic)\//.test(destination) ? DestinationPattern.parse(destination) : undefined;
     if (pattern !== undefined) this.#wanted.set(destination, { pattern, wants: new Map([[broker, want]]) });
   }
+}
+
+/** Removes the names that another pattern covers. Subscribing to both would deliver a topic's messages twice. */
+export function removeCovered(names: readonly string[]): readonly string[] {
+  const all = [...new Set(names)];
+  const patterns = all.filter(hasWildcard).map((name) => ({ name, pattern: DestinationPattern.parse(name) }));
+  return all.filter((name) => !patterns.some((other) => other.name !== name && other.pattern?.covers(name) === true));
 }

@@ -3,6 +3,7 @@ import { decodeText } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BrokerDemand } from '../demand/demand-route.ts';
+import type { RecentIds } from './bridge-memory.ts';
 import type { RemoteDurableSubscriptions } from './remote-durable-subscriptions.ts';
 
 interface RemoteConsumer {
@@ -41,14 +42,14 @@ const prefixes: Readonly<Record<string, string>> = { ActiveMQQueue: '/queue/', A
 
 /** The consumers at an ActiveMQ, as its advisories report them. */
 export class RemoteConsumers {
-  /** The connection of this bridge, whose own consumers do not count. */
-  readonly #ownConnection: string;
+  /** The connections of this link, whose own consumers do not count. */
+  readonly #ownConnections: Pick<RecentIds, 'has'>;
   readonly #durables: RemoteDurableSubscriptions;
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
-  constructor(ownConnection: string, durables: RemoteDurableSubscriptions) {
-    this.#ownConnection = ownConnection;
+  constructor(ownConnections: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
+    this.#ownConnections = ownConnections;
     this.#durables = durables;
   }
 
@@ -63,7 +64,7 @@ export class RemoteConsumers {
       return this.#durables.delete(topic, deleted.subscriptionName) ? [topic] : [];
     }
     const id = consumerKey(added?.consumerId ?? removed?.objectId);
-    if (id === null || id.startsWith(`${this.#ownConnection} `)) return [];
+    if (id === null || this.#ownConnections.has(added?.consumerId?.connectionId ?? '')) return [];
     const before = this.#consumers.get(id);
     if (removed !== undefined) {
       if (before !== undefined) this.#remove(id, before);

@@ -1,212 +1,350 @@
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
+
 import { isTopicDemand } from '../demand/network-demand.ts';
-import { LinkCredit } from '../link/link-credit.ts';
-import type { BridgeAction, BridgedMessage, RemoteDelivery, RemoteSubscription } from './bridge-host.ts';
-import { messageSize } from './fetched-messages.ts';
-import type { FetchedMessages } from './fetched-messages.ts';
-import type { LocalDemandView } from './local-demand-view.ts';
+import { RefusedDestinations } from '../link/refused-destinations.ts';
+import type {
+  BridgeAction,
+  BridgedMessage,
+  BridgeObstacle,
+  ConnectionFault,
+  LocalStore,
+  RemoteDelivery,
+  RemoteSubscription,
+} from './bridge-host.ts';
+import type { BridgeMemory } from './bridge-memory.ts';
+import type { TransferOutcome } from './fetched-messages.ts';
+import { HeldMessages } from './held-messages.ts';
+
+const mebibyte = 1024 * 1024;
+/** A connection is not read while it holds more than this, or holds anything while all together hold more than that. */
+const heldBytesMax = { connection: 16 * mebibyte, all: 64 * mebibyte };
+/** The pause before a subscription that has failed is made again. */
+const failurePause = { ms: 1000, msMax: 30_000 };
+/** How often queues that are not fetched because they are full are checked for room. */
+const reviewEveryMs = 1000;
+/** A queue that has been full for this long leaves a subscription or connection that it shares with others. */
+const sharedFullMs = 2000;
+/** A reduced prefetch grows by `factor` once `rounds` times as many messages have been stored without waiting. */
+const growth = { factor: 10, rounds: 100 };
+const sharedConnectionsMax = 32;
+
+export interface WantedSubscription extends Pick<RemoteSubscription, 'selector' | 'prefetch'> {
+  /** It may share a connection with others. */
+  readonly isShared: boolean;
+}
+
+interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
+  readonly wanted: WantedSubscription;
+  readonly connection: number;
+  readonly held: HeldMessages<M>;
+  readonly received: { messages: number; bytes: number };
+  /** `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. */
+  state: 'open' | 'ending' | 'closing' | 'closed';
+}
+
+export interface RemoteSubscriptionsOptions<M> {
+  /**
+   * The remote broker is an ActiveMQ: UNSUBSCRIBE returns the unacknowledged messages, and no number of deliveries
+   * harms them. Other brokers take them back only when the connection ends.
+   */
+  readonly returnsOnUnsubscribe: boolean;
+  readonly store: LocalStore;
+  readonly memory: BridgeMemory;
+  /** Returns a number that no connection has had. */
+  readonly nextConnection: () => number;
+  /** Gives the link a message. Returns false if it must wait for credit, which an urgent one never does. */
+  readonly transfer: (delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]) => boolean;
+}
 
 /**
- * Limit for messages that wait for credit. Beyond it they are transferred without credit: this broker may refuse them,
- * but its memory is protected.
+ * The subscriptions at the remote broker. Each has its own connection, so whatever ends or blocks it concerns one
+ * destination. Only those that follow the demand here at an ActiveMQ share connections, because they can be thousands.
+ *
+ * Each end of a subscription costs its unacknowledged messages a delivery, and the remote broker may have a limit for
+ * those. So a queue is subscribed to only when it has room here, and with no more prefetch than it has room.
  */
-const waitingBytesMax = 16 * 1024 * 1024;
-
-export type WantedSubscription = Pick<RemoteSubscription, 'selector' | 'prefetch'>;
-
-interface Subscription<M> extends RemoteSubscription {
-  /** Messages that have arrived and wait for credit here. */
-  waiting: RemoteDelivery<M>[];
-  /** Transfers without a reply. */
-  inFlight: number;
-  /** The subscription ends as soon as it has no transfers in flight. */
-  isEnding: boolean;
-  /** The transaction in which it ends; null: none. */
-  transaction: string | null;
-  /**
-   * The remote broker has begun that transaction, and delivers no more messages because of earlier acknowledgements.
-   */
-  isQuiet: boolean;
-}
-
-export interface RemoteSubscriptionsOptions {
-  /** UNSUBSCRIBE returns the subscription's unacknowledged messages. Otherwise only the end of the connection does. */
-  readonly returnsOnUnsubscribe: boolean;
-  /**
-   * A rejected message returns to its queue, as with RabbitMQ. RabbitMQ accepts a NACK only for an existing
-   * subscription, and would deliver the message to it again. So the NACKs are part of a transaction that is committed
-   * after UNSUBSCRIBE. The ACKs are part of it, too, because they would make room for more deliveries.
-   */
-  readonly requeues: boolean;
-  /** Whether messages of that queue are fetched without demand or credit. */
-  readonly isDrained: (queue: string) => boolean;
-}
-
-/** The subscriptions at the remote broker, which fetch messages as fast as there is credit for them. */
 export class RemoteSubscriptions<M extends BridgedMessage> {
-  readonly #options: RemoteSubscriptionsOptions;
-  readonly #wanted: LocalDemandView;
-  readonly #messages: FetchedMessages<M>;
-  readonly #credit = new LinkCredit();
-  readonly #subscriptions = new Map<string, Subscription<M>>();
+  readonly #options: RemoteSubscriptionsOptions<M>;
+  readonly #byId = new Map<string, Subscription<M>>();
   readonly #byDestination = new Map<string, Subscription<M>>();
-  #current: ReadonlyMap<string, WantedSubscription> = new Map();
-  /** The subscriptions to change to; null: no change is due. */
-  #requested: ReadonlyMap<string, WantedSubscription> | null = null;
-  #waitingBytes = 0;
+  /** Subscriptions that hold messages or are ending. */
+  readonly #busy = new Set<Subscription<M>>();
+  /** Connections at an ActiveMQ, by the destination or the group of destinations that uses them. */
+  readonly #connections = new Map<string, number>();
+  /** The number of shared connections. It doubles with each failure of one, which isolates the cause. */
+  #groups = 1;
+  /** Places in the prefetch of a queue that are left to messages which are too large. */
+  readonly #tooLargeCounts = new Map<string, number>();
+  #unread = new Set<number>();
+  readonly #failed = new RefusedDestinations(failurePause);
+  readonly #failureReasons = new Map<string, string>();
+  #wanted: ReadonlyMap<string, WantedSubscription> = new Map();
+  #isStale = false;
+  #reviewMs = 0;
   #count = 0;
 
-  constructor(options: RemoteSubscriptionsOptions, wanted: LocalDemandView, messages: FetchedMessages<M>) {
+  constructor(options: RemoteSubscriptionsOptions<M>) {
     this.#options = options;
-    this.#wanted = wanted;
-    this.#messages = messages;
   }
 
-  get waitingBytes(): number {
-    return this.#waitingBytes;
+  /** When `flush` is due even if nothing happens; Infinity: never. */
+  nextMs(nowMs: number): number {
+    let nextMs = this.#reviewMs;
+    for (const { held, state } of this.#busy) if (state === 'open') nextMs = Math.min(nextMs, held.nextMs(nowMs));
+    return nextMs;
   }
 
-  /** Grants credit for a name or pattern, as a total since the connection began. */
-  grant(account: string, limit: number): void {
-    this.#credit.grant(account, limit);
+  obstacles(nowMs: number): readonly BridgeObstacle[] {
+    const { memory, store } = this.#options;
+    const found = [...this.#byId.values()].flatMap(({ held }) => held.obstacles(nowMs));
+    for (const [destination, cause] of memory.stopped) found.push({ destination, kind: 'stopped', cause });
+    for (const [destination, bytes] of memory.full) {
+      const refusal = store.refusalOf(destination, bytes);
+      if (refusal !== null && [...this.#wanted.keys()].some((name) => covers(name, destination)))
+        found.push({ destination, kind: 'full', cause: refusal.message });
+    }
+    for (const { destination } of this.#failed.list(nowMs))
+      found.push({ destination, kind: 'not-subscribed', cause: this.#failureReasons.get(destination)! });
+    return found;
   }
 
   /** Sets the destinations to subscribe to. Other subscriptions end. */
   setWanted(wanted: ReadonlyMap<string, WantedSubscription>): void {
-    this.#requested = wanted;
+    this.#wanted = wanted;
+    this.#isStale = true;
   }
 
-  /** The destination of that subscription; undefined: it does not exist. */
-  destinationOf(subscription: string): string | undefined {
-    return this.#subscriptions.get(subscription)?.destination;
+  /** The name or pattern of that subscription; undefined: it takes no more messages. */
+  destinationOf(id: string): string | undefined {
+    const subscription = this.#byId.get(id);
+    return subscription?.state === 'open' ? subscription.destination : undefined;
   }
 
-  /** Handles a queue's message that has arrived. */
-  receive(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
-    const subscription = this.#subscriptions.get(delivery.subscription);
-    if (subscription === undefined) {
-      this.#giveBack(out);
+  /** Holds a message of an open subscription until it is stored. */
+  receive(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const subscription = this.#byId.get(delivery.subscription)!;
+    subscription.received.messages++;
+    subscription.received.bytes += delivery.bytes;
+    this.#busy.add(subscription);
+    if (!subscription.held.add(delivery, nowMs)) this.acknowledge(delivery, out);
+  }
+
+  acknowledge(delivery: RemoteDelivery<M>, out: BridgeAction<M>[]): void {
+    const { connection, state } = this.#byId.get(delivery.subscription)!;
+    if (state !== 'closed') out.push({ type: 'acknowledge', connection, delivery });
+  }
+
+  /** Handles the link's reply to a transfer. */
+  handleReply({ delivery, refusal }: TransferOutcome<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const { held, destination, state } = this.#byId.get(delivery.subscription)!;
+    if (held.handleReply(delivery, refusal === 'gone' ? null : refusal, nowMs)) this.acknowledge(delivery, out);
+    if (refusal === null && state === 'open') this.#failed.resume(destination);
+  }
+
+  handleRefused(id: string, reason: string, nowMs: number): void {
+    const subscription = this.#byId.get(id);
+    if (subscription === undefined) return;
+    this.#fail(subscription, reason, nowMs);
+    this.#end(subscription, nowMs);
+  }
+
+  handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
+    for (const [key, id] of this.#connections) if (id === connection) this.#connections.delete(key);
+    this.#unread.delete(connection);
+    const ended = [...this.#byId.values()].filter((subscription) => subscription.connection === connection);
+    if (ended.length > 1) this.#groups = Math.min(this.#groups * 2, sharedConnectionsMax);
+    for (const subscription of ended) {
+      if (subscription.state === 'open' && fault !== 'address') {
+        this.#fail(subscription, reason, nowMs);
+        this.#reducePrefetch(subscription, fault === 'unreadable' ? reason : null);
+      }
+      this.#end(subscription, nowMs);
+      subscription.state = 'closed';
+    }
+  }
+
+  /** The link is down. */
+  endAll(nowMs: number): void {
+    for (const subscription of this.#byId.values()) this.#end(subscription, nowMs);
+  }
+
+  /** Transfers the messages that this broker can take, and subscribes and unsubscribes as wanted. */
+  flush(nowMs: number, out: BridgeAction<M>[]): void {
+    if (nowMs >= this.#reviewMs) this.#review(nowMs);
+    if (this.#isStale)
+      for (const subscription of this.#byId.values()) if (!this.#isWanted(subscription)) this.#end(subscription, nowMs);
+    for (const subscription of this.#busy) this.#advance(subscription, nowMs, out);
+    if (this.#isStale) this.#subscribeAll(nowMs, out);
+    this.#setReading(out);
+  }
+
+  #review(nowMs: number): void {
+    const { memory, store } = this.#options;
+    for (const [queue, bytes] of memory.full) if (store.refusalOf(queue, bytes) === null) memory.full.delete(queue);
+    this.#failed.takeEnded(nowMs);
+    this.#reviewMs = Math.min(this.#failed.dueMs, memory.full.size > 0 ? nowMs + reviewEveryMs : Infinity);
+    this.#isStale = true;
+  }
+
+  #advance(subscription: Subscription<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const { id, connection, held } = subscription;
+    const { transfer, returnsOnUnsubscribe } = this.#options;
+    if (subscription.state === 'open') {
+      // A connection that is not read brings nothing for other destinations, so its messages do not wait for credit.
+      const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
+      held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
+      if (this.#needsRenewal(subscription, nowMs)) this.#end(subscription, nowMs);
+      else if (held.bytes === 0) this.#busy.delete(subscription);
+    }
+    if (held.inFlight > 0 || subscription.state === 'open' || subscription.state === 'closing') return;
+    if (subscription.state === 'ending' && !returnsOnUnsubscribe) {
+      subscription.state = 'closing';
+      this.#unread.delete(connection);
+      out.push({ type: 'close', connection });
       return;
     }
-    subscription.waiting.push(delivery);
-    this.#waitingBytes += messageSize(delivery);
+    if (subscription.state === 'ending') out.push({ type: 'unsubscribe', connection, subscription: id });
+    this.#busy.delete(subscription);
+    this.#byId.delete(id);
+    this.#byDestination.delete(subscription.destination);
+    this.#isStale = true;
   }
 
-  /** Handles the reply to a transfer. `isReturned`: this broker had no capacity for the message. */
-  handleReply(delivery: RemoteDelivery<M>, isReturned: boolean, out: BridgeAction<M>[]): void {
-    const subscription = this.#subscriptions.get(delivery.subscription);
-    if (subscription === undefined) return;
-    subscription.inFlight--;
-    if (isReturned) {
-      subscription.waiting.push(delivery);
-      this.#waitingBytes += messageSize(delivery);
-      subscription.isEnding = true;
+  /** Whether another selector or prefetch would serve better. Notes the new prefetch. */
+  #needsRenewal(subscription: Subscription<M>, nowMs: number): boolean {
+    const { destination, prefetch, wanted, held } = subscription;
+    const { returnsOnUnsubscribe, memory, store } = this.#options;
+    if (isTopicDemand(destination)) return false;
+    if (returnsOnUnsubscribe) {
+      const isShared = wanted.isShared || hasWildcard(destination);
+      return isShared && [...held.full.values()].some(({ sinceMs }) => nowMs - sinceMs >= sharedFullMs);
     }
-    if (subscription.isEnding) this.#end(subscription, out);
-  }
-
-  /** The transaction in which messages of that subscription are settled; null: none. */
-  transactionOf(subscription: string): string | null {
-    return this.#subscriptions.get(subscription)?.transaction ?? null;
-  }
-
-  /** The remote broker has begun a transaction. */
-  handleReceipt(transaction: string, out: BridgeAction<M>[]): void {
-    for (const subscription of this.#subscriptions.values()) {
-      if (subscription.transaction !== transaction || subscription.isQuiet) continue;
-      subscription.isQuiet = true;
-      this.#end(subscription, out);
+    if (prefetch >= wanted.prefetch) return false;
+    if (held.tooLargeCount >= prefetch && held.countedCause === null) {
+      this.#tooLargeCounts.set(destination, held.tooLargeCount * growth.factor);
+      return true;
     }
+    if (held.storedInRow < prefetch * growth.rounds) return false;
+    const larger = Math.min(prefetch * growth.factor, fittingCount(subscription), store.countFree(destination));
+    if (larger < prefetch * 2) return false;
+    memory.prefetch.set(destination, larger);
+    return true;
   }
 
-  /** Counts the transfer of a topic's message, which needs no credit. */
-  countTransfer({ subscription }: RemoteDelivery<M>): void {
-    const known = this.#subscriptions.get(subscription);
-    if (known !== undefined) known.inFlight++;
+  /** `unreadable`: why a message could not be parsed; null: all could. */
+  #reducePrefetch(subscription: Subscription<M>, unreadable: string | null): void {
+    const { destination, prefetch } = subscription;
+    const { memory, returnsOnUnsubscribe } = this.#options;
+    if (returnsOnUnsubscribe || isTopicDemand(destination)) return;
+    if (unreadable !== null && prefetch === 1) memory.stopped.set(destination, unreadable);
+    // RabbitMQ reads neither heart-beats nor acknowledgements until it has written all that it has prefetched.
+    const reduced = unreadable === null ? fittingCount(subscription) : 1;
+    if (reduced < prefetch) memory.prefetch.set(destination, reduced);
   }
 
-  /** Subscribes and unsubscribes as requested, and transfers the messages that have credit. */
-  pump(out: BridgeAction<M>[]): void {
-    if (this.#requested !== null) this.#subscribe(this.#requested, out);
-    if (this.#waitingBytes === 0) return;
-    for (const subscription of this.#subscriptions.values()) {
-      if (subscription.isEnding || subscription.waiting.length === 0) continue;
-      const remaining: RemoteDelivery<M>[] = [];
-      for (const delivery of subscription.waiting) {
-        const { destination } = delivery.message;
-        const account = this.#options.isDrained(destination) ? null : this.#accountFor(destination);
-        if (account === undefined && this.#waitingBytes <= waitingBytesMax) {
-          remaining.push(delivery);
-          continue;
-        }
-        if (typeof account === 'string') this.#credit.spend(account);
-        this.#waitingBytes -= messageSize(delivery);
-        subscription.inFlight++;
-        this.#messages.transfer(delivery, account ?? null, out);
-      }
-      subscription.waiting = remaining;
-    }
+  #fail({ destination }: Subscription<M>, reason: string, nowMs: number): void {
+    this.#failed.suspend(destination, nowMs);
+    this.#failureReasons.set(destination, reason);
+    this.#reviewMs = Math.min(this.#reviewMs, this.#failed.dueMs);
   }
 
-  #subscribe(wanted: ReadonlyMap<string, WantedSubscription>, out: BridgeAction<M>[]): void {
-    this.#current = wanted;
-    this.#requested = null;
-    for (const [destination, subscription] of this.#byDestination)
-      if (!this.#isSufficient(subscription, wanted.get(destination))) this.#end(subscription, out);
-    for (const [destination, want] of wanted) {
+  /** Notes what the messages that go back require of the next subscription. */
+  #end(subscription: Subscription<M>, nowMs: number): void {
+    this.#busy.add(subscription);
+    if (subscription.state !== 'open') return;
+    subscription.state = 'ending';
+    const { destination, held } = subscription;
+    const { memory } = this.#options;
+    if (isTopicDemand(destination)) return;
+    for (const [queue, { bytes }] of held.full) this.#waitForRoom(queue, bytes, nowMs);
+    if (held.full.size > 0) memory.prefetch.set(destination, 1);
+    if (held.countedCause !== null) memory.stopped.set(destination, held.countedCause);
+  }
+
+  #waitForRoom(queue: string, bytes: number, nowMs: number): void {
+    this.#options.memory.full.set(queue, bytes);
+    this.#reviewMs = Math.min(this.#reviewMs, nowMs + reviewEveryMs);
+  }
+
+  /** A larger prefetch is a reason to renew only when it has doubled, so that not every new consumer is one. */
+  #isWanted({ destination, selector, wanted }: Subscription<M>): boolean {
+    const now = this.#wanted.get(destination);
+    if (now === undefined || this.#selectorFor(destination, now) !== selector) return false;
+    return !this.#options.returnsOnUnsubscribe || now.prefetch < wanted.prefetch * 2;
+  }
+
+  /** Leaves the full queues out of a pattern, because their messages would take up its whole prefetch. */
+  #selectorFor(name: string, { selector }: WantedSubscription): string | null {
+    const full = hasWildcard(name) ? [...this.#options.memory.full.keys()].filter((queue) => covers(name, queue)) : [];
+    if (full.length === 0) return selector;
+    const terms = full.map(
+      (queue) => `JMSDestination <> 'queue://${queue.slice('/queue/'.length).replaceAll("'", "''")}'`,
+    );
+    return [...(selector === null ? [] : [`(${selector})`]), ...terms].join(' AND ');
+  }
+
+  #subscribeAll(nowMs: number, out: BridgeAction<M>[]): void {
+    const { memory, store } = this.#options;
+    this.#isStale = false;
+    for (const [destination, wanted] of this.#wanted) {
       // The previous subscription must end first.
-      if (this.#byDestination.has(destination)) continue;
-      const subscription = { id: `fetch-${++this.#count}`, destination, ...want };
-      const opened: Subscription<M> = {
-        ...subscription,
-        waiting: [],
-        inFlight: 0,
-        isEnding: false,
-        transaction: null,
-        isQuiet: false,
-      };
-      this.#subscriptions.set(subscription.id, opened);
-      this.#byDestination.set(destination, opened);
-      out.push({ type: 'subscribe', subscription });
+      if (this.#byDestination.has(destination) || this.#failed.isSuspended(destination, nowMs)) continue;
+      if (memory.full.has(destination) || memory.stopped.has(destination)) continue;
+      if (isTopicDemand(destination) || store.refusalOf(destination, 1) === null)
+        this.#subscribe(destination, wanted, out);
+      else this.#waitForRoom(destination, 1, nowMs);
+    }
+    const used = new Set([...this.#byId.values()].map(({ connection }) => connection));
+    for (const [key, connection] of this.#connections) {
+      if (used.has(connection)) continue;
+      this.#connections.delete(key);
+      this.#unread.delete(connection);
+      out.push({ type: 'close', connection });
     }
   }
 
-  /**
-   * Renews a subscription for a larger prefetch only when that has doubled, so that not every new consumer causes a
-   * renewal.
-   */
-  #isSufficient({ selector, prefetch }: Subscription<M>, want: WantedSubscription | undefined): boolean {
-    if (want === undefined || want.selector !== selector) return false;
-    return !this.#options.returnsOnUnsubscribe || want.prefetch < prefetch * 2;
-  }
-
-  #end(subscription: Subscription<M>, out: BridgeAction<M>[]): void {
-    const { id, destination, waiting } = subscription;
-    subscription.isEnding = true;
-    if (this.#options.requeues && !isTopicDemand(destination) && subscription.transaction === null) {
-      subscription.transaction = `end-${id}`;
-      out.push({ type: 'begin', transaction: subscription.transaction, confirm: true });
+  #subscribe(destination: string, wanted: WantedSubscription, out: BridgeAction<M>[]): void {
+    const { memory, store, returnsOnUnsubscribe, nextConnection } = this.#options;
+    const key = wanted.isShared ? String(this.#count % this.#groups) : destination;
+    const connection = this.#connections.get(key) ?? nextConnection();
+    let { prefetch } = wanted;
+    if (returnsOnUnsubscribe) this.#connections.set(key, connection);
+    else {
+      const room = Math.min(memory.prefetch.get(destination) ?? Infinity, store.countFree(destination));
+      prefetch = Math.min(prefetch, Math.max(1, room) + (this.#tooLargeCounts.get(destination) ?? 0));
     }
-    const { transaction, isQuiet } = subscription;
-    if (subscription.inFlight > 0 || (transaction !== null && !isQuiet)) return;
-    this.#subscriptions.delete(id);
-    this.#byDestination.delete(destination);
-    for (const delivery of waiting) this.#waitingBytes -= messageSize(delivery);
-    if (transaction !== null) for (const delivery of waiting) out.push({ type: 'requeue', delivery, transaction });
-    out.push({ type: 'unsubscribe', subscription: id });
-    this.#requested ??= this.#current;
-    if (transaction !== null) out.push({ type: 'commit', transaction });
-    else if (waiting.length > 0) this.#giveBack(out);
+    const selector = this.#selectorFor(destination, wanted);
+    const subscription = { id: `fetch-${++this.#count}`, destination, selector, prefetch };
+    const held = new HeldMessages<M>(store);
+    const received = { messages: 0, bytes: 0 };
+    const opened: Subscription<M> = { ...subscription, wanted, connection, held, received, state: 'open' };
+    this.#byId.set(opened.id, opened);
+    this.#byDestination.set(destination, opened);
+    out.push({ type: 'subscribe', connection, subscription });
   }
 
-  /** Ends the connection if only that returns the messages that have arrived and are no longer wanted. */
-  #giveBack(out: BridgeAction<M>[]): void {
-    if (this.#options.returnsOnUnsubscribe) return;
-    const reason = 'reconnecting, so that the remote broker gets back messages that are no longer wanted here';
-    out.push({ type: 'lose', reason, refused: null });
+  #setReading(out: BridgeAction<M>[]): void {
+    const held = new Map<number, number>();
+    let all = 0;
+    for (const { connection, state, held: messages } of this.#busy) {
+      if (state === 'closing' || state === 'closed') continue;
+      held.set(connection, (held.get(connection) ?? 0) + messages.bytes);
+      all += messages.bytes;
+    }
+    const bytesMax = all > heldBytesMax.all ? 0 : heldBytesMax.connection;
+    const unread = new Set([...held].filter(([, bytes]) => bytes > bytesMax).map(([connection]) => connection));
+    for (const connection of new Set([...unread, ...this.#unread]))
+      if (unread.has(connection) !== this.#unread.has(connection))
+        out.push({ type: 'read', connection, isReading: !unread.has(connection) });
+    this.#unread = unread;
   }
+}
 
-  /** A name or pattern that covers the destination and has credit. */
-  #accountFor(destination: string): string | undefined {
-    return this.#wanted.namesFor(destination).find((name) => this.#credit.availableFor(name) > 0);
-  }
+function covers(name: string, queue: string): boolean {
+  return name === queue || (hasWildcard(name) && DestinationPattern.parse(name)?.covers(queue) === true);
+}
+
+/** How many messages of the subscription's average size a connection holds. */
+function fittingCount({ received }: Subscription<BridgedMessage>): number {
+  return received.bytes === 0 ? Infinity : Math.ceil((heldBytesMax.connection * received.messages) / received.bytes);
 }

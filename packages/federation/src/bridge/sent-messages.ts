@@ -1,42 +1,42 @@
-import type { TransferRefusal, RefusedNumber, SeriesId } from '@lockstep/core';
+import type { RefusedNumber, SeriesId } from '@lockstep/core';
 
 import type { BridgeAction } from './bridge-host.ts';
 
 /**
- * Messages that are being sent to the remote broker, which knows nothing about series. A message with a receipt counts
- * as stored; after a disconnect, those without one are sent again.
+ * The link may always have this many bytes in flight to a bridge. It is more than to another broker, because one
+ * destination that waits for a receipt must leave room for the others.
+ */
+export const bridgeWindowBytes: number = 16 * 1024 * 1024;
+
+/**
+ * Replies to the link's series in place of the remote broker, which knows nothing about series. A message with a
+ * receipt counts as stored; after a disconnect, those without one are sent again.
  */
 export class SentMessages<M> {
   #series: SeriesId | null = null;
   /** The link has replies up to this number. */
   #answered = 0;
-  #last = 0;
-  /** Replies of the remote broker beyond `#answered`; null: it has accepted the message. */
-  readonly #outcomes = new Map<number, TransferRefusal | null>();
+  /** Sizes of the later messages, in order. */
+  #sizes: number[] = [];
+  /** Replies beyond `#answered`: the id of a message that the remote broker has accepted, or null for a refusal. */
+  readonly #outcomes = new Map<number, string | null>();
 
-  /** The remote broker has replied to everything up to this number. */
-  get repliedUpTo(): number {
-    let upTo = this.#answered;
-    while (this.#outcomes.has(upTo + 1)) upTo++;
-    return upTo;
+  /** Ids of the accepted messages that the link has not been told about. */
+  get unreported(): readonly string[] {
+    return [...this.#outcomes.values()].filter((id) => id !== null);
   }
 
-  /** Numbers without a reply, in ascending order. */
-  get unanswered(): readonly number[] {
-    const numbers: number[] = [];
-    for (let number = this.#answered + 1; number <= this.#last; number++)
-      if (!this.#outcomes.has(number)) numbers.push(number);
-    return numbers;
-  }
-
-  get isIdle(): boolean {
-    return this.repliedUpTo === this.#last;
+  /** Whether a message without a reply holds up others, after `flush`. `window`: how many the link binds at most. */
+  isHeldUp(window: number): boolean {
+    if (this.#outcomes.size > 0 || this.#sizes.length >= window) return true;
+    return this.#sizes.reduce((sum, bytes) => sum + bytes, 0) >= bridgeWindowBytes;
   }
 
   /** Continues the series after `settled`, the last number that this broker knows to be settled. */
   begin(series: SeriesId, settled: number, out: BridgeAction<M>[]): void {
     this.#series = series;
-    this.#answered = this.#last = settled;
+    this.#answered = settled;
+    this.#sizes = [];
     this.#outcomes.clear();
     const progress = { id: series, received: settled, ended: false, refused: [] };
     out.push({ type: 'toLink', message: { type: 'begun', progress } });
@@ -50,18 +50,17 @@ export class SentMessages<M> {
     out.push({ type: 'toLink', message: { type: 'ended', series, progress } });
   }
 
-  /** Returns the receipt id to request. */
-  add(number: number): string {
-    this.#last = number;
-    return String(number);
+  add(bytes: number): void {
+    this.#sizes.push(bytes);
   }
 
-  /** Returns false if the receipt does not belong to a message. */
-  recordReply(receipt: string, refusal: TransferRefusal | null): boolean {
-    const number = /^\d{1,16}$/.test(receipt) ? Number(receipt) : 0;
-    if (number <= this.#answered || number > this.#last) return false;
-    this.#outcomes.set(number, refusal);
-    return true;
+  accept(number: number, id: string): void {
+    this.#outcomes.set(number, id);
+  }
+
+  /** The message returns to its place in the queue. That counts no delivery, so it never becomes a dead letter. */
+  refuse(number: number): void {
+    this.#outcomes.set(number, null);
   }
 
   /** Sends the link all replies that follow without a gap. */
@@ -71,9 +70,10 @@ export class SentMessages<M> {
     for (let next = this.#outcomes.get(upTo + 1); next !== undefined; next = this.#outcomes.get(upTo + 1)) {
       upTo++;
       this.#outcomes.delete(upTo);
-      if (next !== null) refused.push({ number: upTo, reason: next });
+      if (next === null) refused.push({ number: upTo, reason: 'destination' });
     }
     if (this.#series === null || upTo === this.#answered) return;
+    this.#sizes.splice(0, upTo - this.#answered);
     this.#answered = upTo;
     out.push({ type: 'toLink', message: { type: 'taken', upTo, refused } });
   }

@@ -24,6 +24,10 @@ export interface LinkOptions {
   readonly statics: readonly string[];
   /** Largest message that takes this link, in bytes of header block and body. */
   readonly messageBytesMax: number;
+  /** Whether the remote end takes a message of that destination and size now. Absent: it always does. */
+  readonly admits?: (destination: string, bytes: number) => boolean;
+  /** Bytes of queue messages that may be in flight however slow the line is. Absent: see `SendWindow`. */
+  readonly windowBytesMin?: number;
   readonly reconnect: ReconnectDelay;
   /** How long the link sends nothing for a destination after the remote broker has refused it. */
   readonly refusalPause: ReconnectDelay;

@@ -61,7 +61,7 @@ export class Link<M> implements LinkCapacity {
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
     this.#store = store;
-    this.#outgoing = new OutgoingMessages(options.self, options.name, store);
+    this.#outgoing = new OutgoingMessages(options.self, options.name, store, options.windowBytesMin);
     this.#incoming = new IncomingMessages(store);
     this.#reconnect = new ReconnectTimer(options.reconnect, random);
   }
@@ -136,7 +136,7 @@ export class Link<M> implements LinkCapacity {
   passes(destination: string, bytes: number, nowMs: number): boolean {
     if (bytes > this.#options.messageBytesMax || this.#refusedDestinations.isSuspended(destination, nowMs))
       return false;
-    return this.#options.filter.passes(destination);
+    return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
   }
 
   availableFor(account: string, nowMs: number): number {

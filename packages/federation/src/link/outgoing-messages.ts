@@ -48,13 +48,14 @@ export class OutgoingMessages<M> {
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;
   #credit = new LinkCredit();
-  readonly window: SendWindow = new SendWindow();
+  readonly window: SendWindow;
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
   #countedSeries: { readonly id: SeriesId; upTo: number } | null = null;
   #confirmedCount = 0;
   readonly #failures = { number: 0, times: 0 };
 
-  constructor(self: LinkedBroker, link: string, store: SendingStore) {
+  constructor(self: LinkedBroker, link: string, store: SendingStore, windowBytesMin?: number) {
+    this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
     this.#store = store;

@@ -37,13 +37,6 @@ export class RefusedDestinations {
     this.#delay = delay;
   }
 
-  /** When the next suspension ends; Infinity: none is in force. */
-  nextMs(nowMs: number): number {
-    let next = Infinity;
-    for (const { untilMs } of this.#suspended.values()) if (untilMs > nowMs) next = Math.min(next, untilMs);
-    return next;
-  }
-
   suspend(destination: string, nowMs: number): void {
     const before = this.#suspended.get(destination);
     // Of several messages that were in flight together, only the first refusal counts.

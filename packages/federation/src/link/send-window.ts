@@ -11,7 +11,8 @@ const bufferedMs = 500;
  * therefore doubles with each round trip, until the line is the bottleneck.
  */
 export class SendWindow {
-  #limit = bytesMin;
+  readonly #limitMin: number;
+  #limit: number;
   /** Sizes of the messages that are being bound. */
   #reserved: number[] = [];
   #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
@@ -22,6 +23,10 @@ export class SendWindow {
   #roundTripMs = 0;
   /** When a message entered the empty window. It waits behind no other, so it measures the round trip. */
   #probeMs: number | null = null;
+
+  constructor(limitMin: number = bytesMin) {
+    this.#limit = this.#limitMin = limitMin;
+  }
 
   /** True if another message may follow, whatever its size. */
   get isOpen(): boolean {
@@ -60,7 +65,7 @@ export class SendWindow {
     this.#confirmedBytes += bytes;
     const fromMs = nowMs - 1.5 * this.#roundTripMs - bufferedMs;
     while (this.#confirmed.peek()!.atMs < fromMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
-    this.#limit = Math.max(bytesMin, this.#confirmedBytes);
+    this.#limit = Math.max(this.#limitMin, this.#confirmedBytes);
   }
 
   /** Nothing is in flight: the link sends all unconfirmed messages again. */

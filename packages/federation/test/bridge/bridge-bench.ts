@@ -1,63 +1,72 @@
-import {
-  Bridge,
-  DrainProgress,
-  RemoteDurableSubscriptions,
-  RemoteErrors,
-  passAll,
-  StoredRemoteIds,
-} from '../../src/index.ts';
-import type { BridgeAction, BridgeOptions } from '../../src/index.ts';
+import { Bridge, BridgeMemory, bridgeWindowBytes, passAll } from '../../src/index.ts';
+import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/index.ts';
 import { Side } from '../link/link-bench.ts';
 import { BrokerState } from '../network/broker-state.ts';
 import type { Mail } from '../network/commands.ts';
-import { RemoteBroker } from './remote-broker.ts';
+import { RemoteBroker, sizeOf } from './remote-broker.ts';
 
 export function mail(id: string, destination: string, path: readonly string[] = []): Mail {
   return { id, destination, colour: 'red', path, hops: 0, origin: '', to: [] };
 }
 
+export function ids(count: number, prefix: string = 'm'): readonly string[] {
+  return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+}
+
+const listener = { publish() {}, settled() {} };
+
 /** A real link, a bridge, and a broker that speaks only STOMP. The test decides when actions and events are delivered. */
 export class BridgeBench {
   readonly near: Side;
   readonly remote: RemoteBroker = new RemoteBroker();
-  readonly lost: string[] = [];
-  readonly #options: Partial<BridgeOptions>;
-  readonly #taken = new StoredRemoteIds();
-  readonly #durables = new RemoteDurableSubscriptions();
-  readonly drained: DrainProgress = new DrainProgress();
-  readonly #errors = new RemoteErrors({ ms: 1000, msMax: 10_000 });
+  readonly memory: BridgeMemory = new BridgeMemory();
+  /** The limits of this broker: messages by queue, and the size of a message. */
+  readonly messagesMax: Map<string, number> = new Map();
+  messageBytesMax: number = Infinity;
   bridge: Bridge<Mail> | null = null;
+  readonly #options: Partial<BridgeOptions<Mail>>;
   /** Actions on their way to the remote broker. */
-  readonly #orders: BridgeAction<Mail>[] = [];
+  readonly #orders: ConnectionAction<Mail>[] = [];
   #opened = 0;
 
-  constructor(options: Partial<BridgeOptions> = {}) {
+  constructor(options: Partial<BridgeOptions<Mail>> = {}) {
     this.#options = options;
-    this.near = new Side(new BrokerState('paris'), true);
+    this.near = new Side(new BrokerState('paris'), true, {
+      windowBytesMin: bridgeWindowBytes,
+      refusalPause: { ms: 500, msMax: 500 },
+      admits: (destination, bytes) => this.bridge?.admits(destination, bytes, this.near.nowMs) ?? true,
+    });
+  }
+
+  /** Each as `KIND DESTINATION`. */
+  get obstacles(): readonly string[] {
+    return this.bridge!.obstacles(this.near.nowMs).map(({ kind, destination }) => `${kind} ${destination}`);
+  }
+
+  /** The messages of a queue of this broker. */
+  stored(queue: string = '/queue/q'): readonly string[] {
+    return [...(this.near.state.queues.get(queue)?.values() ?? [])].map(({ mail }) => mail.id);
+  }
+
+  /** Removes and returns the messages of a queue of this broker. */
+  consume(queue: string = '/queue/q'): readonly string[] {
+    const found = this.stored(queue);
+    this.near.state.queues.get(queue)?.clear();
+    return found;
+  }
+
+  /** Sends messages to a queue of this broker. The link takes them when it may. */
+  send(queue: string, bodies: readonly string[]): void {
+    for (const id of bodies) this.near.state.apply({ type: 'enqueue', mail: mail(id, queue) }, 0, listener);
   }
 
   connect(): void {
-    const { near, drained } = this;
-    drained.setDrains(this.#options.drains ?? []);
+    const { near, memory } = this;
+    memory.drained.setDrains(this.#options.drains ?? []);
     this.bridge = new Bridge<Mail>({
-      broker: 'paris',
-      peer: 'stomp:far',
-      link: 'l',
-      fetches: true,
-      listed: ['/queue/q'],
-      session: null,
-      filter: passAll,
-      prefetch: 5,
-      returnsOnUnsubscribe: true,
-      requeues: false,
-      openedMs: ++this.#opened,
-      storedIds: this.#taken,
-      errors: this.#errors,
-      durables: this.#durables,
-      transacts: false,
-      drains: [],
-      drained,
-      bound: () => near.state.bound.get('l') ?? { settled: 0, last: 0 },
+      ...{ broker: 'paris', peer: 'stomp:far', link: 'l', product: 'rabbitmq', reportsConsumers: false },
+      ...{ fetches: true, listed: ['/queue/q'], drains: [], replies: null, filter: passAll, prefetch: 5 },
+      ...{ openedMs: ++this.#opened, memory, store: this.#store, sizeOf },
       ...this.#options,
     });
     near.step({ type: 'connected' });
@@ -69,6 +78,7 @@ export class BridgeBench {
     const { near } = this;
     while (this.bridge !== null) {
       const actions: BridgeAction<Mail>[] = [];
+      this.#dispatch();
       for (const message of near.outbox.splice(0)) this.bridge.handleLinkMessage(message, near.nowMs, actions);
       this.bridge.flush(near.nowMs, actions);
       if (actions.length === 0) return;
@@ -88,7 +98,7 @@ export class BridgeBench {
     const event = this.remote.outbox.shift();
     if (event === undefined || this.bridge === null) return false;
     const actions: BridgeAction<Mail>[] = [];
-    this.bridge.handleRemoteEvent(event, actions);
+    this.bridge.handleRemoteEvent(event, this.near.nowMs, actions);
     this.#act(actions);
     this.turn();
     return true;
@@ -100,21 +110,66 @@ export class BridgeBench {
     while (this.deliverAction() || this.deliverEvent()) this.turn();
   }
 
-  cut(refused: number | null = null): void {
+  /** Lets time pass, and acts only when the bridge or the link has asked for it. */
+  wait(ms: number): void {
+    const { near } = this;
+    const endMs = near.nowMs + ms;
+    this.settle();
+    while (near.nowMs < endMs) {
+      const nextMs = Math.min(this.bridge!.nextMs(near.nowMs), near.link.nextMs);
+      if (nextMs <= near.nowMs) throw new Error('a turn is due that has nothing to do');
+      near.nowMs = Math.min(nextMs, endMs);
+      near.step({ type: 'tick' });
+      if (nextMs <= endMs) this.settle();
+    }
+  }
+
+  cut(isRequested: boolean = false): void {
+    this.bridge?.end(isRequested, this.near.nowMs);
     this.bridge = null;
     this.#orders.length = 0;
     this.remote.cut();
     this.near.outbox.length = 0;
-    this.near.step({ type: 'disconnected', reason: 'cut', refused });
+    this.near.step({ type: 'disconnected', reason: 'cut', refused: null });
+  }
+
+  get #store(): LocalStore {
+    const countFree = (queue: string): number => (this.messagesMax.get(queue) ?? Infinity) - this.stored(queue).length;
+    return {
+      countFree,
+      refusalOf: (queue, bytes) => {
+        if (bytes > this.messageBytesMax) return { code: 'too-large', message: 'too large' };
+        return countFree(queue) > 0 ? null : { code: 'queue-full', message: 'full' };
+      },
+      bound: () => {
+        const series = this.near.state.bound.get('l');
+        if (series === undefined) return null;
+        const at = (number: number): { position: number; size: number } | undefined => {
+          const bound = series.at(number);
+          return bound && { position: bound.position, size: sizeOf(bound.mail) };
+        };
+        return { settled: series.settled, at };
+      },
+    };
+  }
+
+  /** Binds the messages that the link takes, as the dispatcher does. */
+  #dispatch(): void {
+    const { state, link, demand, nowMs } = this.near;
+    for (const [queue, messages] of state.queues) {
+      if (demand.routesFor(queue).length === 0) continue;
+      for (const { position, bound, mail } of messages.values()) {
+        if (bound || link.windowAvailable(nowMs) === 0 || !link.passes(queue, sizeOf(mail), nowMs)) continue;
+        state.apply({ type: 'bind', link: 'l', queue, position, account: queue }, nowMs, listener);
+      }
+    }
+    this.near.step({ type: 'tick' });
   }
 
   #act(actions: readonly BridgeAction<Mail>[]): void {
     for (const action of actions) {
       if (action.type === 'toLink') this.near.step({ type: 'received', message: action.message });
-      else if (action.type === 'lose') {
-        this.lost.push(action.reason);
-        return this.cut(action.refused);
-      } else this.#orders.push(action);
+      else if (action.type !== 'subscribeToAdvisories') this.#orders.push(action);
     }
   }
 }

@@ -9,9 +9,7 @@ const wanted = { credit: 10, durable: false, selectors: null };
 /** Sends messages on both sides, while connections break at any point and consumers here come and go. */
 function run(seed: number): { readonly sent: readonly string[]; readonly found: readonly string[]; cuts: number } {
   const random = new SimRandom(seed);
-  const [givesBack, requeues] = [random.below(3) === 0, random.below(2) === 0];
-  const bench = new BridgeBench({ returnsOnUnsubscribe: givesBack, requeues: !givesBack && requeues });
-  bench.remote.keepsHeld = !givesBack;
+  const bench = new BridgeBench({ product: random.below(3) === 0 ? 'activemq' : 'rabbitmq' });
   const sent: string[] = [];
   const limit = random.below(4);
   let cuts = 0;
@@ -23,8 +21,8 @@ function run(seed: number): { readonly sent: readonly string[]; readonly found: 
     () => {
       const id = `m${sent.push('')}`;
       sent[sent.length - 1] = id;
-      if (random.below(2) === 0 || !bench.near.link.isSending) bench.remote.put(mail(id, '/queue/q'));
-      else bench.near.bind(id);
+      if (random.below(2) === 0) bench.remote.put(mail(id, '/queue/q'));
+      else bench.send('/queue/q', [id]);
     },
     () => {
       bench.near.demand.setDemand('/queue/q', random.below(2) === 0 ? wanted : null);
@@ -33,7 +31,13 @@ function run(seed: number): { readonly sent: readonly string[]; readonly found: 
     () => {
       if (bench.bridge === null || cuts >= limit) return;
       cuts++;
-      bench.cut();
+      const connections = [...bench.remote.connections];
+      if (connections.length === 0 || random.below(2) === 0) bench.cut();
+      else bench.remote.close(connections[random.below(connections.length)]!, 'broken');
+    },
+    () => {
+      bench.messagesMax.set('/queue/q', random.below(30));
+      bench.near.nowMs += random.below(500);
     },
   ];
   for (let i = 0; i < 150; i++) {
@@ -43,9 +47,9 @@ function run(seed: number): { readonly sent: readonly string[]; readonly found: 
   }
   for (let i = 0; i < 3; i++) {
     if (bench.bridge === null) bench.connect();
-    bench.settle();
+    bench.wait(1000);
   }
-  return { sent, found: [...bench.near.stored, ...bench.remote.stored('/queue/q')], cuts: cuts + bench.lost.length };
+  return { sent, found: [...bench.near.stored, ...bench.remote.stored('/queue/q')], cuts };
 }
 
 t.test('a bridge loses no message when connections break, and duplicates none while they last', (t) => {

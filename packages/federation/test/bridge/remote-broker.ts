@@ -1,49 +1,57 @@
-import type { BridgeAction, RemoteEvent, RemoteDelivery } from '../../src/index.ts';
+import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/index.ts';
 import type { Mail } from '../network/commands.ts';
 
+/** The size of a message follows a colon in its id. */
+export function sizeOf({ id }: Mail): number {
+  return Number(id.split(':')[1] ?? 10);
+}
+
 interface Stored {
-  readonly id: string;
+  readonly number: number;
   readonly mail: Mail;
+  returns: number;
 }
 
 interface Subscription {
+  readonly connection: number;
   readonly destination: string;
   readonly prefetch: number;
   readonly selector: string | null;
   readonly held: Map<string, Stored>;
 }
 
-/** A small broker that speaks only STOMP, for one client. Its queues outlive the connection. */
+type Action = ConnectionAction<Mail>;
+
+/** A small broker that speaks only STOMP. Its queues outlive the connections. */
 export class RemoteBroker {
-  readonly queues: Map<string, Stored[]> = new Map();
-  readonly dead: string[] = [];
+  readonly #queues = new Map<string, Stored[]>();
   /** Events on their way to the client. */
-  readonly outbox: RemoteEvent<Mail>[] = [];
-  /** It sends no receipts for messages. */
-  isMute = false;
-  /** The reason for refusing each SEND; null if they are accepted. */
-  refusal: string | null = null;
-  /** Like RabbitMQ: a message with this id or destination ends the connection with an ERROR that names at most the destination. */
-  deadly: { readonly id: string } | { readonly destination: string } | null = null;
-  #isOver = false;
-  /** Like ActiveMQ: a destination without write permission, which is reported only if a receipt was requested. */
+  outbox: RemoteEvent<Mail>[] = [];
+  /** Like RabbitMQ: such a message ends the connection, and the receipts that are on their way are lost. */
+  isDeadly: (mail: Mail) => boolean = () => false;
+  /** Like ActiveMQ: a destination without permission, which is reported only if a receipt was requested. */
   forbidden: string | null = null;
-  /** Like RabbitMQ: UNSUBSCRIBE returns no messages to their queue, and the messages of an ended subscription can't be settled. */
-  keepsHeld = false;
-  /** Ended subscriptions that still have unacknowledged messages. */
-  #kept: Subscription[] = [];
-  /** By transaction, the actions that its commit performs. */
-  readonly #open = new Map<string, (() => void)[]>();
-  /** The number of committed transactions. */
+  /** A connection that sends such a message is not read until `unblock`. */
+  blocks: (mail: Mail) => boolean = () => false;
+  /** Like a quorum queue: it drops a message that returns more often, and tells the count. */
+  deliveryLimit: number = Infinity;
+  /** Like ActiveMQ at its memory limit: a transaction with more messages blocks its connection for ever. */
+  transactionMax: number = Infinity;
   transactions: number = 0;
+  /** Connections that it has ended. */
+  failures: number = 0;
+  readonly connections: Set<number> = new Set();
+  readonly unread: Set<number> = new Set();
+  readonly #closed = new Set<number>();
+  readonly #blocked = new Map<number, Action[]>();
+  readonly #open = new Map<string, Mail[]>();
   readonly #subscriptions = new Map<string, Subscription>();
   #count = 0;
 
   /** The messages of the queue, including unacknowledged ones. */
   stored(queue: string): readonly string[] {
-    const subscriptions = [...this.#kept, ...this.#subscriptions.values()];
-    const held = subscriptions.filter(({ destination }) => destination === queue);
-    const all = [...held.flatMap((one) => [...one.held.values()]), ...(this.queues.get(queue) ?? [])];
+    const held = [...this.#subscriptions.values()].flatMap((one) => [...one.held.values()]);
+    const all = [...held.filter(({ mail }) => mail.destination === queue), ...this.#queue(queue)];
     return all.map(({ mail }) => mail.id);
   }
 
@@ -54,149 +62,132 @@ export class RemoteBroker {
   }
 
   put(mail: Mail): void {
-    if (mail.destination.startsWith('/topic/')) this.#publish(mail);
-    else this.#queue(mail.destination).push({ id: `ID:${++this.#count}`, mail });
+    const stored = { number: ++this.#count, mail, returns: 0 };
+    if (!mail.destination.startsWith('/topic/')) this.#queue(mail.destination).push(stored);
+    else for (const [id, one] of this.#subscriptions) if (one.destination === mail.destination) this.#give(id, stored);
     this.#dispatch();
   }
 
-  take(action: BridgeAction<Mail>): void {
-    if (this.#isOver) return;
+  take(action: Action): void {
+    const { connection } = action;
+    if (this.#closed.has(connection)) return;
+    if (action.type === 'destroy') return this.close(connection, 'closed');
+    this.connections.add(connection);
+    const isOverLimit =
+      action.type === 'send' && (this.#open.get(action.transaction ?? '')?.length ?? 0) >= this.transactionMax;
+    if (action.type === 'send' && (isOverLimit || this.blocks(action.message)) && !this.#blocked.has(connection))
+      this.#blocked.set(connection, []);
+    if (this.#blocked.get(connection)?.push(action) !== undefined) return;
     switch (action.type) {
       case 'send':
         this.#send(action);
         break;
       case 'begin':
         this.#open.set(action.transaction, []);
-        if (action.confirm) this.outbox.push({ type: 'receipt', id: action.transaction });
         break;
       case 'commit':
-        this.#commit(action.transaction);
+        for (const mail of this.#open.get(action.transaction)!) this.put(mail);
+        this.transactions++;
+        this.outbox.push({ type: 'receipt', connection, id: action.transaction });
         break;
       case 'subscribe': {
-        const { id, destination, prefetch, selector } = action.subscription;
-        this.#subscriptions.set(id, { destination, prefetch, selector, held: new Map() });
+        const { id, ...subscription } = action.subscription;
+        if (subscription.destination === this.forbidden) this.close(connection, 'forbidden', 'destination');
+        else this.#subscriptions.set(id, { ...subscription, connection, held: new Map() });
         break;
       }
       case 'unsubscribe':
-        if (this.keepsHeld) this.#keep(action.subscription);
-        else this.#giveBack(action.subscription);
+        this.#giveBack(action.subscription);
         break;
       case 'acknowledge':
-      case 'reject':
-      case 'requeue':
-        this.#settle(action);
+        this.#subscriptions.get(action.delivery.subscription)!.held.delete(action.delivery.ack);
         break;
-      // The bench handles these.
-      case 'toLink':
-      case 'lose':
-      case 'subscribeToAdvisories':
+      case 'read':
+        if (action.isReading) this.unread.delete(connection);
+        else this.unread.add(connection);
+        break;
+      case 'close':
+        this.close(connection, 'closed');
         break;
     }
     this.#dispatch();
   }
 
-  /** Ends the connection. */
-  cut(): void {
-    this.#isOver = false;
-    this.outbox.length = 0;
-    this.#open.clear();
-    for (const id of [...this.#subscriptions.keys()]) this.#giveBack(id);
-    for (const { destination, held } of this.#kept.splice(0)) this.#queue(destination).unshift(...held.values());
+  unblock(): void {
+    this.blocks = () => false;
+    const actions = [...this.#blocked.values()].flat();
+    this.#blocked.clear();
+    for (const action of actions) this.take(action);
   }
 
-  #send({ message, receipt, transaction }: Extract<BridgeAction<Mail>, { type: 'send' }>): void {
-    const { deadly } = this;
-    if (deadly !== null && ('id' in deadly ? message.id === deadly.id : message.destination === deadly.destination)) {
-      this.#isOver = true;
-      // Like RabbitMQ, it sends receipts late, so those of the latest messages are lost.
-      this.outbox.length = 0;
-      const destination = 'id' in deadly ? null : deadly.destination;
-      this.outbox.push({ type: 'error', reason: 'deadly', receipt: null, destination });
-      return;
-    }
-    const isForbidden = message.destination === this.forbidden;
-    if (this.refusal !== null || isForbidden) {
-      if (isForbidden && receipt === null) return;
-      this.outbox.push({ type: 'error', reason: this.refusal ?? 'forbidden', receipt, destination: null });
+  close(connection: number, reason: string, fault: ConnectionFault = 'unknown'): void {
+    this.#closed.add(connection);
+    this.connections.delete(connection);
+    this.unread.delete(connection);
+    if (reason !== 'closed') this.failures++;
+    this.outbox = this.outbox.filter((event) => event.type !== 'receipt' || event.connection !== connection);
+    this.outbox.push({ type: 'closed', connection, reason, fault });
+    for (const [id, one] of this.#subscriptions) if (one.connection === connection) this.#giveBack(id);
+  }
+
+  /** Like RabbitMQ's consumer timeout: ends the connections that hold messages. */
+  closeHolders(): void {
+    for (const { connection, held } of [...this.#subscriptions.values()])
+      if (held.size > 0) this.close(connection, 'timeout');
+  }
+
+  /** The link is down, and the next bridge counts its connections anew. */
+  cut(): void {
+    for (const id of [...this.#subscriptions.keys()]) this.#giveBack(id);
+    this.outbox = [];
+    for (const kept of [this.#closed, this.connections, this.unread, this.#blocked]) kept.clear();
+  }
+
+  #send({ connection, message, receipt, transaction }: Extract<Action, { type: 'send' }>): void {
+    if (this.isDeadly(message)) return this.close(connection, 'deadly');
+    if (message.destination === this.forbidden) {
+      if (receipt !== null) this.close(connection, 'forbidden');
       return;
     }
     if (transaction === null) this.put(message);
-    else this.#open.get(transaction)!.push(() => this.put(message));
-    if (receipt !== null && !this.isMute) this.outbox.push({ type: 'receipt', id: receipt });
-  }
-
-  #commit(transaction: string): void {
-    for (const act of this.#open.get(transaction)!) act();
-    this.#open.delete(transaction);
-    this.transactions++;
-    this.outbox.push({ type: 'receipt', id: transaction });
-  }
-
-  #settle({
-    type,
-    delivery,
-    transaction,
-  }: Extract<BridgeAction<Mail>, { readonly delivery: RemoteDelivery<Mail> }>): void {
-    const { ack, message } = delivery;
-    const subscription = this.#subscriptions.get(delivery.subscription);
-    if (subscription === undefined) {
-      if (this.keepsHeld)
-        this.outbox.push({ type: 'error', reason: 'Subscription not found', receipt: null, destination: null });
-      return;
-    }
-    const { destination, held } = subscription;
-    const act = (): void => {
-      const stored = held.get(ack);
-      held.delete(ack);
-      if (type === 'reject') this.dead.push(message.id);
-      if (type === 'requeue' && stored !== undefined) this.#requeue(destination, stored);
-    };
-    if (transaction === null) act();
-    else this.#open.get(transaction)!.push(act);
-  }
-
-  /** Returns the message to its old place, since ids are in the order of arrival. */
-  #requeue(destination: string, stored: Stored): void {
-    const queue = this.#queue(destination);
-    queue.push(stored);
-    queue.sort((left, right) => Number(left.id.slice(3)) - Number(right.id.slice(3)));
-  }
-
-  #keep(id: string): void {
-    this.#kept.push(this.#subscriptions.get(id)!);
-    this.#subscriptions.delete(id);
+    else this.#open.get(transaction)!.push(message);
+    if (receipt !== null) this.outbox.push({ type: 'receipt', connection, id: receipt });
   }
 
   #giveBack(id: string): void {
-    const subscription = this.#subscriptions.get(id);
-    if (subscription === undefined) return;
+    for (const stored of this.#subscriptions.get(id)?.held.values() ?? []) {
+      const queue = this.#queue(stored.mail.destination);
+      if (++stored.returns <= this.deliveryLimit) queue.push(stored);
+      queue.sort((left, right) => left.number - right.number);
+    }
     this.#subscriptions.delete(id);
-    this.#queue(subscription.destination).unshift(...subscription.held.values());
-  }
-
-  #publish(mail: Mail): void {
-    for (const [subscription, { destination }] of this.#subscriptions)
-      if (destination === mail.destination) this.#give(subscription, { id: `ID:${++this.#count}`, mail });
   }
 
   #dispatch(): void {
-    for (const [id, { destination, prefetch, held }] of this.#subscriptions) {
-      const queue = this.#queue(destination);
-      while (held.size < prefetch && queue.length > 0) {
-        const stored = queue.shift()!;
-        held.set(stored.id, stored);
-        this.#give(id, stored);
+    for (const [id, { connection, destination, prefetch, selector, held }] of this.#subscriptions) {
+      for (const [name, queue] of this.#queues) {
+        const isCovered =
+          name === destination || (destination.endsWith('>') && name.startsWith(destination.slice(0, -1)));
+        if (!isCovered || selector?.includes(`<> 'queue://${name.slice('/queue/'.length)}'`) === true) continue;
+        while (held.size < prefetch && queue.length > 0 && !this.unread.has(connection)) {
+          const stored = queue.shift()!;
+          held.set(`ID:${stored.number}`, stored);
+          this.#give(id, stored);
+        }
       }
     }
   }
 
-  #give(subscription: string, { id, mail: message }: Stored): void {
-    this.outbox.push({ type: 'message', delivery: { subscription, ack: id, id, message, bytes: 10 } });
+  #give(subscription: string, { number, mail: message, returns }: Stored): void {
+    const id = `ID:${number}`;
+    const isCounted = returns > 0 && this.deliveryLimit < Infinity;
+    const delivery = { subscription, ack: id, id, isCounted, message, bytes: sizeOf(message) };
+    this.outbox.push({ type: 'message', delivery });
   }
 
   #queue(name: string): Stored[] {
-    const known = this.queues.get(name) ?? [];
-    this.queues.set(name, known);
+    const known = this.#queues.get(name) ?? [];
+    this.#queues.set(name, known);
     return known;
   }
 }

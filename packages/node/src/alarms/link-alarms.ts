@@ -2,6 +2,8 @@ import type { RemoteBacklog } from '@lockstep/core';
 import type { LinkRefusal } from '@lockstep/federation';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
+import { describeObstacle } from '../links/link-obstacle.ts';
+import type { LinkObstacle } from '../links/link-obstacle.ts';
 import type { LinkView } from '../links/link-service.ts';
 import type { AlarmCondition } from './types.ts';
 
@@ -66,4 +68,25 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
     reason: `broker ${broker} refuses messages of ${destination}, which link ${link} sends: they stay here`,
     remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
   }));
+}
+
+/** Alarms for messages that a link to another product leaves where they are. One names all causes of a destination. */
+export function obstacleAlarms(obstacles: readonly LinkObstacle[]): readonly AlarmCondition[] {
+  const alarms = new Map<string, AlarmCondition>();
+  for (const obstacle of obstacles) {
+    const { destination, kind } = obstacle;
+    const { isOutgoing, reason, remedy } = describeObstacle(obstacle);
+    const code = isOutgoing ? 'link-refused' : 'link-cannot-fetch';
+    const other = alarms.get(`${code} ${destination}`);
+    const mayPass = kind === 'full' || kind === 'refused' || kind === 'not-subscribed';
+    alarms.set(`${code} ${destination}`, {
+      code,
+      severity: 'warning',
+      about: destination,
+      afterMs: Math.min(mayPass ? refusedMs : 0, other?.afterMs ?? Infinity),
+      reason: other === undefined ? reason : `${other.reason}; ${reason}`,
+      remedy: other === undefined ? remedy : `${other.remedy}; ${remedy}`,
+    });
+  }
+  return [...alarms.values()];
 }

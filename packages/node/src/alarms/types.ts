@@ -20,6 +20,7 @@ export type AlarmCode =
   | 'link-down'
   | 'broker-away'
   | 'link-refused'
+  | 'link-cannot-fetch'
   | 'no-consumer'
   | 'dead-letters'
   | 'clock-jump'

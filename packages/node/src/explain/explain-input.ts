@@ -2,6 +2,7 @@ import type { RemoteCapacity, LinkDetails, LostDemand } from '@lockstep/federati
 import type { SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
+import type { LinkObstacle } from '../links/link-obstacle.ts';
 import type { NodeSubscription, NodeClientsView } from './types.ts';
 
 /** All data from which reasons are derived, gathered at one time. */
@@ -37,6 +38,7 @@ export interface DepartureFacts {
 
 export interface KnownLinks {
   readonly details: readonly LinkDetails[];
+  readonly obstacles?: readonly LinkObstacle[];
   remoteDemand(queue: string): readonly RemoteCapacity[];
   lostDemand(queue: string): readonly LostDemand[];
 }

@@ -1,5 +1,6 @@
 import type { DispatchDetails } from '@lockstep/core';
 
+import { describeObstacle } from '../links/link-obstacle.ts';
 import type { ExplainInput } from './explain-input.ts';
 import type { Reason } from './types.ts';
 import { formatQuantity, formatList, formatDuration } from './wording.ts';
@@ -17,6 +18,14 @@ export function linkReasons(
     ? '. The exclusive consumer (activemq.exclusive) is at another broker, and those here are on standby'
     : '';
   const remoteDemand = links.remoteDemand(queue).map(({ link, broker, room, isStatic, refusedForMs }): Reason => {
+    const obstacle = links.obstacles
+      ?.filter((one) => one.link === link && one.destination === queue)
+      .map(describeObstacle)
+      .find(({ isOutgoing }) => isOutgoing);
+    if (obstacle !== undefined) {
+      const text = `${obstacle.reason}; ${obstacle.remedy}`;
+      return { code: 'link-refused', text, link, broker, retryMs: refusedForMs };
+    }
     if (refusedForMs !== null) {
       const text = `broker ${broker} refuses messages of ${queue} (through link ${link}), probably because the queue or the storage there is full: check it on that broker with \`lockstep explain ${queue}\`. The link tries again in ${formatDuration(refusedForMs)}`;
       return { code: 'link-refused', text, link, broker, retryMs: refusedForMs };

@@ -17,10 +17,14 @@ export interface LinkDialPorts {
 }
 
 /**
- * Connects and logs in to the other broker. Tries each address of the link's URI once. Rejects with an error that tells
- * operators why the last attempt failed.
+ * Connects and logs in to the other broker. Tries each address of the link's URI once, or `only`. Rejects with an error
+ * that tells operators why the last attempt failed.
  */
-export async function dialLink(link: LinkSettings, ports: LinkDialPorts): Promise<ClientConnection> {
+export async function dialLink(
+  link: LinkSettings,
+  ports: LinkDialPorts,
+  only?: BrokerAddress,
+): Promise<ClientConnection> {
   const { network, clock, dialOf } = ports;
   const options = {
     network,
@@ -34,7 +38,7 @@ export async function dialLink(link: LinkSettings, ports: LinkDialPorts): Promis
     ...(dialOf === undefined ? {} : { dial: dialOf(link) }),
   };
   let failure = new Error("the link's URI has no address");
-  for (const broker of orderAddresses(link.uri, ports.random)) {
+  for (const broker of only === undefined ? orderAddresses(link.uri, ports.random) : [only]) {
     try {
       return await ClientConnection.open(broker, options);
     } catch (error) {

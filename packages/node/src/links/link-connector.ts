@@ -1,15 +1,15 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import { Bridge, DrainProgress, RemoteDurableSubscriptions, RemoteErrors, StoredRemoteIds } from '@lockstep/federation';
-import type { DrainedQueue } from '@lockstep/federation';
+import { Bridge, BridgeMemory } from '@lockstep/federation';
+import type { DrainedQueue, LocalStore } from '@lockstep/federation';
 import { ResumedConnection } from '@lockstep/kernel';
 import type { Clock, Connection } from '@lockstep/kernel';
-import type { ClientConnection } from '@lockstep/client/connection';
+import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
 
 import type { LinkSettings } from './link-settings.ts';
 import { BridgeConnection } from './bridge-connection.ts';
-import type { RemoteBrokerProfile } from './bridge-connection.ts';
-import type { EstablishedTransport } from './link-transport.ts';
-import { bridgeOptions, commonLinkOptions } from './link-options.ts';
+import type { EstablishedTransport, LinkTransportEvents } from './link-transport.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
+import { bridgeOptions } from './link-options.ts';
 import { openLinkConnection } from './open-link-connection.ts';
 import { RabbitQueues } from './rabbit-queues.ts';
 
@@ -17,29 +17,40 @@ export interface LinkConnectorPorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly clock: Clock;
-  readonly dial: (link: LinkSettings) => Promise<ClientConnection>;
-  /** The committed series of that link: the last number that the remote broker has, and the last number. */
-  readonly bound: (link: string) => { readonly settled: number; readonly last: number };
+  /** `address`: the only one to try. */
+  readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
+  readonly storeOf: (link: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
 }
 
-interface LinkMemory {
-  readonly storedIds: StoredRemoteIds;
-  readonly errors: RemoteErrors;
-  readonly durables: RemoteDurableSubscriptions;
-  readonly drained: DrainProgress;
+/** State of a link to another product that outlives its connections. */
+interface BridgedLink {
+  readonly memory: BridgeMemory;
   readonly queues: RabbitQueues;
+  connection: BridgeConnection | null;
 }
 
 /** Connects links to remote brokers of any kind. */
 export class LinkConnector {
   readonly #ports: LinkConnectorPorts;
-  /** State of each link that outlives its connections. */
-  readonly #memories = new Map<string, LinkMemory>();
+  readonly #bridged = new Map<string, BridgedLink>();
 
   constructor(ports: LinkConnectorPorts) {
     this.#ports = ports;
+  }
+
+  get obstacles(): readonly LinkObstacle[] {
+    const nowMs = this.#ports.clock.monotonicMs();
+    return [...this.#bridged].flatMap(([link, { connection }]) =>
+      (connection?.bridge?.obstacles(nowMs) ?? []).map((obstacle) => ({ ...obstacle, link })),
+    );
+  }
+
+  /** See `Bridge.admits`. */
+  admits(link: string, destination: string, bytes: number): boolean {
+    const bridge = this.#bridged.get(link)?.connection?.bridge;
+    return bridge?.admits(destination, bytes, this.#ports.clock.monotonicMs()) ?? true;
   }
 
   /** Rejects with an error whose message is for operators. */
@@ -50,44 +61,52 @@ export class LinkConnector {
       const resumed = client.release((stream) => new ResumedConnection(stream, clock));
       return wrapLockstepConnection(resumed, clock);
     }
-    return {
-      open: (events) => new BridgeConnection(client, this.#farBroker(link, client), clock, events),
-      discard: () => client.destroy(),
-    };
+    return { open: (events) => this.#openBridge(link, client, events), discard: () => client.destroy() };
   }
 
   /** Progress of the queues that the link drains. */
   drainProgress(link: LinkSettings): readonly DrainedQueue[] {
-    const { drained } = this.#memoryOf(link.name);
-    drained.setDrains(link.drains);
-    return drained.queues;
-  }
-
-  #memoryOf(link: string): LinkMemory {
-    const memory = this.#memories.get(link) ?? {
-      storedIds: new StoredRemoteIds(),
-      durables: new RemoteDurableSubscriptions(),
-      drained: new DrainProgress(),
-      errors: new RemoteErrors(commonLinkOptions.refusalPause),
-      queues: new RabbitQueues(),
-    };
-    this.#memories.set(link, memory);
-    return memory;
-  }
-
-  #farBroker(link: LinkSettings, client: ClientConnection): RemoteBrokerProfile {
-    const { broker, bound, now } = this.#ports;
-    const { queues, ...bridged } = this.#memoryOf(link.name);
-    bridged.drained.setDrains(link.drains);
-    const far = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
-    const bridge = new Bridge<ForwardedMessage>({
-      ...bridgeOptions(link, far),
-      broker,
-      ...bridged,
-      openedMs: now(),
-      bound: () => bound(link.name),
+    const { clock } = this.#ports;
+    const toWallMs = clock.wallMs() - clock.monotonicMs();
+    return this.#stateOf(link).memory.drained.queues.map((queue) => {
+      return { ...queue, lastMs: queue.lastMs === null ? null : Math.round(queue.lastMs + toWallMs) };
     });
-    return { bridge, queues };
+  }
+
+  #stateOf({ name, drains }: LinkSettings): BridgedLink {
+    const state = this.#bridged.get(name) ?? {
+      memory: new BridgeMemory(),
+      queues: new RabbitQueues(name),
+      connection: null,
+    };
+    this.#bridged.set(name, state);
+    state.memory.drained.setDrains(drains);
+    return state;
+  }
+
+  #openBridge(link: LinkSettings, client: ClientConnection, events: LinkTransportEvents): BridgeConnection {
+    const { broker, clock, dial, storeOf, now } = this.#ports;
+    const state = this.#stateOf(link);
+    const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
+    const options = bridgeOptions(link, remote);
+    const bridge = new Bridge<ForwardedMessage>({
+      ...options,
+      broker,
+      memory: state.memory,
+      store: storeOf(link.name),
+      openedMs: now(),
+      sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
+    });
+    const ports = {
+      clock,
+      // The other addresses of the URI may belong to brokers with other queues and consumers.
+      dial: async () => dial(link, client.broker),
+      rabbit: options.product === 'rabbitmq' ? state.queues : null,
+      converted: link.peer === 'activemq' ? link.drains : [],
+      listed: [...options.listed, ...link.drains],
+    };
+    state.connection = new BridgeConnection(client, bridge, ports, events);
+    return state.connection;
   }
 }
 

@@ -1,10 +1,11 @@
-import { incomingLinkName, LinkFilter, passAll } from '@lockstep/federation';
+import { bridgeWindowBytes, incomingLinkName, LinkFilter, passAll } from '@lockstep/federation';
 import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/federation';
 
 import type { LinkSettings } from './link-settings.ts';
+import { replyQueuesOf } from './rabbit-queues.ts';
 
 /** Options that the configuration does not offer. */
-export const commonLinkOptions = {
+const commonLinkOptions = {
   reconnect: { ms: 100, msMax: 5000 },
   refusalPause: { ms: 1000, msMax: 60_000 },
   announceEveryMs: 20,
@@ -18,16 +19,24 @@ const replayDelayMsMax = 60_000;
 /** After this time, subscribers behind a broken link miss messages. Durable subscriptions miss none. */
 const holdMs = 60_000;
 const inFlightMax = 4000;
-/** RabbitMQ 4 limits a transaction to 1,024 ACKs and NACKs. */
-const rabbitTransactionMax = 1000;
+/** A bridge decides itself how long a destination pauses. */
+const bridgeRefusalPause = { ms: 500, msMax: 500 };
 
 /** Options of a configured link. */
-export function outgoingLinkOptions(link: LinkSettings): BrokerLink {
+export function outgoingLinkOptions(
+  link: LinkSettings,
+  bridges: { admits(link: string, destination: string, bytes: number): boolean },
+): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
   const configured = filterOf(link);
   const filter = new LinkFilter({ ...configured, exclude: [...configured.exclude, ...drains] });
-  // A bridge handles these itself.
-  const statics = link.peer === 'lockstep' ? link.statics : [];
+  const bridged = {
+    // A bridge announces these as demand.
+    statics: [],
+    refusalPause: bridgeRefusalPause,
+    windowBytesMin: bridgeWindowBytes,
+    admits: (destination: string, bytes: number) => bridges.admits(name, destination, bytes),
+  };
   return {
     ...commonLinkOptions,
     inFlightMax: link.inFlightMax,
@@ -38,8 +47,8 @@ export function outgoingLinkOptions(link: LinkSettings): BrokerLink {
     sends: true,
     takes: duplex || drains.length > 0,
     filter,
-    statics,
     preferLocal,
+    ...(link.peer === 'lockstep' ? { statics: link.statics } : bridged),
   };
 }
 
@@ -47,8 +56,8 @@ export function outgoingLinkOptions(link: LinkSettings): BrokerLink {
  * The destinations that may use the link. For a remote broker that does not announce demand, the listed ones are
  * included.
  */
-function filterOf({ peer, include, exclude, statics }: LinkSettings): LinkFilterOptions {
-  return { include: peer === 'stomp' ? [...include, ...statics] : include, exclude };
+function filterOf({ name, peer, include, exclude, statics }: LinkSettings): LinkFilterOptions {
+  return { include: peer === 'stomp' ? [...include, ...statics, replyQueuesOf(name)] : include, exclude };
 }
 
 /**
@@ -56,26 +65,36 @@ function filterOf({ peer, include, exclude, statics }: LinkSettings): LinkFilter
  */
 export function bridgeOptions(
   link: LinkSettings,
-  far: { readonly session: string; readonly server: string },
-): Omit<BridgeOptions, 'broker' | 'storedIds' | 'errors' | 'durables' | 'drained' | 'openedMs' | 'bound'> {
+  remote: ConnectedHeaders,
+): Omit<BridgeOptions<unknown>, 'broker' | 'memory' | 'store' | 'openedMs' | 'sizeOf'> {
   const { name, peer, duplex, include, statics, drains } = link;
   const reportsConsumers = peer === 'activemq';
-  const requeues = far.server.startsWith('RabbitMQ');
+  const product = productOf(link, remote);
   return {
     // No broker of the network can have such an id.
     peer: `${peer}:${name}`,
     link: name,
+    product,
+    reportsConsumers,
     fetches: duplex,
     drains,
     filter: new LinkFilter(filterOf(link)),
-    // A subscription ends with one transaction that settles all of its unacknowledged messages.
-    prefetch: requeues ? Math.min(link.inFlightMax, rabbitTransactionMax) : link.inFlightMax,
+    prefetch: link.inFlightMax,
     listed: reportsConsumers ? statics : [...new Set([...include, ...statics])],
-    session: reportsConsumers ? far.session : null,
-    requeues,
-    returnsOnUnsubscribe: reportsConsumers || far.server.startsWith('ActiveMQ'),
-    transacts: !duplex && drains.length === 0 && far.server.startsWith('ActiveMQ/'),
+    replies: product === 'rabbitmq' ? replyQueuesOf(name) : null,
   };
+}
+
+/** Each is empty if CONNECTED does not have it. */
+interface ConnectedHeaders {
+  readonly session: string;
+  readonly server: string;
+}
+
+/** With `stomp.hide_server_info`, only the form of its session ids shows that the broker is a RabbitMQ. */
+function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders): BridgeOptions<unknown>['product'] {
+  if (server.includes('RabbitMQ') || (server === '' && /^session-[\w-]{22}$/.test(session))) return 'rabbitmq';
+  return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }
 
 /**

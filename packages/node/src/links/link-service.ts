@@ -4,6 +4,8 @@ import { withoutCredentials } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
+import { describeObstacle } from './link-obstacle.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { NodeLinks } from './node-links.ts';
 
@@ -20,6 +22,8 @@ export interface LinkView extends LinkDetails {
   readonly duplex: boolean | null;
   /** Set if the link drains queues of the other broker. */
   readonly drained?: readonly DrainedQueue[];
+  /** Set if a link to another product leaves messages where they are. */
+  readonly obstacles?: readonly { readonly destination: string; readonly reason: string; readonly remedy: string }[];
 }
 
 export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
@@ -62,6 +66,11 @@ export class LinkService {
   /** Destinations whose messages linked brokers refuse, as the master knows them. */
   get refusals(): readonly LinkRefusal[] {
     return this.#ports.links.refusals;
+  }
+
+  /** Why links to other products leave messages where they are, as the master knows it. */
+  get obstacles(): readonly LinkObstacle[] {
+    return this.#ports.links.obstacles;
   }
 
   /** Like `own`, without the configuration. */
@@ -124,8 +133,17 @@ export class LinkService {
       const settings = links.settingsOf(facts.name);
       if (settings !== undefined) {
         const { uri, duplex, drains } = settings;
-        const view = { ...facts, configured: 'here', uri: withoutSecrets(uri), duplex } as const;
-        return drains.length === 0 ? view : { ...view, drained: drained(settings) };
+        const obstacles = links.obstacles
+          .filter(({ link }) => link === facts.name)
+          .map((obstacle) => {
+            const { reason, remedy } = describeObstacle(obstacle);
+            return { destination: obstacle.destination, reason, remedy };
+          });
+        return {
+          ...({ ...facts, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
+          ...(drains.length === 0 ? {} : { drained: drained(settings) }),
+          ...(obstacles.length === 0 ? {} : { obstacles }),
+        };
       }
       return { ...facts, configured: isIncomingLink(facts.name) ? 'there' : 'nowhere', uri: null, duplex: null };
     });

@@ -1,6 +1,12 @@
 import type { Broker } from '@lockstep/core';
 import { MasterLinks } from '@lockstep/federation';
-import type { BrokerLinks, BrokerLinksOptions, ConnectionHost, MasterLinksOptions } from '@lockstep/federation';
+import type {
+  BrokerLinks,
+  BrokerLinksOptions,
+  ConnectionHost,
+  LocalStore,
+  MasterLinksOptions,
+} from '@lockstep/federation';
 import type { NodeId } from '@lockstep/kernel';
 import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 
@@ -42,8 +48,8 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
   const connector = new LinkConnector({
     broker: options.broker,
     clock,
-    dial: (link) => dialLink(link, ports),
-    bound: (link) => broker.master.links?.bound(link) ?? { settled: 0, last: 0 },
+    dial: (link, address) => dialLink(link, ports, address),
+    storeOf: (link) => localStore(broker, link),
     now: () => broker.master.links?.now() ?? clock.wallMs(),
   });
   const links = new NodeLinks(linkOptions?.settings ?? [], {
@@ -54,6 +60,7 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
       openLinks(broker, { broker: options.broker, random }, networkOptions, connections),
     hasLinked: () => broker.replica.hasLinked,
     dial: (link) => connector.connect(link),
+    bridges: connector,
     advise: (fact) => host.publishAdvisory(fact),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
     wake: () => host.wake(),
@@ -80,6 +87,17 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     firstPosition: (name) => broker.master.links?.backlogs.firstPosition(name) ?? null,
   });
   return { links, listener, linkService, backlogs };
+}
+
+function localStore({ master }: Broker, link: string): LocalStore {
+  return {
+    bound: () => master.links?.bound(link) ?? null,
+    countFree: (queue) => {
+      const capacity = master.links?.capacityFor(queue);
+      return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
+    },
+    refusalOf: (destination, size) => master.links?.limits.refusalOfReceived({ destination, size }) ?? null,
+  };
 }
 
 function openLinks(

@@ -13,6 +13,8 @@ import type {
 } from '@lockstep/federation';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
+import type { LinkConnector } from './link-connector.ts';
+import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkTransport, LinkTransportEvents, EstablishedTransport } from './link-transport.ts';
 import { incomingLinkOptions, networkOptions, outgoingLinkOptions } from './link-options.ts';
@@ -33,6 +35,8 @@ export interface NodeLinksPorts {
   readonly hasLinked: () => boolean;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
+  /** What the bridges to other products know. */
+  readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
   readonly advise: (fact: AdvisoryEvent) => void;
   /** See `MessageLocatorPorts`. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
@@ -111,9 +115,15 @@ export class NodeLinks implements ConnectionHost {
     return this.#links?.lostDemand(queue) ?? [];
   }
 
-  /** See `BrokerLinks.refusals`. */
+  /** See `BrokerLinks.refusals`. Links to other products know the cause, and have `obstacles` instead. */
   get refusals(): readonly LinkRefusal[] {
-    return this.#links?.refusals ?? [];
+    return (this.#links?.refusals ?? []).filter(
+      ({ link }) => (this.settingsOf(link)?.peer ?? 'lockstep') === 'lockstep',
+    );
+  }
+
+  get obstacles(): readonly LinkObstacle[] {
+    return this.#ports.bridges.obstacles;
   }
 
   /** See `BrokerLinks.awayBacklogs`. */
@@ -154,7 +164,7 @@ export class NodeLinks implements ConnectionHost {
       const previous = before.get(link.name);
       if (previous !== undefined && JSON.stringify(previous) === JSON.stringify(link)) continue;
       if (previous !== undefined) this.#removeLink(link.name, links);
-      links.add(outgoingLinkOptions(link));
+      links.add(outgoingLinkOptions(link, this.#ports.bridges));
       if (this.#paused.has(link.name)) links.notify(link.name, { type: 'pause' });
     }
     this.#ports.wake();
@@ -251,7 +261,7 @@ export class NodeLinks implements ConnectionHost {
       this.#ports.wake();
     });
     for (const link of settings) {
-      this.#links.add(outgoingLinkOptions(link));
+      this.#links.add(outgoingLinkOptions(link, this.#ports.bridges));
       if (this.#paused.has(link.name)) this.#links.notify(link.name, { type: 'pause' });
     }
     for (const [connection, hello] of [...this.#unnamed])

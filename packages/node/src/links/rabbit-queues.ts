@@ -1,74 +1,92 @@
 /**
  * RabbitMQ ends a connection that uses `/queue/N` if that queue was declared with other arguments, for example a time
- * to live or as a quorum queue.
+ * to live, as a quorum queue, or for one connection.
  */
-const conflictPattern = /inequivalent arg '[^']*' for queue '(.*)' in vhost/;
+const conflictPattern = /(?:inequivalent arg '[^']*' for|exclusive access to locked) queue '(.*)' in vhost/;
 const missingPattern = /no queue '(.*)' in vhost/;
-const namedPattern = /queue '(.*)' in vhost/;
+const namedPattern = /(?:queue|exchange|topic) '.*' in (?:vhost|exchange)/;
 
-/** A connection that lasts longer was not ended because of a queue. */
-const failureWindowMs = 60_000;
+/** How long new connections rely on a queue's existence. */
+const predeclaredMs = 60_000;
 
-/**
- * Chooses the destinations by which a link addresses the queues of a RabbitMQ. It outlives connections, but not the
- * mastership.
- */
+const replyQueuePrefix = '/reply-queue/';
+const queueOrTopic = /^(\/(?:queue|topic)\/)(.+)$/s;
+/** The forms that RabbitMQ accepts in `reply-to`, apart from its temporary queues. */
+const validReplyTo = /^(?:[^/]+|\/(?:queue|topic|amq\/queue)\/[^/]+|\/exchange\/[^/]+(?:\/[^/]*)?|\/reply-queue\/.+)$/s;
+
+/** The pattern of the queues here that stand for the reply queues of that link's RabbitMQ. */
+export function replyQueuesOf(link: string): string {
+  return `/queue/reply-queue.${link}.>`;
+}
+
+/** Translates between this broker's destinations and those of one link's RabbitMQ. It outlives connections. */
 export class RabbitQueues {
-  /** Queues that exist with other arguments, by their RabbitMQ names. */
-  readonly #predeclared = new Set<string>();
-  /** RabbitMQ's queue names, by the destinations that the link has used. */
-  readonly #names = new Map<string, string>();
-  #connectedMs = -Infinity;
+  /** When RabbitMQ said that a queue exists with other arguments, by its name there. */
+  readonly #predeclared = new Map<string, number>();
+  readonly #replyPrefix: string;
 
-  /** Resets old knowledge on a new connection, because queues may have been deleted since. */
-  handleConnected(nowMs: number): void {
-    if (nowMs - this.#connectedMs > failureWindowMs) this.#predeclared.clear();
-    this.#connectedMs = nowMs;
+  constructor(link: string) {
+    this.#replyPrefix = replyQueuesOf(link).slice(0, -1);
   }
 
   /**
    * `/amq/queue/N` uses a queue as it was declared, but RabbitMQ drops messages to it if the queue does not exist. So
    * only queues known to exist are addressed this way.
    */
-  addressOf(destination: string): string {
-    let name = this.#names.get(destination);
-    if (name === undefined) {
-      name = nameOf(destination);
-      this.#names.set(destination, name);
-    }
-    return this.#predeclared.has(name) ? `/amq${destination}` : destination;
+  addressOf(destination: string, nowMs: number): string {
+    const address = this.#escape(destination);
+    const name = address.slice('/queue/'.length).replaceAll('%2F', '/');
+    return address.startsWith('/queue/') && this.#isPredeclared(name, nowMs) ? `/amq${address}` : address;
   }
 
-  destinationOf(address: string): string {
-    return address.startsWith('/amq/queue/') ? address.slice('/amq'.length) : address;
+  /** A `reply-to` as RabbitMQ must get it; null: it accepts no such value. */
+  remoteReplyTo(replyTo: string): string | null {
+    const address = this.#escape(replyTo);
+    const name = address.slice(replyQueuePrefix.length);
+    // AMQP clients expect the bare name.
+    if (address.startsWith(replyQueuePrefix) && !name.includes('/')) return name;
+    return validReplyTo.test(address) ? address : null;
   }
 
-  /** Learns from the text of an ERROR. Returns true if the queue that it names has a different address from now on. */
-  learnFromError(error: string): boolean {
+  /**
+   * RabbitMQ's `reply-to` as a destination of this broker. `listed`: the destinations that the link's configuration
+   * names. AMQP clients name a reply queue that often lives no longer than their connection, so the configuration can't
+   * list it. It gets a name here that leads replies to the link, whichever node is the master by then.
+   */
+  localReplyTo(replyTo: string, listed: readonly string[]): string {
+    if (listed.includes(replyTo)) return replyTo;
+    if (!replyTo.startsWith(replyQueuePrefix))
+      return queueOrTopic.test(replyTo) ? replyTo.replaceAll('%2F', '/') : replyTo;
+    const name = replyTo.slice(replyQueuePrefix.length);
+    if (listed.includes(`/queue/${name}`)) return `/queue/${name}`;
+    // These characters would make the name a list, a pattern or one with options.
+    const escaped = name.replaceAll(/[%,*>#? ]/g, (found) => `%${found.codePointAt(0)!.toString(16).toUpperCase()}`);
+    return `${this.#replyPrefix}${escaped}`;
+  }
+
+  /** Learns from the text of an ERROR, and returns what it is about. */
+  learnFromError(error: string, nowMs: number): 'address' | 'destination' | 'unknown' {
     const [, existing] = conflictPattern.exec(error) ?? [];
-    if (existing !== undefined && !this.#predeclared.has(existing)) {
-      this.#predeclared.add(existing);
-      return true;
+    if (existing !== undefined && !this.#isPredeclared(existing, nowMs)) {
+      this.#predeclared.set(existing, nowMs);
+      return 'address';
     }
     const [, gone] = missingPattern.exec(error) ?? [];
-    return gone !== undefined && this.#predeclared.delete(gone);
+    if (gone !== undefined) this.#predeclared.delete(gone);
+    return namedPattern.test(error) ? 'destination' : 'unknown';
   }
 
-  /** The destination of the queue that an ERROR names; null: none that the link has used. */
-  findNamed(error: string): string | null {
-    const [, name] = namedPattern.exec(error) ?? [];
-    for (const [destination, used] of this.#names) if (used === name) return destination;
-    return null;
+  #isPredeclared(name: string, nowMs: number): boolean {
+    return nowMs - (this.#predeclared.get(name) ?? -Infinity) < predeclaredMs;
   }
-}
 
-/** Empty if the destination is not a queue. RabbitMQ decodes `%2F` in destinations to a slash. */
-function nameOf(destination: string): string {
-  if (!destination.startsWith('/queue/')) return '';
-  const name = destination.slice('/queue/'.length);
-  try {
-    return decodeURIComponent(name);
-  } catch {
-    return name;
+  /** A slash ends a name at RabbitMQ, and `%2F` stands for one within it. */
+  #escape(destination: string): string {
+    if (destination.startsWith(this.#replyPrefix)) {
+      const name = destination.slice(this.#replyPrefix.length);
+      return replyQueuePrefix + name.replaceAll(/%[23][\dA-F]/g, decodeURIComponent);
+    }
+    const [, prefix, name] = queueOrTopic.exec(destination) ?? [];
+    return name === undefined ? destination : `${prefix}${name.replaceAll('/', '%2F')}`;
   }
 }

@@ -9,7 +9,7 @@ import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { diskAlarms } from '../alarms/disk-alarms.ts';
 import { createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
 import type { ClientLimitCounters } from '../alarms/limit-alarms.ts';
-import { backlogAlarms, linkAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
+import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
@@ -130,6 +130,7 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
       () => linkAlarms(links.own),
       () => backlogAlarms(backlogs.own),
       () => refusalAlarms(links.refusals),
+      () => obstacleAlarms(links.obstacles),
       () => queues.check(),
       () => clocks.check(),
       () => users?.check() ?? [],

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { backlogAlarms, linkAlarms, refusalAlarms } from '../../src/alarms/link-alarms.ts';
+import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../../src/alarms/link-alarms.ts';
 import type { LinkView } from '../../src/links/link-service.ts';
 
 function downLink(name: string, configured: LinkView['configured']): LinkView {
@@ -61,5 +61,28 @@ t.test('messages that the other broker refuses raise an alarm about their destin
       reason: /^broker paris refuses messages of \/queue\/q, which link hub sends/,
     },
   ]);
+  t.end();
+});
+
+t.test('the obstacles of a destination raise one alarm for each direction, at once if they will not pass', (t) => {
+  const about = { link: 'old', destination: '/queue/q' };
+  const alarms = obstacleAlarms([
+    { ...about, kind: 'full', cause: '/queue/q: the queue is full: 5 messages are allowed (maxMessages)' },
+    { ...about, kind: 'too-large', cause: '/queue/q: the message has 9 bytes, 8 are allowed' },
+    { ...about, kind: 'refused', cause: 'access_refused' },
+  ]);
+  t.match(alarms, [
+    {
+      code: 'link-cannot-fetch',
+      about: '/queue/q',
+      reason: /no room for them \(the queue is full: .*; .* too large for this one \(the message has 9 bytes/,
+      remedy: /consumers here .*`limits.bodyBytes`/,
+    },
+    { code: 'link-refused', about: '/queue/q', reason: /\(access_refused\): they stay here$/ },
+  ]);
+  t.same(
+    alarms.map(({ afterMs }) => afterMs),
+    [0, 10_000],
+  );
   t.end();
 });

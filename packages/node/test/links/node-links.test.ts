@@ -106,6 +106,7 @@ class Bench {
   constructor(settings: readonly LinkSettings[]) {
     const line = (message: string, _fields?: LogFields): void => void this.lines.push(message);
     this.links = new NodeLinks(settings, {
+      bridges: { admits: () => true, obstacles: [] },
       broker: 'paris',
       clock: frozenClock,
       logger: { debug: line, info: line, warn: line, error: line },

@@ -4,11 +4,13 @@ import { groupHeaders, sendHeaders } from '../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { toSchedule } from './schedule.ts';
 import type { MessageAttributes } from '@lockstep/core';
-import type { Frame } from '../codec/index.ts';
+import type { HeaderSource } from '../headers/header-rule.ts';
 import type { FrameError } from './frame-error.ts';
 
 /** Parses the attributes that a SEND requests; null if it requests none. */
-export function readSendAttributes(frame: Frame): MessageAttributes | null | FrameError {
+export function readSendAttributes(
+  frame: HeaderSource & { readonly body: Uint8Array },
+): MessageAttributes | null | FrameError {
   const headers = readHeaders(frame, sendHeaders);
   if ('message' in headers) return headers;
   const schedule = toSchedule(headers);

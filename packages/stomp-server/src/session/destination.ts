@@ -13,11 +13,12 @@ const FORMS =
 const WILDCARDS =
   '* matches one level. > (or #, as in RabbitMQ) matches any number of levels, also none, at the end or anywhere in the name of a topic.';
 
-/** The accepted prefixes with their canonical form. `/amq/queue/` and `/exchange/` come from RabbitMQ. */
+/** The accepted prefixes with their canonical form. `/amq/queue/`, `/reply-queue/` and `/exchange/` come from RabbitMQ. */
 const PREFIXES: readonly (readonly [written: string, canonical: string])[] = [
   ['/queue/', '/queue/'],
   ['/topic/', '/topic/'],
   ['/amq/queue/', '/queue/'],
+  ['/reply-queue/', '/queue/'],
   ['/exchange/amq.topic/', '/topic/'],
   // Temporary destinations named by the client are resolved to other names later.
   ['/temp-queue/', '/temp-queue/'],

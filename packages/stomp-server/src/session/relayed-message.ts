@@ -1,73 +1,149 @@
-import { defaultPriority, withTimestamp } from '@lockstep/core';
+import { defaultPriority, noAttributes, withTimestamp } from '@lockstep/core';
 import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
-import { NOT_RELAYED, readSendHeaders } from './special-headers.ts';
-import type { Message, MessageAttributes } from '@lockstep/core';
+import { readSendAttributes } from './attributes.ts';
+import { NOT_RELAYED } from './special-headers.ts';
+import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
 import type { Frame, StompVersion } from '../codec/index.ts';
 
 /** A message that a client relays from one broker to another, in the form in which the log stores it. */
-export type RelayedMessage = Pick<Message, 'timestampMs' | 'envelope' | 'headerBlock' | 'body' | 'attributes'>;
+export type RelayedMessage = Pick<
+  ForwardedMessage,
+  'timestampMs' | 'envelope' | 'headerBlock' | 'body' | 'attributes' | 'deadLetter'
+>;
 
 const replyTo = new HeaderSearch('reply-to');
+const transformation = new HeaderSearch('transformation');
+const expiration = new HeaderSearch('expiration');
 /**
- * Preserves a `reply-to` with a temporary destination of this broker: other brokers don't know it, and RabbitMQ refuses
- * such a message. It is restored if the message returns.
+ * Preserves a `reply-to` that the other broker does not know or would refuse, such as a temporary destination of this
+ * one. It is restored if the message returns.
  */
 const savedReplyToHeader = 'lockstep-reply-to';
+/** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
+const savedExpiryHeader = 'lockstep-expires';
 const temporary = /^\/remote-temp-(?:queue|topic)\/[A-Za-z0-9._-]+$/;
 
 /**
- * RabbitMQ applies these headers of a SEND to its own users and queues and refuses values that don't match. They are
- * relayed under other names.
+ * RabbitMQ applies these headers of a SEND to its own users and queues: it refuses values that don't match, and
+ * declares a new queue with them. They are relayed under other names.
  */
-const rabbitHeaders = ['user-id', 'durable', 'auto-delete', 'exclusive'].map((name) => {
-  return { name, kept: `lockstep-${name}`, search: new HeaderSearch(name) };
-});
+const rabbitHeaders = (
+  'user-id durable auto-delete exclusive x-expires x-message-ttl x-max-priority x-queue-type x-max-length ' +
+  'x-max-length-bytes x-max-age x-dead-letter-exchange x-dead-letter-routing-key x-stream-max-segment-size-bytes ' +
+  'x-stream-filter-size-bytes'
+)
+  .split(' ')
+  .map((name) => ({ name, kept: `lockstep-${name}`, search: new HeaderSearch(name) }));
+
+/** These set a lifetime in a SEND here. In the MESSAGE of ActiveMQ or RabbitMQ they are the application's own. */
+const lifetimeHeaders = new Set(['ttl', 'expiration', 'x-message-ttl', 'expires']);
 
 const NUL = 0;
 /** Distinguishes seconds from milliseconds: seconds since the epoch stay below it until the year 5138. */
 const unixSecondsMax = 100_000_000_000;
+/** RabbitMQ refuses an `expiration` of more than ten years. */
+const rabbitLifetimeMsMax = 315_360_000_000;
 
-/** Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. */
-export function readRelayedMessage(frame: Frame, nowMs: number, isRabbit: boolean): RelayedMessage {
+/**
+ * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
+ * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ.
+ */
+export function readRelayedMessage(
+  frame: Frame,
+  nowMs: number,
+  rabbitReplyTo: ((replyTo: string) => string) | null,
+): RelayedMessage {
+  const isRabbit = rabbitReplyTo !== null;
+  const timestamp = numberIn(frame, 'timestamp');
+  // AMQP uses seconds, other brokers milliseconds, but clients may have sent milliseconds to RabbitMQ too.
+  const isInSeconds = isRabbit && timestamp < unixSecondsMax;
   return {
-    timestampMs: timestampOf(frame, isRabbit) ?? nowMs,
+    timestampMs: (isInSeconds ? timestamp * 1000 : timestamp) || nowMs,
     envelope: envelopeOf(frame),
-    headerBlock: restoreRabbitHeaders(frame, restoreReplyTo(frame, stripHeaders(frame, NOT_RELAYED))),
+    headerBlock: restoreHeaders(frame, rabbitReplyTo),
     body: frame.body,
-    attributes: readRelayedAttributes(frame, nowMs),
+    attributes: readRelayedAttributes(frame, isRabbit, nowMs),
+    deadLetter: deadLetterOf(frame),
   };
 }
 
-/**
- * AMQP uses seconds, other brokers milliseconds, but clients may have sent milliseconds to RabbitMQ too. Null if the
- * message has no timestamp.
- */
-function timestampOf(frame: Frame, isRabbit: boolean): number | null {
-  const said = frame.header('timestamp') ?? '';
-  if (!/^\d{1,15}$/.test(said) || Number(said) === 0) return null;
-  return isRabbit && Number(said) < unixSecondsMax ? Number(said) * 1000 : Number(said);
+/** 0: the header is absent or no whole number. */
+function numberIn(frame: Frame, name: string): number {
+  const text = frame.header(name) ?? '';
+  return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }
 
-function restoreRabbitHeaders(frame: Frame, block: Uint8Array): Uint8Array {
+function restoreHeaders(frame: Frame, rabbitReplyTo: ((replyTo: string) => string) | null): Uint8Array {
   const version = versionOf(envelopeOf(frame));
-  const lines = rabbitHeaders.flatMap(({ name, kept }) => {
-    const value = frame.header(kept);
-    return value === undefined ? [] : [Buffer.from(`${name}:${escapeText(value, version, false)}\n`)];
-  });
+  let block = stripHeaders(frame, NOT_RELAYED);
+  // ActiveMQ repeats what the subscription has requested in the messages that it has not converted.
+  if (frame.header('transformation') === 'jms-json') block = removeAll(transformation, block, version);
+  const lines: Buffer[] = [];
+  const add = (name: string, value: string | undefined): void => {
+    if (value !== undefined) lines.push(Buffer.from(`${name}:${escapeText(value, version, false)}\n`));
+  };
+  const written = frame.header('reply-to');
+  const translated = written === undefined ? frame.header(savedReplyToHeader) : (rabbitReplyTo?.(written) ?? written);
+  if (translated !== written) {
+    block = removeAll(replyTo, block, version);
+    add('reply-to', translated);
+  }
+  if (rabbitReplyTo !== null) for (const { name, kept } of rabbitHeaders) add(name, frame.header(kept));
   return lines.length === 0 ? block : Buffer.concat([block, ...lines]);
 }
 
-/** Ignores headers that can't be parsed. Drops the schedule, because the message has already been delayed. */
-function readRelayedAttributes(frame: Frame, nowMs: number): MessageAttributes | null {
-  const attributes = readSendHeaders(frame);
-  if (attributes === null || 'message' in attributes) return null;
-  return withTimestamp(attributes.schedule === null ? attributes : { ...attributes, schedule: null }, nowMs, Infinity);
+function removeAll(search: HeaderSearch, block: Uint8Array, version: StompVersion): Uint8Array {
+  const rest = search.removeFrom(block, version);
+  return rest === block ? block : removeAll(search, rest, version);
 }
 
-function restoreReplyTo(frame: Frame, block: Uint8Array): Uint8Array {
-  const kept = frame.header(savedReplyToHeader) ?? '';
-  return temporary.test(kept) ? Buffer.concat([block, Buffer.from(`reply-to:${kept}\n`)]) : block;
+/** Ignores headers that can't be parsed. Drops the schedule, because the message has already been delayed. */
+function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): MessageAttributes | null {
+  const hasOwnExpiry = isRabbit || frame.header('expires') !== undefined;
+  const isIgnored = (name: string): boolean =>
+    name.startsWith('AMQ_SCHEDULED_') || (hasOwnExpiry && lifetimeHeaders.has(name));
+  const read = readSendAttributes({
+    command: frame.command,
+    body: frame.body,
+    header: (name) => (isIgnored(name) ? undefined : frame.header(name)),
+  });
+  const attributes = read === null || 'message' in read ? null : read;
+  const expiresAtMs = isRabbit ? rabbitExpiryOf(frame, nowMs) : numberIn(frame, 'expires');
+  if (expiresAtMs !== 0) return { ...(attributes ?? noAttributes), expiresAtMs };
+  return withTimestamp(attributes, nowMs, Infinity);
+}
+
+/**
+ * RabbitMQ delivers the whole lifetime of a message, however long it has waited, so the time of expiry follows from
+ * when it was sent. RabbitMQ delivers no expired message: a time that would make it one is not that of sending.
+ * Returns 0 if the message does not expire.
+ */
+function rabbitExpiryOf(frame: Frame, nowMs: number): number {
+  const lifetimeMs = numberIn(frame, 'expiration');
+  if (lifetimeMs === 0) return 0;
+  const timestamp = numberIn(frame, 'timestamp');
+  const candidates = [
+    numberIn(frame, savedExpiryHeader),
+    numberIn(frame, 'timestamp_in_ms') + lifetimeMs,
+    (timestamp < unixSecondsMax ? timestamp * 1000 + 999 : timestamp) + lifetimeMs,
+  ];
+  return Math.min(candidates.find((ms) => ms > nowMs) ?? Infinity, nowMs + lifetimeMs);
+}
+
+/**
+ * ActiveMQ gives `original-destination` also to the copies of a virtual topic's message, so a dead letter needs another
+ * sign as well.
+ */
+function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> | null {
+  const originalDestination = frame.header('original-destination');
+  if (originalDestination === undefined || !/^\/(?:queue|topic)\/./.test(originalDestination)) return null;
+  const reason = frame.header('dead-letter-reason');
+  if (reason !== undefined) return { reason, originalDestination };
+  const cause = frame.header('dlqDeliveryFailureCause');
+  const isDead = cause ?? frame.header('originalExpiration') ?? /\bDLQ\b/.exec(frame.header('destination') ?? '');
+  if (isDead === null) return null;
+  return { reason: cause?.includes('Message Expired') === true ? 'expired' : 'rejected', originalDestination };
 }
 
 export interface RelayOptions {
@@ -82,10 +158,9 @@ export interface RelayOptions {
   /** Wall clock. */
   readonly nowMs: number;
   /**
-   * RabbitMQ expects the remaining lifetime (`expiration`), other brokers the time of expiry (`expires`). RabbitMQ also
-   * reserves some headers.
+   * Translates `reply-to` for RabbitMQ, to null if it accepts no such value. null: the other broker is no RabbitMQ.
    */
-  readonly isRabbit: boolean;
+  readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
 }
 
 /** A connection to another broker. `stored`: header lines as stored with a message, which follow the other headers. */
@@ -100,7 +175,7 @@ export interface RelayConnection {
 
 /** Relays the message with all headers of its original sender. The body must not change until it has been sent. */
 export function sendRelayedMessage(connection: RelayConnection, message: RelayedMessage, options: RelayOptions): void {
-  const { envelope, attributes, body } = message;
+  const { envelope, attributes, body, deadLetter = null } = message;
   const version = versionOf(envelope);
   const headers: [string, string][] = [['destination', options.destination]];
   if (options.receipt !== null) headers.push(['receipt', options.receipt]);
@@ -109,23 +184,40 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   if (options.persistent) headers.push(['persistent', 'true']);
   const priority = attributes?.priority ?? defaultPriority;
   if (priority !== defaultPriority) headers.push(['priority', String(priority)]);
-  const expiresAtMs = attributes?.expiresAtMs ?? 0;
-  if (expiresAtMs !== 0) headers.push(expiryHeader(expiresAtMs, options));
+  const { rabbitReplyTo } = options;
+  if (deadLetter === null) headers.push(...expiryHeaders(attributes?.expiresAtMs ?? 0, options));
+  else
+    headers.push(['original-destination', deadLetter.originalDestination], ['dead-letter-reason', deadLetter.reason]);
   headers.push(...(options.headers as [string, string][]));
-  const replyDestination = replyTo.valueIn(message.headerBlock, version) ?? '';
-  const isOwn = temporary.test(replyDestination);
-  if (isOwn) headers.push([savedReplyToHeader, replyDestination]);
-  let block = isOwn ? replyTo.removeFrom(message.headerBlock, version) : message.headerBlock;
-  for (const { kept, search } of options.isRabbit ? rabbitHeaders : []) {
-    const value = search.valueIn(block, version);
-    if (value !== null) headers.push([kept, value]);
-    while (search.valueIn(block, version) !== null) block = search.removeFrom(block, version);
+  let block = message.headerBlock;
+  const written = replyTo.valueIn(block, version);
+  if (written !== null) {
+    const translated = temporary.test(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
+    if (translated !== written) {
+      headers.push(translated === null ? [savedReplyToHeader, written] : ['reply-to', translated]);
+      block = removeAll(replyTo, block, version);
+    }
+  }
+  if (rabbitReplyTo !== null) {
+    // The sender's `expiration:0` means no limit here, and at once there.
+    block = removeAll(expiration, block, version);
+    for (const { kept, search } of rabbitHeaders) {
+      const value = search.valueIn(block, version);
+      if (value === null) continue;
+      headers.push([kept, value]);
+      block = removeAll(search, block, version);
+    }
   }
   connection.write('SEND', headers, body, { block, version });
 }
 
-/** An expired message still needs an expiry, so the remaining lifetime is at least 1 ms. */
-function expiryHeader(expiresAtMs: number, { nowMs, isRabbit }: RelayOptions): [string, string] {
-  if (!isRabbit) return ['expires', String(expiresAtMs)];
-  return ['expiration', String(Math.max(1, expiresAtMs - nowMs))];
+/** RabbitMQ expects the remaining lifetime. An expired message still needs one, so it is at least 1 ms. */
+function expiryHeaders(expiresAtMs: number, { nowMs, rabbitReplyTo }: RelayOptions): [string, string][] {
+  if (expiresAtMs === 0) return [];
+  if (rabbitReplyTo === null) return [['expires', String(expiresAtMs)]];
+  const lifetimeMs = Math.min(Math.max(1, Math.ceil(expiresAtMs - nowMs)), rabbitLifetimeMsMax);
+  return [
+    ['expiration', String(lifetimeMs)],
+    [savedExpiryHeader, String(expiresAtMs)],
+  ];
 }

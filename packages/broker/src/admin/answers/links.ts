@@ -28,5 +28,9 @@ export const linkView: z.ZodType<LinkView> = z
       )
       .exactOptional()
       .meta({ description: 'Queues that the link drains from the remote broker (`drain`)' }),
+    obstacles: z
+      .array(z.object({ destination: z.string(), reason: z.string(), remedy: z.string() }))
+      .exactOptional()
+      .meta({ description: 'Destinations whose messages a link to another product leaves where they are' }),
   })
   .meta({ id: 'Link' });

@@ -1,0 +1,146 @@
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-host.ts';
+import { messageSize } from './fetched-messages.ts';
+
+/** A full queue is checked for room again after a quarter of the time since it last had some, within these limits. */
+const checkMs = { min: 10, max: 500 };
+/** How long a missed topic message is reported. */
+const missedMs = 60_000;
+
+interface FullDestination {
+  readonly cause: string;
+  /** Size of the first message that waits. */
+  readonly bytes: number;
+  readonly sinceMs: number;
+  /** When it last had room. */
+  readonly roomMs: number;
+}
+
+/** What a subscription holds back, by destination. */
+interface TooLarge {
+  readonly cause: string;
+  readonly count: number;
+  readonly lastMs: number;
+}
+
+/**
+ * The messages that one subscription has received and not acknowledged. Those that this broker can't store stay
+ * unacknowledged, so the remote broker keeps them. They are never rejected, because the remote broker may then drop
+ * them, at once or after some deliveries.
+ */
+export class HeldMessages<M extends BridgedMessage> {
+  readonly #store: LocalStore;
+  #waiting: RemoteDelivery<M>[] = [];
+  /** Messages that the link has refused. They come before `#waiting`. */
+  #refused: RemoteDelivery<M>[] = [];
+  #notBeforeMs = 0;
+  readonly #tooLarge = new Map<string, TooLarge>();
+  /** Destinations without room for their waiting messages. */
+  readonly full: Map<string, FullDestination> = new Map();
+  /** Transfers without a reply. */
+  inFlight = 0;
+  /** Memory of the waiting messages and the transfers. */
+  bytes = 0;
+  /** Queue messages that are too large. Each takes a place in the subscription's prefetch for good. */
+  tooLargeCount = 0;
+  /** Why one of these is too large, if the remote broker counts its deliveries; else null. */
+  countedCause: string | null = null;
+  /** Messages that were stored since one last had to wait for room. */
+  storedInRow = 0;
+
+  constructor(store: LocalStore) {
+    this.#store = store;
+  }
+
+  /** When `transfer` is due even if nothing happens; Infinity: never. */
+  nextMs(nowMs: number): number {
+    let delayMs = this.#refused.length > 0 ? checkMs.max : Infinity;
+    for (const { roomMs } of this.full.values()) delayMs = Math.min(delayMs, (nowMs - roomMs) / 4, checkMs.max);
+    return nowMs + Math.max(checkMs.min, delayMs);
+  }
+
+  obstacles(nowMs: number): readonly BridgeObstacle[] {
+    const found: BridgeObstacle[] = [];
+    for (const [destination, { cause }] of this.full) found.push({ destination, kind: 'full', cause });
+    for (const [destination, { cause, count, lastMs }] of this.#tooLarge) {
+      const all = count === 1 ? cause : `${cause}; ${count} messages are too large`;
+      if (!isTopicDemand(destination)) found.push({ destination, kind: 'too-large', cause: all });
+      else if (nowMs - lastMs < missedMs) found.push({ destination, kind: 'missed', cause: all });
+    }
+    return found;
+  }
+
+  /** Returns false if the message is too large and of a topic, which keeps nothing: the caller acknowledges it. */
+  add(delivery: RemoteDelivery<M>, nowMs: number): boolean {
+    const refusal = this.#store.refusalOf(delivery.message.destination, delivery.bytes);
+    if (refusal?.code === 'too-large') return this.#keepTooLarge(delivery, refusal.message, nowMs);
+    this.#waiting.push(delivery);
+    this.bytes += messageSize(delivery);
+    return true;
+  }
+
+  /** Handles the link's reply to a transfer. Returns whether to acknowledge the message. */
+  handleReply(delivery: RemoteDelivery<M>, refusal: 'message' | 'destination' | null, nowMs: number): boolean {
+    this.inFlight--;
+    if (refusal === 'destination') {
+      // Another message has taken the room meanwhile.
+      this.#refused.push(delivery);
+      this.#notBeforeMs = nowMs + checkMs.max;
+      return false;
+    }
+    this.bytes -= messageSize(delivery);
+    if (refusal === null) this.storedInRow++;
+    return refusal === null || !this.#keepTooLarge(delivery, 'the message does not fit into the journal', nowMs);
+  }
+
+  /**
+   * Offers `send` the messages that this broker has room for, in the order of each destination. It returns false if the
+   * message must wait for another reason.
+   */
+  transfer(nowMs: number, send: (delivery: RemoteDelivery<M>) => boolean): void {
+    if (nowMs < this.#notBeforeMs) return;
+    const offered = [...this.#refused.splice(0), ...this.#waiting.splice(0)];
+    /** The store knows of these messages only at the end of the turn. */
+    const batches = new Map<string, { free: number; bytes: number; isEnded: boolean }>();
+    for (const delivery of offered) {
+      const { destination } = delivery.message;
+      let batch = batches.get(destination);
+      if (batch === undefined) {
+        batch = { free: this.#store.countFree(destination), bytes: 0, isEnded: !this.#hasRoom(delivery, nowMs) };
+        batches.set(destination, batch);
+      } else
+        batch.isEnded ||= batch.free <= 0 || this.#store.refusalOf(destination, batch.bytes + delivery.bytes) !== null;
+      batch.isEnded ||= !send(delivery);
+      if (batch.isEnded) this.#waiting.push(delivery);
+      else {
+        batch.free--;
+        batch.bytes += delivery.bytes;
+        this.inFlight++;
+      }
+    }
+    for (const destination of this.full.keys())
+      if (batches.get(destination)?.isEnded !== true) this.full.delete(destination);
+  }
+
+  #hasRoom({ message: { destination }, bytes }: RemoteDelivery<M>, nowMs: number): boolean {
+    const refusal = this.#store.refusalOf(destination, bytes);
+    const before = this.full.get(destination);
+    if (refusal === null) {
+      if (before !== undefined) this.full.set(destination, { ...before, roomMs: nowMs });
+      return true;
+    }
+    this.storedInRow = 0;
+    this.full.set(destination, { sinceMs: nowMs, roomMs: nowMs, ...before, cause: refusal.message, bytes });
+    return false;
+  }
+
+  /** Keeps only the fact, not the message. Returns false for a topic's message. */
+  #keepTooLarge({ message: { destination }, isCounted }: RemoteDelivery<M>, cause: string, nowMs: number): boolean {
+    const count = (this.#tooLarge.get(destination)?.count ?? 0) + 1;
+    this.#tooLarge.set(destination, { cause, count, lastMs: nowMs });
+    if (isTopicDemand(destination)) return false;
+    this.tooLargeCount++;
+    if (isCounted) this.countedCause = cause;
+    return true;
+  }
+}

@@ -1,0 +1,364 @@
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault } from './bridge-host.ts';
+import type { RecentIds } from './bridge-memory.ts';
+import { messageSize } from './fetched-messages.ts';
+import { SendFailures } from './send-failures.ts';
+import type { SentMessages } from './sent-messages.ts';
+
+const kibibyte = 1024;
+const mebibyte = 1024 * kibibyte;
+
+/** Connections that send at a time, apart from stalled ones. Further destinations take turns. */
+const connectionsMax = 16;
+/** An older connection is closed when it is idle. RabbitMQ then creates queues again that were deleted meanwhile. */
+const connectionAgeMsMax = 60_000;
+/** A destination is stalled after this time without a receipt, plus a millisecond for each kibibyte of a large message. */
+const stalledMs = 10_000;
+/** While more than this waits for a destination, the link hands over no more of its messages. */
+const waitingBytesMax = 16 * mebibyte;
+/** A message above this size goes alone, unless the remote broker has accepted one as large. */
+const untestedBytes = 64 * kibibyte;
+/** If such a message of more than this size fails, its size counts as the cause. */
+const largeBytes = mebibyte;
+/** Limits of a transaction, which the remote broker keeps in memory until it ends. */
+const transactionMax = { messages: 100, bytes: 256 * kibibyte };
+
+export interface OutgoingMessage<M> {
+  readonly message: M;
+  /** The same each time that the link hands over this message. */
+  readonly id: string;
+  readonly bytes: number;
+  /** Its number in the link's series; null: it is transient. */
+  readonly number: number | null;
+}
+
+export interface RemoteSendsOptions {
+  /**
+   * Sends messages in transactions, for ActiveMQ, which writes to its disk before each receipt. It silently drops a
+   * message that the user may not send if no receipt is requested, so the last message of a transaction requests one,
+   * and COMMIT waits for it.
+   */
+  readonly transacts: boolean;
+  /** The number of messages that the link binds at most. */
+  readonly window: number;
+  readonly confirmed: RecentIds;
+  /** Returns a number that no connection has had. */
+  readonly nextConnection: () => number;
+}
+
+interface Connection {
+  readonly id: number;
+  readonly openedMs: number;
+}
+
+function isOld({ openedMs }: Connection, nowMs: number): boolean {
+  return nowMs - openedMs >= connectionAgeMsMax;
+}
+
+class Destination<M> {
+  readonly name: string;
+  readonly failures = new SendFailures();
+  waiting: OutgoingMessage<M>[] = [];
+  waitingBytes = 0;
+  /** Messages that were sent on `connection`, by the receipt id that confirms them. */
+  readonly unconfirmed = new Map<string, readonly OutgoingMessage<M>[]>();
+  /** The link has taken the unconfirmed messages back. */
+  isAbandoned = false;
+  connection: Connection | null = null;
+  /** The transaction to commit when its last message has a receipt. */
+  transaction: string | null = null;
+  /** How many messages may be unconfirmed. It grows with each receipt, because a failure duplicates those messages. */
+  window = 1;
+  /** Messages per transaction. */
+  batchMax: number = transactionMax.messages;
+  /** The unconfirmed message must stay the only one. */
+  isAlone = false;
+  stalledAtMs = Infinity;
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  isClosed(nowMs: number): boolean {
+    return this.isAbandoned || this.waitingBytes > waitingBytesMax || this.failures.refuses(0, nowMs);
+  }
+
+  setWaiting(messages: OutgoingMessage<M>[]): void {
+    this.waiting = messages;
+    this.waitingBytes = messages.reduce((sum, message) => sum + messageSize(message), 0);
+  }
+}
+
+/**
+ * Sends the link's messages to the remote broker. A connection carries unconfirmed messages of only one destination at
+ * a time. So whatever ends or blocks a connection belongs to that destination, and the others do not notice it.
+ */
+export class RemoteSends<M extends BridgedMessage> {
+  readonly #options: RemoteSendsOptions;
+  readonly #replies: SentMessages<M>;
+  readonly #destinations = new Map<string, Destination<M>>();
+  /** Destinations with waiting or unconfirmed messages, in the order in which they get a connection. */
+  readonly #active = new Set<Destination<M>>();
+  readonly #byConnection = new Map<number, Destination<M>>();
+  #idle: Connection[] = [];
+  #acceptedBytesMax = 0;
+  #count = 0;
+  /** A destination waits for a connection. */
+  #isContended = false;
+  /** Destinations of which the link was told to hand over nothing. */
+  readonly #closed = new Set<string>();
+  #reviewMs = Infinity;
+
+  constructor(options: RemoteSendsOptions, replies: SentMessages<M>) {
+    this.#options = options;
+    this.#replies = replies;
+  }
+
+  /** When `flush` is due even if nothing happens; Infinity: never. */
+  nextMs(nowMs: number): number {
+    let nextMs = this.#reviewMs;
+    for (const { stalledAtMs } of this.#byConnection.values())
+      if (stalledAtMs > nowMs) nextMs = Math.min(nextMs, stalledAtMs);
+    return nextMs;
+  }
+
+  /** Whether the link should hand over such a message now. */
+  admits(destination: string, bytes: number, nowMs: number): boolean {
+    const known = this.#destinations.get(destination);
+    if (known === undefined) return true;
+    if (known.isClosed(nowMs)) {
+      this.#closed.add(destination);
+      return false;
+    }
+    // The link passes over no message of a topic, so one that it keeps would hold up the later ones.
+    return isTopicDemand(destination) || !known.failures.withholds(bytes, nowMs);
+  }
+
+  obstacles(nowMs: number): readonly BridgeObstacle[] {
+    return [...this.#destinations.values()].flatMap(({ name, failures, stalledAtMs, isAbandoned }) =>
+      isAbandoned || nowMs >= stalledAtMs
+        ? [{ destination: name, kind: 'unconfirmed' as const, cause: 'it sends no receipts' }]
+        : failures.obstacles(name, nowMs),
+    );
+  }
+
+  add(outgoing: OutgoingMessage<M>, nowMs: number): void {
+    const name = outgoing.message.destination;
+    let destination = this.#destinations.get(name);
+    if (destination === undefined) {
+      destination = new Destination(name);
+      this.#destinations.set(name, destination);
+    }
+    const { number, id, bytes } = outgoing;
+    if (number !== null && this.#options.confirmed.delete(id)) this.#replies.accept(number, id);
+    else if (number !== null && (destination.isAbandoned || destination.failures.refuses(bytes, nowMs)))
+      this.#replies.refuse(number);
+    else {
+      destination.waiting.push(outgoing);
+      destination.waitingBytes += messageSize(outgoing);
+      this.#active.add(destination);
+    }
+  }
+
+  /** The link has taken back all messages of its series. */
+  abandonAll(): void {
+    for (const destination of this.#active) {
+      destination.setWaiting(destination.waiting.filter(({ number }) => number === null));
+      destination.isAbandoned = destination.unconfirmed.size > 0;
+    }
+  }
+
+  handleReceipt(connection: number, receipt: string, nowMs: number, out: BridgeAction<M>[]): void {
+    const destination = this.#byConnection.get(connection);
+    if (destination === undefined) return;
+    const { transaction, unconfirmed } = destination;
+    if (transaction !== null && receipt === `${transaction} sent`) {
+      destination.transaction = null;
+      out.push({ type: 'commit', connection, transaction });
+    }
+    for (const outgoing of unconfirmed.get(receipt) ?? []) {
+      const { number, id, bytes } = outgoing;
+      if (number !== null && destination.isAbandoned) this.#options.confirmed.add(id);
+      else if (number !== null) this.#replies.accept(number, id);
+      this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, bytes);
+      destination.failures.handleAccepted(outgoing);
+      if (!destination.isAlone) destination.window = Math.min(destination.window + 1, this.#options.window);
+    }
+    unconfirmed.delete(receipt);
+    destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stalledMs);
+    if (unconfirmed.size > 0) return;
+    const idle = this.#release(destination);
+    if (isOld(idle, nowMs)) out.push({ type: 'close', connection });
+    else this.#idle.push(idle);
+  }
+
+  handleClosed(connection: number, reason: string, fault: ConnectionFault, nowMs: number): void {
+    this.#idle = this.#idle.filter(({ id }) => id !== connection);
+    const destination = this.#byConnection.get(connection);
+    if (destination === undefined) return;
+    const { failures, isAbandoned } = destination;
+    const sent = [...destination.unconfirmed.values()].flat().filter(({ number }) => !isAbandoned || number === null);
+    this.#release(destination);
+    destination.setWaiting([...sent, ...destination.waiting]);
+    const [first] = sent;
+    if (fault === 'address' || first === undefined) return;
+    destination.window = 1;
+    if (fault === 'destination') failures.pause(reason, nowMs);
+    else if (sent.length > 1) failures.beCautious(nowMs);
+    else {
+      const { waiting } = destination;
+      const isLarge = first.bytes > Math.max(largeBytes, this.#acceptedBytesMax);
+      const response = failures.handleFailed(first, isLarge, waiting.length - 1, reason, nowMs);
+      if (response.type === 'probe') waiting.unshift(...waiting.splice(response.index, 1));
+      if (response.type === 'withhold') {
+        destination.setWaiting(waiting.slice(1));
+        if (first.number !== null) this.#replies.refuse(first.number);
+      }
+    }
+    this.#returnWaiting(destination, ({ bytes }) => failures.refuses(bytes, nowMs));
+    this.#reviewMs = Math.min(this.#reviewMs, failures.nextMs(nowMs));
+  }
+
+  /** Sends what may be sent, and replies to the link. */
+  flush(nowMs: number, out: BridgeAction<M>[]): void {
+    if (nowMs >= this.#reviewMs) this.#review(nowMs, out);
+    this.#replies.flush(out);
+    const wasContended = this.#isContended;
+    this.#isContended = false;
+    for (const destination of this.#active) {
+      const { connection, waiting, failures } = destination;
+      if (connection === null && waiting.length === 0) this.#active.delete(destination);
+      else if (nowMs >= destination.stalledAtMs && destination.transaction !== null) this.#rollBack(destination, out);
+      else if (nowMs >= destination.stalledAtMs) this.#abandon(destination);
+      else if (!failures.refuses(0, nowMs) && (connection === null || !wasContended))
+        this.#send(destination, nowMs, out);
+    }
+    this.#replies.flush(out);
+    for (const name of this.#closed) {
+      if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
+      this.#closed.delete(name);
+      // Any grant makes the link look at the destination again. Its credit has no limit anyway.
+      out.push({ type: 'toLink', message: { type: 'grant', limits: isTopicDemand(name) ? [] : [[name, 0]] } });
+    }
+  }
+
+  /** Ends pauses, closes old connections, and forgets idle destinations. */
+  #review(nowMs: number, out: BridgeAction<M>[]): void {
+    for (const idle of this.#idle) if (isOld(idle, nowMs)) out.push({ type: 'close', connection: idle.id });
+    this.#idle = this.#idle.filter((idle) => !isOld(idle, nowMs));
+    this.#reviewMs = this.#idle.length + this.#destinations.size > 0 ? nowMs + connectionAgeMsMax : Infinity;
+    for (const [name, destination] of this.#destinations) {
+      if (!this.#active.has(destination) && destination.failures.isOver(nowMs)) this.#destinations.delete(name);
+      else this.#reviewMs = Math.min(this.#reviewMs, destination.failures.nextMs(nowMs));
+    }
+  }
+
+  /**
+   * A transaction counts against ActiveMQ's memory limit for the queue, so it may wait for the memory that it holds
+   * itself. Without its COMMIT, ending the connection duplicates nothing.
+   */
+  #rollBack(destination: Destination<M>, out: BridgeAction<M>[]): void {
+    const { length } = destination.unconfirmed.get(destination.transaction!)!;
+    destination.batchMax = Math.ceil(length / 4);
+    destination.transaction = null;
+    out.push({ type: 'destroy', connection: destination.connection!.id });
+  }
+
+  /**
+   * The link settles its messages in order, so a stalled destination would stop all others. Its messages then return to
+   * their queue. The connection stays open, so that those that it confirms later are not sent again.
+   */
+  #abandon(destination: Destination<M>): void {
+    if (destination.isAbandoned || !this.#replies.isHeldUp(this.#options.window)) return;
+    destination.isAbandoned = true;
+    for (const { number } of [...destination.unconfirmed.values()].flat())
+      if (number !== null) this.#replies.refuse(number);
+    this.#returnWaiting(destination, () => true);
+  }
+
+  /** Transient messages can't return, and continue to wait. */
+  #returnWaiting(destination: Destination<M>, isReturned: (outgoing: OutgoingMessage<M>) => boolean): void {
+    const staying: OutgoingMessage<M>[] = [];
+    for (const outgoing of destination.waiting) {
+      if (outgoing.number !== null && isReturned(outgoing)) this.#replies.refuse(outgoing.number);
+      else staying.push(outgoing);
+    }
+    destination.setWaiting(staying);
+  }
+
+  /** Separates the destination from its connection, and returns that. */
+  #release(destination: Destination<M>): Connection {
+    const connection = destination.connection!;
+    this.#byConnection.delete(connection.id);
+    destination.unconfirmed.clear();
+    destination.connection = destination.transaction = null;
+    destination.isAbandoned = destination.isAlone = false;
+    destination.stalledAtMs = Infinity;
+    this.#active.delete(destination);
+    this.#active.add(destination);
+    return connection;
+  }
+
+  #acquire(destination: Destination<M>, nowMs: number): Connection | null {
+    let connection = this.#idle.pop();
+    if (connection === undefined) {
+      const sending = [...this.#byConnection.values()].filter(({ stalledAtMs }) => stalledAtMs > nowMs);
+      this.#isContended = sending.length >= connectionsMax;
+      if (this.#isContended) return null;
+      connection = { id: this.#options.nextConnection(), openedMs: nowMs };
+      this.#reviewMs = Math.min(this.#reviewMs, nowMs + connectionAgeMsMax);
+    }
+    this.#byConnection.set(connection.id, destination);
+    destination.connection = connection;
+    destination.stalledAtMs = nowMs + stalledMs;
+    return connection;
+  }
+
+  #send(destination: Destination<M>, nowMs: number, out: BridgeAction<M>[]): void {
+    const count = this.#countSendable(destination, nowMs);
+    if (count === 0 || (destination.connection === null && this.#isContended)) return;
+    const connection = (destination.connection ?? this.#acquire(destination, nowMs))?.id;
+    if (connection === undefined) return;
+    const batch = destination.waiting.splice(0, count);
+    destination.isAlone = this.#goesAlone(destination, batch[0]!, nowMs);
+    const transaction = this.#options.transacts && count > 1 ? `transaction-${++this.#count}` : null;
+    if (transaction !== null) {
+      destination.transaction = transaction;
+      destination.unconfirmed.set(transaction, batch);
+      out.push({ type: 'begin', connection, transaction });
+    }
+    for (const outgoing of batch) {
+      const { message, number, bytes } = outgoing;
+      destination.waitingBytes -= messageSize(outgoing);
+      if (bytes > untestedBytes)
+        destination.stalledAtMs = Math.max(destination.stalledAtMs, nowMs + stalledMs + bytes / kibibyte);
+      let receipt = outgoing === batch.at(-1) ? `${transaction} sent` : null;
+      if (transaction === null) {
+        receipt = String(++this.#count);
+        destination.unconfirmed.set(receipt, [outgoing]);
+      }
+      out.push({ type: 'send', connection, message, isPersistent: number !== null, receipt, transaction });
+    }
+  }
+
+  /** How many of the waiting messages may be sent now. */
+  #countSendable(destination: Destination<M>, nowMs: number): number {
+    const { unconfirmed, waiting, window } = destination;
+    const { transacts } = this.#options;
+    if (unconfirmed.size > 0 && (transacts || destination.isAlone || destination.isAbandoned)) return 0;
+    const countMax = transacts ? Math.min(window, destination.batchMax) : window - unconfirmed.size;
+    let count = 0;
+    let bytes = 0;
+    for (const outgoing of waiting) {
+      bytes += outgoing.bytes;
+      if (count >= countMax || (transacts && count > 0 && bytes > transactionMax.bytes)) break;
+      if (this.#goesAlone(destination, outgoing, nowMs)) return count + unconfirmed.size === 0 ? 1 : count;
+      count++;
+    }
+    return count;
+  }
+
+  #goesAlone({ failures }: Destination<M>, outgoing: OutgoingMessage<M>, nowMs: number): boolean {
+    return outgoing.bytes > Math.max(untestedBytes, this.#acceptedBytesMax) || failures.goesAlone(outgoing, nowMs);
+  }
+}

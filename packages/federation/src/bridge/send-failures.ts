@@ -1,0 +1,135 @@
+import type { BridgeObstacle } from './bridge-host.ts';
+
+/** The first pause after a failure. It doubles with each further one. */
+const pauseMs = 1000;
+const destinationPauseMsMax = 16_000;
+const messagePauseMsMax = 60_000;
+/** If nothing has failed this long after a pause, no message waits any more. */
+const staleMs = 5000;
+/** After a failure, messages go one at a time for this long, so that the next failure duplicates none. */
+const cautionMs = 60_000;
+/**
+ * A message must fail this often, over some seconds, before another one is tried in its place. A queue that is full
+ * but has consumers accepts it sooner, and so keeps its order.
+ */
+const failuresBeforeProbe = 3;
+
+export interface FailedMessage {
+  readonly id: string;
+  readonly bytes: number;
+}
+
+/** What to do after a message has failed by itself. */
+export type FailureResponse =
+  /** All messages return to their queue, and the destination is tried again later. */
+  | { readonly type: 'pause' }
+  /** This message returns to its queue, and the others pass. */
+  | { readonly type: 'withhold' }
+  /** Sends the message at that index of the waiting ones first, to learn whether the destination accepts any. */
+  | { readonly type: 'probe'; readonly index: number };
+
+/**
+ * Finds out why the remote broker does not accept a message of one destination. Its errors can't tell: RabbitMQ ends
+ * the connection without one, both for a full queue and for a frame that is too large.
+ */
+export class SendFailures {
+  /** Failures since the last accepted message. */
+  #count = 0;
+  #reason = '';
+  #pausedUntilMs = 0;
+  #cautiousUntilMs = 0;
+  /** The message in whose place another one is tried. `isProven`: that one was accepted. */
+  #suspect: { readonly id: string; isProven: boolean } | null = null;
+  /** Sizes of the messages that fail while others pass, by id. */
+  readonly #culprits = new Map<string, number>();
+  /** Messages of this size or more are too large for the remote broker. */
+  #tooLargeBytes = Infinity;
+  #withheld = { untilMs: 0, ms: 0, cause: '' };
+
+  /** When a pause ends; Infinity: none is in force. */
+  nextMs(nowMs: number): number {
+    return Math.min(...[this.#pausedUntilMs, this.#withheld.untilMs].filter((ms) => ms > nowMs));
+  }
+
+  /** Whether nothing here has any effect now. */
+  isOver(nowMs: number): boolean {
+    return nowMs >= Math.max(this.#cautiousUntilMs, this.#withheld.untilMs + staleMs);
+  }
+
+  /** Whether the message must be the only one without a receipt. */
+  goesAlone({ id }: FailedMessage, nowMs: number): boolean {
+    return nowMs < this.#cautiousUntilMs || this.#culprits.has(id);
+  }
+
+  /** Whether no message of that size is sent now. */
+  refuses(bytes: number, nowMs: number): boolean {
+    return nowMs < this.#pausedUntilMs || (nowMs < this.#withheld.untilMs && bytes >= this.#tooLargeBytes);
+  }
+
+  /**
+   * Whether the link should leave messages of that size in their queue. It knows no ids, so those of the same size as a
+   * culprit wait, too, and pass when the culprit is tried again.
+   */
+  withholds(bytes: number, nowMs: number): boolean {
+    if (this.refuses(bytes, nowMs)) return true;
+    return nowMs < this.#withheld.untilMs && [...this.#culprits.values()].includes(bytes);
+  }
+
+  obstacles(destination: string, nowMs: number): readonly BridgeObstacle[] {
+    if (this.#count > 0 && nowMs < this.#pausedUntilMs + staleMs)
+      return [{ destination, kind: 'refused', cause: this.#reason }];
+    const { untilMs, cause } = this.#withheld;
+    const isAnyWithheld = this.#culprits.size > 0 || this.#tooLargeBytes < Infinity;
+    return isAnyWithheld && nowMs < untilMs + staleMs ? [{ destination, kind: 'message-refused', cause }] : [];
+  }
+
+  handleAccepted({ id, bytes }: FailedMessage): void {
+    this.#count = 0;
+    this.#culprits.delete(id);
+    if (bytes >= this.#tooLargeBytes) this.#tooLargeBytes = Infinity;
+    if (this.#suspect?.id === id) this.#suspect = null;
+    else if (this.#suspect !== null) this.#suspect.isProven = true;
+  }
+
+  /** One of several messages has ended the connection. */
+  beCautious(nowMs: number): void {
+    this.#cautiousUntilMs = nowMs + cautionMs;
+  }
+
+  /** The destination has failed, whatever the message. */
+  pause(reason: string, nowMs: number): FailureResponse {
+    this.#suspect = null;
+    this.#reason = reason;
+    this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#count++, destinationPauseMsMax);
+    // A larger message may have failed for the same reason, and then it must not be overtaken.
+    this.#tooLargeBytes = Infinity;
+    this.beCautious(nowMs);
+    return { type: 'pause' };
+  }
+
+  /**
+   * The connection has ended while only this message had no receipt. `isLarge`: its size is the likely cause. `others`:
+   * the number of messages that wait behind it.
+   */
+  handleFailed(
+    { id, bytes }: FailedMessage,
+    isLarge: boolean,
+    others: number,
+    reason: string,
+    nowMs: number,
+  ): FailureResponse {
+    const suspect = this.#suspect;
+    if (isLarge) this.#tooLargeBytes = Math.min(this.#tooLargeBytes, bytes);
+    else if (this.#culprits.has(id) || (suspect?.id === id && suspect.isProven)) this.#culprits.set(id, bytes);
+    else if (suspect === null && others > 0 && this.#count + 1 >= failuresBeforeProbe) {
+      this.#suspect = { id, isProven: false };
+      // Another one each time, because the next message may have the same fault.
+      return { type: 'probe', index: 1 + ((this.#count + 1 - failuresBeforeProbe) % others) };
+    } else return this.pause(reason, nowMs);
+    this.#suspect = null;
+    const before = this.#withheld;
+    const ms = nowMs < before.untilMs ? before.ms : Math.min(Math.max(pauseMs, before.ms) * 2, messagePauseMsMax);
+    this.#withheld = { untilMs: nowMs + ms, ms, cause: `a message of ${bytes} bytes: ${reason}` };
+    return { type: 'withhold' };
+  }
+}

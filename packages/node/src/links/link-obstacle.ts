@@ -1,0 +1,60 @@
+import type { BridgeObstacle } from '@lockstep/federation';
+
+/** Why a link to another product leaves messages where they are. */
+export interface LinkObstacle extends BridgeObstacle {
+  readonly link: string;
+}
+
+/** Cause and remedy in words. `isOutgoing`: the messages wait here, not at the other broker. */
+export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean; reason: string; remedy: string } {
+  const { link, destination, kind } = obstacle;
+  // This broker's refusals begin with the destination.
+  const cause = obstacle.cause.replace(/^\/\S*: /, '').replace('; try again later', '');
+  const incoming = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
+    return { isOutgoing: false, reason: `link ${link} ${what} (${cause})`, remedy };
+  };
+  const outgoing = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
+    return { isOutgoing: true, reason: `the other broker of link ${link} ${what} (${cause}): they stay here`, remedy };
+  };
+  const raiseLimit = 'raise `limits.bodyBytes` on all nodes and restart them';
+  const takeOut = `stop the link with \`lockstep pause ${link}\`, take them out of the queue at the other broker, and run \`lockstep resume ${link}\``;
+  switch (kind) {
+    case 'full':
+      return incoming(
+        `leaves messages of ${destination} at the other broker, because this one has no room for them`,
+        'let consumers here catch up, or raise that limit. The link continues by itself',
+      );
+    case 'too-large':
+      return incoming(
+        `leaves messages of ${destination} at the other broker, because they are too large for this one`,
+        `${raiseLimit}; or ${takeOut}`,
+      );
+    case 'missed':
+      return incoming(`could not deliver messages of ${destination} here, because they are too large`, raiseLimit);
+    case 'stopped':
+      return incoming(
+        `has stopped fetching ${destination}: it has messages that are too large or unreadable, and the other broker may drop those if they are fetched again`,
+        `${raiseLimit}; or ${takeOut}`,
+      );
+    case 'not-subscribed':
+      return incoming(
+        `has no subscription to ${destination}, because the other broker refuses or ends it, so its messages stay there`,
+        "that broker's log has the reason: check the name, and the permissions and connection limit of the link's user. The link tries again by itself",
+      );
+    case 'refused':
+      return outgoing(
+        `refuses messages of ${destination}`,
+        "that broker's log has the reason: the queue there may be full (RabbitMQ's `overflow: reject-publish`), or the link's user may lack a permission. The link tries again by itself",
+      );
+    case 'message-refused':
+      return outgoing(
+        `refuses some messages of ${destination}, probably because of their size or headers`,
+        "raise the limit that its log names (RabbitMQ's `stomp.max_frame_size` and `max_message_size`, ActiveMQ's `wireFormat.maxFrameSize`), or consume or move these messages here. The other messages pass, and the link tries again by itself",
+      );
+    case 'unconfirmed':
+      return outgoing(
+        `does not confirm messages of ${destination}`,
+        "free memory or disk space there: look for RabbitMQ's alarms, or ActiveMQ's producer flow control. The link continues by itself",
+      );
+  }
+}

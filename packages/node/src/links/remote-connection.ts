@@ -1,0 +1,227 @@
+import { hasWildcard } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
+import type { ConnectionAction, ConnectionFault, RemoteEvent, RemoteSubscription } from '@lockstep/federation';
+import type { Clock, Timer } from '@lockstep/kernel';
+import { toClientError } from '@lockstep/client/connection';
+import type { ClientConnection } from '@lockstep/client/connection';
+import { readRelayedMessage, sendRelayedMessage } from '@lockstep/stomp-server';
+import { StompError } from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import type { RabbitQueues } from './rabbit-queues.ts';
+
+/** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */
+const disconnectTimeoutMs = 60_000;
+const disconnectReceipt = 'disconnect';
+/** Priority of the bridge's subscriptions, so that the remote broker's own consumers come first. */
+const subscriptionPriority = -5;
+/** Names the brokers that have forwarded the message. */
+const pathHeader = 'lockstep-path';
+
+type Action = ConnectionAction<ForwardedMessage>;
+
+export interface RemoteConnectionPorts {
+  readonly clock: Clock;
+  /** Opens another connection to the same address. Rejects with an error whose message is for operators. */
+  readonly dial: () => Promise<ClientConnection>;
+  /** null: the remote broker is no RabbitMQ. */
+  readonly rabbit: RabbitQueues | null;
+  /** The destinations that the link's configuration names. */
+  readonly listed: readonly string[];
+  /** Subscriptions at an ActiveMQ that get map and object messages as JSON. Others get those without their content. */
+  readonly converted: readonly string[];
+}
+
+/** One of a bridge's connections. It turns actions into frames, and frames into events. */
+export class RemoteConnection {
+  readonly #id: number;
+  readonly #ports: RemoteConnectionPorts;
+  readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
+  #client: ClientConnection | null = null;
+  /** Actions that wait until the connection is open. */
+  readonly #early: Action[] = [];
+  /** A destination keeps its address while the connection lasts. */
+  readonly #addresses = new Map<string, string>();
+  /** Subscriptions whose SUBSCRIBE has no reply yet. */
+  readonly #unconfirmed = new Set<string>();
+  #disconnectTimer: Timer | null = null;
+  #isOver = false;
+
+  constructor(id: number, ports: RemoteConnectionPorts, report: (event: RemoteEvent<ForwardedMessage>) => void) {
+    this.#id = id;
+    this.#ports = ports;
+    this.#report = report;
+    ports.dial().then(
+      (client) => this.#open(client),
+      (error: unknown) => this.#lose(error instanceof Error ? error.message : String(error), 'destination'),
+    );
+  }
+
+  perform(action: Action): void {
+    const client = this.#client;
+    if (this.#isOver) return;
+    if (client === null) return void this.#early.push(action);
+    switch (action.type) {
+      case 'send':
+        this.#send(client, action);
+        break;
+      case 'begin':
+        client.write('BEGIN', [['transaction', action.transaction]]);
+        break;
+      case 'commit':
+        client.write('COMMIT', [
+          ['transaction', action.transaction],
+          ['receipt', action.transaction],
+        ]);
+        break;
+      case 'subscribe':
+        this.#subscribe(client, action.subscription);
+        break;
+      case 'unsubscribe':
+        client.write('UNSUBSCRIBE', [['id', action.subscription]]);
+        break;
+      case 'acknowledge':
+        // STOMP 1.2 identifies the message by `id`, 1.1 by the two other headers.
+        client.write('ACK', [
+          ['id', action.delivery.ack],
+          ['message-id', action.delivery.id],
+          ['subscription', action.delivery.subscription],
+        ]);
+        break;
+      case 'read':
+        if (action.isReading) client.resume();
+        else client.pause();
+        break;
+      case 'destroy':
+        this.#lose('it does not read the connection', 'unknown');
+        break;
+      case 'close':
+        client.resume();
+        client.write('DISCONNECT', [['receipt', disconnectReceipt]]);
+        this.#disconnectTimer = this.#ports.clock.setTimer(disconnectTimeoutMs, () => this.#lose('closed', 'unknown'));
+        break;
+    }
+  }
+
+  /** Closes the connection after what was written. No event follows. */
+  end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#disconnectTimer?.cancel();
+    if (this.#client !== null) disconnect(this.#client, this.#ports.clock);
+  }
+
+  #open(client: ClientConnection): void {
+    if (this.#isOver) return client.destroy();
+    this.#client = client;
+    this.#report({ type: 'opened', session: client.connectedHeader('session') });
+    for (const action of this.#early.splice(0)) this.perform(action);
+    client.listen({
+      frame: (frame) => this.#handleFrame(frame),
+      closed: ({ message, cause }) => this.#lose(message, cause instanceof StompError ? 'unreadable' : 'unknown'),
+    });
+  }
+
+  #handleFrame(frame: Frame): void {
+    if (this.#isOver) return;
+    if (frame.command === 'MESSAGE') return this.#receive(frame);
+    const id = frame.header('receipt-id') ?? '';
+    const isSubscription = this.#unconfirmed.delete(id);
+    if (frame.command === 'RECEIPT') {
+      if (id === disconnectReceipt) this.#lose('closed', 'unknown');
+      else this.#report({ type: 'receipt', connection: this.#id, id });
+      return;
+    }
+    const { rabbit, clock } = this.#ports;
+    const reason = toClientError(frame).message;
+    if (isSubscription) this.#report({ type: 'refused', subscription: id, reason });
+    else this.#lose(reason, rabbit?.learnFromError(reason, clock.monotonicMs()) ?? 'unknown');
+  }
+
+  #receive(frame: Frame): void {
+    const { rabbit, listed, clock } = this.#ports;
+    const id = frame.header('message-id') ?? '';
+    const message = {
+      ...readRelayedMessage(frame, clock.wallMs(), rabbit && ((replyTo) => rabbit.localReplyTo(replyTo, listed))),
+      destination: frame.header('destination') ?? '',
+      path: frame.header(pathHeader)?.split(',') ?? [],
+      origin: '',
+      to: [],
+    };
+    const delivery = {
+      subscription: frame.header('subscription') ?? '',
+      ack: frame.header('ack') ?? id,
+      id,
+      // RabbitMQ's quorum queues set this header.
+      isCounted: frame.header('redelivered') === 'true' && Number(frame.header('x-delivery-count')) > 0,
+      message,
+      bytes: message.headerBlock.length + message.body.length,
+    };
+    this.#report({ type: 'message', delivery });
+  }
+
+  #send(client: ClientConnection, action: Extract<Action, { type: 'send' }>): void {
+    const { message, receipt, transaction } = action;
+    const { rabbit, clock } = this.#ports;
+    const headers: [string, string][] = [[pathHeader, message.path.join(',')]];
+    if (transaction !== null) headers.push(['transaction', transaction]);
+    sendRelayedMessage(client, message, {
+      destination: this.#addressOf(message.destination),
+      receipt,
+      persistent: action.isPersistent,
+      headers,
+      nowMs: clock.wallMs(),
+      rabbitReplyTo: rabbit && ((replyTo) => rabbit.remoteReplyTo(replyTo)),
+    });
+  }
+
+  /** Uses the headers of ActiveMQ and of RabbitMQ; each ignores the other's. */
+  #subscribe(client: ClientConnection, { id, destination, selector, prefetch }: RemoteSubscription): void {
+    const headers: [string, string][] = [
+      ['id', id],
+      ['destination', this.#addressOf(destination)],
+      ['ack', 'client-individual'],
+      ['activemq.prefetchSize', String(prefetch)],
+      ['prefetch-count', String(prefetch)],
+      ['activemq.priority', String(subscriptionPriority)],
+      ['x-priority', String(subscriptionPriority)],
+    ];
+    if (selector !== null) headers.push(['selector', selector]);
+    if (this.#ports.converted.includes(destination)) headers.push(['transformation', 'jms-json']);
+    // ActiveMQ reports a missing permission only if a receipt is requested. It then starts the deliveries in a second
+    // step, which wakes the queue of that name, but not those of a pattern.
+    if (!hasWildcard(destination)) {
+      headers.push(['receipt', id]);
+      this.#unconfirmed.add(id);
+    }
+    client.write('SUBSCRIBE', headers);
+  }
+
+  #addressOf(destination: string): string {
+    const { rabbit, clock } = this.#ports;
+    if (rabbit === null) return destination;
+    const address = this.#addresses.get(destination) ?? rabbit.addressOf(destination, clock.monotonicMs());
+    this.#addresses.set(destination, address);
+    return address;
+  }
+
+  #lose(reason: string, fault: ConnectionFault): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#disconnectTimer?.cancel();
+    this.#client?.destroy();
+    this.#report({ type: 'closed', connection: this.#id, reason, fault });
+  }
+}
+
+/** Time after which a connection is closed even if the remote broker has not closed it. */
+const closeTimeoutMs = 5000;
+
+/** Ends a connection whose frames are of no more interest. */
+export function disconnect(client: ClientConnection, clock: Clock): void {
+  const timer = clock.setTimer(closeTimeoutMs, () => client.destroy());
+  client.listen({ frame() {}, closed: () => timer.cancel() });
+  client.resume();
+  client.write('DISCONNECT', []);
+  client.end();
+}
