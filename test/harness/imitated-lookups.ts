@@ -49,12 +49,12 @@ async function lookUp(host: string): Promise<boolean> {
 const { lookup } = dns;
 dns.lookup = ((host: string, ...rest: unknown[]) => {
   if (!isImitated(host)) return Reflect.apply(lookup, dns, [host, ...rest]) as unknown;
-  const callback = rest.at(-1) as (...answer: unknown[]) => void;
+  const answer = rest.at(-1) as (...result: unknown[]) => void;
   const wantsAll = (rest[0] as dns.LookupOptions).all === true;
   return void lookUp(host).then((isFound) => {
-    if (!isFound) callback(Object.assign(new Error(`getaddrinfo EAI_AGAIN ${host}`), { code: 'EAI_AGAIN' }));
-    else if (wantsAll) callback(null, [{ address: '127.0.0.1', family: 4 }]);
-    else callback(null, '127.0.0.1', 4);
+    if (!isFound) answer(Object.assign(new Error(`getaddrinfo EAI_AGAIN ${host}`), { code: 'EAI_AGAIN' }));
+    else if (wantsAll) answer(null, [{ address: '127.0.0.1', family: 4 }]);
+    else answer(null, '127.0.0.1', 4);
   });
 }) as typeof lookup;
 syncBuiltinESMExports();

@@ -168,7 +168,7 @@ export class Attachments {
    * node with few consumers does not wait for one with many.
    */
   #advance(steps: Steps, isNew: boolean): boolean {
-    for (let own = isNew ? consumersPerTurn : 0; own > 0 || !this.turnBudget.isSpent; ) {
+    for (let own = isNew ? consumersPerTurn : 0; own > 0 || !this.turnBudget.isSpent;) {
       const step = steps.next();
       if (step.done === true) return true;
       own -= step.value;

@@ -25,12 +25,9 @@ const member = {
     description: 'Last log entry of the member; null: unknown to this node',
   }),
   lagEntries: z.int().nullable().meta({ description: 'Log entries that the member lacks' }),
-  alive: z
-    .boolean()
-    .nullable()
-    .meta({
-      description: 'Whether the member is reachable. In a confirmed list of members: it has answered since the request',
-    }),
+  alive: z.boolean().nullable().meta({
+    description: 'Whether the member is reachable. In a confirmed list of members: it has answered since the request',
+  }),
 };
 
 const part = z
