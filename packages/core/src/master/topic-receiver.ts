@@ -172,11 +172,15 @@ export class TopicReceiver {
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
     if (stored === 0 && publisher.isRefused(from)) return predecessorRefused();
-    // A transaction or an earlier master has stored it, or that master had no queue for it when it stored a later one.
-    // Other brokers get a stored message from the log, and must not get it twice.
-    if (stored !== 0 || number <= (state.openStream(epoch)?.published ?? 0)) {
+    // A transaction has stored it.
+    if (stored !== 0) {
       distribution.add(publication);
-      return stored === 0 ? 'done' : stored;
+      return stored;
+    }
+    // An earlier master has stored this message or a later one. From feature level 3 on, all nodes have it by then.
+    if (number <= (state.openStream(epoch)?.published ?? 0)) {
+      if (!distribution.isConfirmed) distribution.add(publication);
+      return 'done';
     }
     if (destination === jobCommandTopic) {
       const removal = this.#removalOf(publish);
