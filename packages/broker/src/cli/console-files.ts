@@ -10,13 +10,14 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.svg': 'image/svg+xml',
+  '.md': plainText,
 };
 
 /** The pages of the manual are HTML under the names of their sources. The examples that they link to are shown as text. */
-function typeOf(path: string): string {
+function typeOf(path: string): string | undefined {
   const ending = extname(path);
-  if (!path.startsWith('/docs/') || ending === '.svg') return contentTypes[ending] ?? plainText;
-  return ending === '.md' ? contentTypes['.html']! : plainText;
+  if (!path.startsWith('/docs/') || ending === '.svg') return contentTypes[ending];
+  return ending === '.md' ? contentTypes['.html'] : plainText;
 }
 
 /** Returns the files of the console and the manual by URL path; empty if the console is not built. */
@@ -24,10 +25,11 @@ export function consoleFiles(folder: string | null = consoleFolder()): ReadonlyM
   const files = new Map<string, ConsoleFile>();
   if (folder === null || !existsSync(folder)) return files;
   for (const name of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
-    if (!statSync(join(folder, name)).isFile()) continue;
     const path = `/${name.replaceAll('\\', '/')}`;
+    const type = typeOf(path);
+    if (type === undefined || !statSync(join(folder, name)).isFile()) continue;
     const content = readFileSync(join(folder, name));
-    const file = { type: typeOf(path), content, isFixed: path.startsWith('/assets/') };
+    const file = { type, content, isFixed: path.startsWith('/assets/') };
     files.set(path === '/index.html' ? '/' : path, file);
     if (path === '/docs/README.md') files.set('/docs/', file);
   }
