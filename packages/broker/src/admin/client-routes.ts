@@ -2,7 +2,7 @@ import { z } from 'zod';
 
 import type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
 import { connectionView, subscriptionView, topicView } from './answers/clients.ts';
-import { inSlices, listAnswer, listText } from './answers/lists.ts';
+import { inSlices, listAnswer, streamList } from './answers/lists.ts';
 import { done } from './answers/outcomes.ts';
 import { listQuery } from './list-query.ts';
 import { inputOf } from './openapi/check-input.ts';
@@ -44,7 +44,7 @@ export function addClientRoutes(server: TypedServer): void {
         : node.clients.list(kind, listRequest, isVisible));
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       if ('page' in found) return reply.send(found.page);
-      return reply.type('application/json').send(listText(inSlices(found.items, isVisible)));
+      return reply.type('application/json').send(streamList(inSlices(found.items, isVisible)));
     });
   }
 

@@ -1,5 +1,5 @@
 import { messagesPage, queueStatus, queueView } from './answers/queues.ts';
-import { listAnswer, listText } from './answers/lists.ts';
+import { listAnswer, streamList } from './answers/lists.ts';
 import { numberFrom, queueName } from './inputs.ts';
 import { listQuery } from './list-query.ts';
 import { inputOf } from './openapi/check-input.ts';
@@ -39,7 +39,7 @@ const messages = {
 export function addQueueRoutes(server: TypedServer): void {
   server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
     if (listRequest !== null) return reply.send(await visibleQueuesPage(node.queueAdmin, access, listRequest));
-    return reply.type('application/json').send(listText(visibleQueues(node.queueAdmin, access)));
+    return reply.type('application/json').send(streamList(visibleQueues(node.queueAdmin, access)));
   });
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {

@@ -56,13 +56,14 @@ export class PolledResource<T> {
   /** Polls until the returned function is called. */
   watch(): () => void {
     this.#watchers += 1;
-    if (this.#watchers === 1) void this.refresh();
+    if (this.#watchers === 1) {
+      // A page that is opened again later must not begin with old data.
+      if (Date.now() - this.#known.peek().atMs > lateMs) this.#known.value = nothing;
+      void this.refresh();
+    }
     return () => {
       this.#watchers -= 1;
-      if (this.#watchers > 0) return;
-      clearTimeout(this.#timer);
-      // A page that is opened again later must not begin with old data.
-      this.#timer = setTimeout(() => (this.#known.value = nothing), this.#everyMs);
+      if (this.#watchers === 0) clearTimeout(this.#timer);
     };
   }
 
@@ -76,7 +77,7 @@ export class PolledResource<T> {
     await this.#asking;
     this.#asking = null;
     clearTimeout(this.#timer);
-    if (this.#watchers === 0) return void (this.#known.value = nothing);
+    if (this.#watchers === 0) return;
     const pauseMs = Math.max(this.#everyMs, pauseFactor * (performance.now() - startMs));
     const delayMs = this.#known.value.error === null ? pauseMs : Math.min(this.#everyMs, lateMs);
     this.#timer = setTimeout(() => void this.refresh(), delayMs);

@@ -10,7 +10,9 @@ t.test('rates are averages of the last five seconds', async (t) => {
     for (let i = 0; i < added; i++) traffic.countAdded();
     for (let i = 0; i < removed; i++) traffic.countRemoved();
   };
-  advance(10_000, 0, 0);
+  advance(10_000, 1000, 0);
+  t.same([traffic.added, traffic.rates.inPerSecond], [0, 0], 'replayed messages do not count');
+  time.isCounting = true;
   for (let ms = 10_000; ms < 20_000; ms += 100) advance(ms, 10, 5);
   time.update(20_000);
   t.same(traffic.rates, { inPerSecond: 100, outPerSecond: 50 });

@@ -26,7 +26,7 @@ export function* inSlices<Row>(rows: readonly Row[], isVisible: (row: Row) => bo
 }
 
 /** Encodes a complete list as JSON, one page in each turn of the event loop. */
-export function listText(
+export function streamList(
   pages: AsyncIterable<readonly object[]> | Iterable<readonly object[]>,
 ): ReadableStream<string> {
   const clock = new NodeClock();
