@@ -199,6 +199,8 @@ export class MasterAttachment {
         return this.#parts.topicMessages.publish(message, owned);
       case 'confirm':
         return this.#parts.outbox.send({ type: 'confirmed', number: message.number });
+      case 'confirmRefusals':
+        return this.#parts.outbox.send({ type: 'refusalsConfirmed', number: message.number });
       case 'published':
         return sessions.completePublications(message.number, message.refusal, effects);
       case 'interested':

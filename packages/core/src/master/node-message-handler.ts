@@ -92,6 +92,9 @@ export class NodeMessageHandler {
       case 'confirmed':
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
+      case 'refusalsConfirmed':
+        attachedNode.publisher.forgetRefusals(message.number);
+        return 'accepted';
       case 'hurry':
         this.#parts.topicBacklogs.receiver.hurry(attachedNode);
         return 'accepted';

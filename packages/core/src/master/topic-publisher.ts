@@ -16,7 +16,7 @@ export interface WaitingPublication {
   refusal: Refusal | null;
 }
 
-/** Maximum number of refusals, and of refused sessions, that are remembered. Refused sessions end soon. */
+/** Maximum number of refused sessions, and below feature level 3 of refusals, that are remembered. The sessions end soon. */
 const rememberedMax = 1000;
 
 /** Tracks the topic messages of one epoch of a node. */
@@ -35,7 +35,11 @@ export class TopicPublisher {
   readonly #refusedSessions = new Set<SessionKey>();
   /** Refusals by number. The node must learn of them before it learns of later results. */
   readonly #refusals = new Map<number, Refusal>();
-  #unreported: number[] = [];
+  #unreported: [number, Refusal][] = [];
+  /** The number of the last refused message, until the node confirms that it knows; else 0. */
+  #unconfirmed = 0;
+  /** `sent`: since the node last attached. */
+  #request: 'none' | 'due' | 'sent' = 'none';
 
   /** Records that all messages up to `number` are complete. */
   recordCompleted(number: number): void {
@@ -48,8 +52,10 @@ export class TopicPublisher {
     this.#hasNews = true;
   }
 
-  /** Refuses later messages of the session, from the time of its first refusal. */
-  refuseSession(session: SessionKey): void {
+  /** Records the decision to refuse a message. Later messages of its session are refused too. */
+  refuse(number: number, session: SessionKey): void {
+    this.#unconfirmed = number;
+    this.#request = 'none';
     this.#refusedSessions.add(session);
     dropOldest(this.#refusedSessions);
   }
@@ -58,28 +64,47 @@ export class TopicPublisher {
     return this.#refusedSessions.has(session);
   }
 
-  /** Records that the message is complete without having been forwarded. */
-  recordRefused(number: number, refusal: Refusal): void {
+  get hasUnconfirmedRefusal(): boolean {
+    return this.#unconfirmed !== 0;
+  }
+
+  /** Asks the node to confirm the refusals, as soon as the last one is reported. */
+  requestConfirmation(): void {
+    if (this.#request === 'none') this.#request = 'due';
+  }
+
+  /** The node knows the refusals up to `number`, so it never sends those messages again. */
+  forgetRefusals(number: number): void {
+    if (number !== this.#unconfirmed) return;
+    this.#unconfirmed = 0;
+    this.#request = 'none';
+    this.#refusals.clear();
+  }
+
+  /** Records that the message is complete without having been forwarded. `isConfirmed`: the node confirms refusals. */
+  recordRefused(number: number, refusal: Refusal, isConfirmed: boolean): void {
     this.recordCompleted(number);
     this.#refusals.set(number, refusal);
-    this.#unreported.push(number);
-    dropOldest(this.#refusals);
+    this.#unreported.push([number, refusal]);
+    if (!isConfirmed) dropOldest(this.#refusals);
   }
 
   /** Appends the results that the node has yet to learn. */
   collectResults(messages: MasterMessage[]): void {
-    for (const number of this.#unreported) {
-      messages.push({ type: 'published', number, refusal: this.#refusals.get(number) ?? null });
-    }
+    for (const [number, refusal] of this.#unreported) messages.push({ type: 'published', number, refusal });
     if (this.#unreported.length > 0) this.#unreported = [];
     if (this.#hasNews) messages.push({ type: 'published', number: this.#completed, refusal: null });
     this.#hasNews = false;
+    if (this.#request !== 'due' || this.#completed < this.#unconfirmed) return;
+    messages.push({ type: 'confirmRefusals', number: this.#unconfirmed });
+    this.#request = 'sent';
   }
 
   /** Handles a detached node, which may not have received the last results. */
   detach(): void {
     this.#hasNews = false;
-    this.#unreported = [...this.#refusals.keys()];
+    this.#unreported = [...this.#refusals];
+    if (this.#request === 'sent') this.#request = 'due';
   }
 }
 

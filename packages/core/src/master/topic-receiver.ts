@@ -143,7 +143,7 @@ export class TopicReceiver {
       else publication.message = null;
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
-      publisher.refuseSession(message!.from);
+      publisher.refuse(publication.number, message!.from);
     }
   }
 
@@ -154,7 +154,7 @@ export class TopicReceiver {
     while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
       const { number, message, position, refusal } = waiting.shift()!;
       publisher.decidedCount--;
-      if (refusal !== null) publisher.recordRefused(number, refusal);
+      if (refusal !== null) publisher.recordRefused(number, refusal, distribution.isConfirmed);
       else publisher.recordCompleted(number);
       if (message === null) continue;
       if (position > 0) retention.recordGrowth(message.destination);
@@ -172,6 +172,11 @@ export class TopicReceiver {
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
     if (stored === 0 && publisher.isRefused(from)) return predecessorRefused();
+    // A node that misses a refusal sends that message again, and behind a later number it would pass for a repetition.
+    if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
+      publisher.requestConfirmation();
+      return null;
+    }
     // A transaction has stored it.
     if (stored !== 0) {
       distribution.add(publication);

@@ -153,6 +153,8 @@ export type NodeMessage =
   | { readonly type: 'hurry' }
   /** Answers `confirm`. */
   | { readonly type: 'confirmed'; readonly number: number }
+  /** Answers `confirmRefusals`. */
+  | { readonly type: 'refusalsConfirmed'; readonly number: number }
   /** Replaces a `publish` to a queue that an earlier master may have received: the message is not sent twice. */
   | { readonly type: 'skip'; readonly number: number }
   /** Settles messages in the master's memory. It takes effect at once and has no reply. */
@@ -248,6 +250,8 @@ export type MasterMessage =
    * `refusal`: of the last one.
    */
   | { readonly type: 'published'; readonly number: number; readonly refusal: Refusal | null }
+  /** Asks whether the node has handled the refusals in `published` up to that number. Needs feature level 3. */
+  | { readonly type: 'confirmRefusals'; readonly number: number }
   /**
    * The first subscriber to advisories has come, or the last one is gone. Without it, a node that attaches assumes
    * none.

@@ -51,6 +51,8 @@ const frame = {
   confirm: 60,
   confirmed: 61,
   hurry: 62,
+  confirmRefusals: 63,
+  refusalsConfirmed: 64,
 } as const;
 
 const outcomes: readonly SettlementGroup['outcome'][] = ['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay'];
@@ -135,6 +137,7 @@ function writeNodeFields(out: ChannelFrameWriter, message: Exclude<NodeMessage, 
       return writePublished(out, message);
     case 'sync':
     case 'confirmed':
+    case 'refusalsConfirmed':
     case 'skip':
       return out.number(message.number);
     case 'settleInMemory':
@@ -184,6 +187,8 @@ function writeMasterFields(out: ChannelFrameWriter, message: MasterMessage): voi
       return out.text(message.topic);
     case 'filled':
       return out.text(message.queue);
+    case 'confirmRefusals':
+      return out.number(message.number);
     case 'synced':
     case 'confirm':
       out.number(message.number);
@@ -289,6 +294,8 @@ function readNodeFields(fields: ChannelFrameReader, type: number): ReadNodeMessa
       return { type: 'hurry' };
     case frame.confirmed:
       return { type: 'confirmed', number: fields.number() };
+    case frame.refusalsConfirmed:
+      return { type: 'refusalsConfirmed', number: fields.number() };
     case frame.skip:
       return { type: 'skip', number: fields.number() };
     case frame.settleInMemory: {
@@ -340,6 +347,8 @@ function readMasterFields(fields: ChannelFrameReader): MasterMessage | null {
       return { type: 'synced', number: fields.number(), applied: fields.number() };
     case frame.confirm:
       return { type: 'confirm', number: fields.number(), applied: fields.number() };
+    case frame.confirmRefusals:
+      return { type: 'confirmRefusals', number: fields.number() };
     case frame.deliver:
       return readDeliver(fields);
     case frame.masterPublish:

@@ -124,6 +124,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   record({ type: typed('unbind'), number: natural, queue: text }),
   record({ type: typed('sync'), number: natural }),
   record({ type: typed('hurry') }),
+  record({ type: typed('refusalsConfirmed'), number: natural }),
   record({ type: typed('confirmed'), number: natural }),
   record({ type: typed('skip'), number: natural }),
   record({
@@ -184,6 +185,7 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
   record({ type: typed('contested'), consumer: natural }),
   record({ type: typed('interested'), topic: text }),
   record({ type: typed('filled'), queue: text }),
+  record({ type: typed('confirmRefusals'), number: natural }),
   record({ type: typed('confirm'), number: natural, applied: natural }),
   record({ type: typed('synced'), number: natural, applied: natural }),
   fc.tuple(natural, columns).map(([applied, rows]) => ({ type: 'deliver' as const, applied, ...rows })),
