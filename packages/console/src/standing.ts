@@ -29,6 +29,9 @@ export interface ConnectionProblem {
 const found = signal<ConnectionProblem | null>(null);
 export const connectionProblem: ReadonlySignal<ConnectionProblem | null> = found;
 
+/** Only the master knows consumers. Without one, the lists of the API count none. */
+export const knowsConsumers: ReadonlySignal<boolean> = computed(() => found.value?.kind !== 'no-master');
+
 /** HTTP status of a node that does not know its own state yet. */
 const startingStatus = 503;
 

@@ -31,6 +31,15 @@ t.test('the console says that its node is still starting', async (t) => {
   await page.locator('.banner p').waitFor({ state: 'detached' });
 });
 
+t.test('the console says that its node does not answer, also if a proxy answers in its place', async (t) => {
+  const opened = await OpenConsole.at(browser, node);
+  await opened.page.locator('.node-line').getByText('master').waitFor();
+  await opened.page.route('**/api/v1/status', (route) => route.fulfill({ status: 502, body: '<h1>Bad Gateway</h1>' }));
+  await opened.page.locator('.banner').getByText('This node has not answered since').waitFor();
+  t.match(await opened.page.locator('.node-line').innerText(), /: does not answer$/);
+  await opened.close();
+});
+
 t.test('the console says since when there has been no master, also if it was opened later', async () => {
   const { page } = await OpenConsole.at(browser, node);
   await page.clock.setFixedTime(new Date(2026, 0, 1, 12, 0, 0));

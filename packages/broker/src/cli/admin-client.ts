@@ -205,9 +205,13 @@ function responseError(url: URL, response: Response, answer: unknown): CommandEr
       `${url.host} requires a login: ${remedy}${url.username === '' ? '' : ` (${reason})`}`,
     );
   }
+  const advice =
+    response.status === 413
+      ? 'a proxy limits the size of requests (nginx: raise `client_max_body_size`)'
+      : 'check that this is the admin port of a node';
   return new CommandError(
     exitCodes.failed,
-    `${url.host}: ${reason ?? error ?? `it answered ${response.status}: check that this is the admin port of a node`}`,
+    `${url.host}: ${reason ?? error ?? `it answered ${response.status}: ${advice}`}`,
   );
 }
 

@@ -14,7 +14,8 @@ import { jsonText, printText } from './standard-output.ts';
 
 export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
 
-const blockCharacters = 1024 * 1024;
+/** As JSON, a block stays below the 1 MiB that nginx accepts by default, unless a message is larger. */
+const blockCharacters = 256 * 1024;
 /** Timeout of a request. The master waits for a majority's disks, and other nodes may first have to find it. */
 const answerMs = 120_000;
 /** A block with a large message gets time for a line this slow. */

@@ -15,6 +15,7 @@ export interface ApiAnswer<T> {
   readonly missing: readonly string[];
 }
 
+const silent = 'this node does not answer';
 const sessionPath = 'api/v1/session';
 
 export type Method = 'GET' | 'POST' | 'DELETE';
@@ -39,7 +40,10 @@ export async function ask<T>(
   const { response, text } = await send(method, path, body, withinMs);
   const value = parse(text);
   if (response.status === 401 && path !== sessionPath) loggedOut();
-  if (!response.ok) throw new ApiError(reasonOf(value) ?? `${path}: HTTP ${response.status}`, response.status);
+  // A proxy answers in the place of a node that it can't reach.
+  if (response.status >= 502 && reasonOf(value) === null) throw new ApiError(silent, 0);
+  if (!response.ok)
+    throw new ApiError(reasonOf(value) ?? `the answer has the status ${response.status}`, response.status);
   const missing = response.headers.get('lockstep-missing')?.split(',') ?? [];
   return { value: value as T, missing };
 }
@@ -56,7 +60,7 @@ async function send(
     const response = await fetch(path, { method, signal: AbortSignal.timeout(withinMs), ...json });
     return { response, text: await response.text() };
   } catch {
-    throw new ApiError('this node does not answer', 0);
+    throw new ApiError(silent, 0);
   }
 }
 

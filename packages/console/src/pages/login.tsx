@@ -2,6 +2,7 @@ import type { JSX, TargetedSubmitEvent } from 'preact';
 import { useState } from 'preact/hooks';
 
 import { Field, fieldText } from '../parts/field.tsx';
+import { Sentence } from '../parts/sentence.tsx';
 import { logIn } from '../console-session.ts';
 
 /** The login page. If the broker has users, it comes before all other pages. */
@@ -30,7 +31,7 @@ export function Login(): JSX.Element {
           <input name="passcode" type="password" required autocomplete="current-password" />
         </Field>
         <p class="failure" role="alert">
-          {error}
+          {error !== null && <Sentence text={error} />}
         </p>
         <button type="submit" class="main" disabled={isBusy}>
           Log in

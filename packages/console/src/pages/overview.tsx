@@ -15,7 +15,7 @@ import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { NodesAtAGlance } from './nodes-at-a-glance.tsx';
 import { busiest } from './busiest.ts';
-import { growthColumn, QueueName } from './queue-cells.tsx';
+import { ConsumerCount, growthColumn, QueueName } from './queue-cells.tsx';
 
 /** The state of the broker at a glance. */
 export function Overview(): JSX.Element {
@@ -112,6 +112,6 @@ const busyColumns: readonly Column<QueueStatus>[] = [
     key: 'consumers',
     title: 'Consumers',
     isNumber: true,
-    cell: ({ consumers }) => (consumers === 0 ? <span class="warn">none</span> : <Count value={consumers} />),
+    cell: ({ consumers }) => <ConsumerCount value={consumers} none="none" />,
   },
 ];

@@ -3,8 +3,10 @@ import type { JSX } from 'preact';
 import type { QueueStatus } from '@lockstep/broker';
 
 import { changeText } from '../format.ts';
+import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
+import { knowsConsumers } from '../standing.ts';
 
 interface CellProps {
   readonly queue: QueueStatus;
@@ -42,4 +44,10 @@ export function QueueName({ queue: { name, paused } }: CellProps): JSX.Element {
       {paused && <span class="tag warn">paused</span>}
     </>
   );
+}
+
+/** A figure about consumers, which is unknown without a master. `none`: a warning in the place of 0. */
+export function ConsumerCount({ value, none }: { readonly value: number; readonly none?: string }): JSX.Element {
+  if (!knowsConsumers.value) return <Count value={null} />;
+  return value === 0 && none !== undefined ? <span class="warn">{none}</span> : <Count value={value} />;
 }

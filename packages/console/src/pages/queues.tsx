@@ -5,7 +5,7 @@ import type { QueueStatus } from '@lockstep/broker';
 import { bytesText, rateText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
-import { growthColumn, QueueName } from './queue-cells.tsx';
+import { ConsumerCount, growthColumn, QueueName } from './queue-cells.tsx';
 import { QueuePages } from './queue-pages.tsx';
 import { confirmRetryAll } from './queue/actions.tsx';
 
@@ -52,7 +52,7 @@ const columns: readonly Column<QueueStatus>[] = [
     title: 'Unacked',
     isNumber: true,
     value: ({ unsettled }) => unsettled,
-    cell: ({ unsettled }) => <Count value={unsettled} />,
+    cell: ({ unsettled }) => <ConsumerCount value={unsettled} />,
   },
   {
     key: 'consumers',
@@ -60,7 +60,7 @@ const columns: readonly Column<QueueStatus>[] = [
     isNumber: true,
     isMinor: true,
     value: ({ consumers }) => consumers,
-    cell: ({ consumers }) => <Count value={consumers} />,
+    cell: ({ consumers }) => <ConsumerCount value={consumers} />,
   },
 ];
 

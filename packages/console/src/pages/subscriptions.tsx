@@ -6,7 +6,7 @@ import { bytesText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
-import { QueueName, shortName } from './queue-cells.tsx';
+import { ConsumerCount, QueueName, shortName } from './queue-cells.tsx';
 import { QueuePages } from './queue-pages.tsx';
 
 const columns: readonly Column<QueueStatus>[] = [
@@ -29,7 +29,7 @@ const columns: readonly Column<QueueStatus>[] = [
     key: 'consumers',
     title: 'Subscriber',
     value: ({ consumers }) => consumers,
-    cell: ({ consumers }) => (consumers === 0 ? <span class="warn">away</span> : 'connected'),
+    cell: ({ consumers }) => (consumers === 0 ? <ConsumerCount value={0} none="away" /> : 'connected'),
   },
   {
     key: 'depth',

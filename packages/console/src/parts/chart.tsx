@@ -42,8 +42,8 @@ function optionsOf(host: HTMLElement, lines: ChartProps['lines']): uPlot.Options
       y: { range: (_, _min, max) => [0, Math.max(4, max * 1.1)] },
     },
     axes: [
-      { ...axis, size: 28, space: 90, values: '{HH}:{mm}:{ss}' },
-      { ...axis, size: (_: uPlot, labels: readonly string[] | null) => labelPixels(labels ?? []), space: 32, values },
+      { ...axis, size: 28, space: 64, values: '{HH}:{mm}:{ss}' },
+      { ...axis, size: (_: uPlot, labels: readonly string[] | null) => labelPixels(labels ?? []), space: 22, values },
     ],
     series: [
       {},

@@ -28,7 +28,7 @@ interface HistoryChartsProps<Figures> {
 const ranges = { 1: 'Last hour', 24: 'Last day' } as const;
 const recentMax = 120;
 /** A longer time without a sample interrupts the lines. */
-const gapMs = 25_000;
+const gapMs = 14_000;
 
 /** Charts of the history that the node keeps. */
 export function HistoryCharts<Figures>({ path, now, charts }: HistoryChartsProps<Figures>): JSX.Element {

@@ -17,7 +17,7 @@ interface LoadedProps<T> {
  */
 export function Loaded<T>({ resource, what, children }: LoadedProps<T>): JSX.Element {
   const { value, error, isLate, atMs, missing } = resource;
-  const problem = error?.message ?? (isLate ? 'the node has not answered yet' : null);
+  const problem = error?.message ?? (isLate ? 'this node has not answered yet' : null);
   if (value === null && error === null) return <p class="none">Loading {what}…</p>;
   return (
     <div class={value !== null && problem !== null ? 'outdated' : undefined}>

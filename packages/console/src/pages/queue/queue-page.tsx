@@ -51,7 +51,11 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
       </Loaded>
       {value !== null && (
         <>
-          <HistoryCharts path={`${queuePath(queue)}/history`} now={{ ...value, atMs }} charts={charts} />
+          <HistoryCharts
+            path={`${queuePath(queue)}/history`}
+            now={value.confirmed ? { ...value, atMs } : null}
+            charts={charts}
+          />
           <Subscribers destination={queue} />
           <Messages queue={queue} />
         </>
@@ -89,6 +93,8 @@ function Actions({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
 function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
   const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond } = queue;
   const growth = inPerSecond - outPerSecond;
+  // Only the master knows the consumers.
+  const ofMaster = (count: number): string => (queue.confirmed ? numberText(count) : '–');
   return (
     <>
       <Figures
@@ -100,9 +106,9 @@ function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Elemen
           },
           { name: 'In', value: rateText(inPerSecond), note: '/s' },
           { name: 'Out', value: rateText(outPerSecond), note: '/s' },
-          { name: 'Ready', value: numberText(ready) },
-          { name: 'With consumers', value: numberText(unsettled) },
-          { name: 'Consumers', value: numberText(consumers) },
+          { name: 'Ready', value: ofMaster(ready) },
+          { name: 'With consumers', value: ofMaster(unsettled) },
+          { name: 'Consumers', value: ofMaster(consumers) },
           { name: 'Size', value: bytesText(bytes) },
         ]}
       />
