@@ -104,7 +104,15 @@ export class Deliveries {
     } else ackId = this.#hold(subscription, messageId, delivery.tag);
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const destination = this.#temporary.toClientName(delivery.message.destination);
-    writeMessageFrame(this.#writer, delivery, messageId, subscription.id, shownAckId, destination);
+    writeMessageFrame(
+      this.#writer,
+      delivery,
+      messageId,
+      subscription.id,
+      shownAckId,
+      destination,
+      subscription.isBrowser,
+    );
   }
 
   /** Tells a browser that it has received all messages, by a final MESSAGE that can be acknowledged like the others. */

@@ -1,25 +1,38 @@
 import { crc32 } from 'node:zlib';
 
 import { HeaderSearch } from '../codec/index.ts';
-import type { Message } from '@lockstep/core';
+import { isTopicSubscription } from './subscription-options.ts';
+import type { Effect, Message } from '@lockstep/core';
 import type { StompVersion } from '../codec/index.ts';
 import type { SendHeaders } from '../headers/send-headers.ts';
 
 /*
  * A client that sends a received message on with all its headers copies the sender's `duplicate-id`. That SEND is a new
  * message and no repetition of the first one. So a MESSAGE with such an id also has `lockstep-copy-of`, which
- * identifies the message in its queue. The header is never stored: each copy gets its own.
+ * identifies the message in its queue, or its delivery to a plain subscriber or a browser. The header is never stored:
+ * each copy gets its own.
  */
 
 /** Separates the id from the rest of a copy's key. No header can contain it. */
 const SEPARATOR = '\0';
+/** The end of a session id has its random stamp and its number. The node's name before them may be long. */
+const SESSION_CHARACTERS_MAX = 32;
 const ID_HEADERS = [new HeaderSearch('duplicate-id'), new HeaderSearch('_AMQ_DUPL_ID')];
 
 /** The value of `lockstep-copy-of` for a MESSAGE; null: it has no `duplicate-id`. */
-export function copyOfHeader(message: Message, messageId: string, version: StompVersion): string | null {
+export function copyOfHeader(
+  { message, session, subscription }: Extract<Effect, { type: 'deliver' }>,
+  messageId: string,
+  version: StompVersion,
+  isBrowser: boolean,
+): string | null {
   const id = shownDuplicateId(message, version);
+  if (id === '') return null;
+  // Plain subscribers and browsers all get the same message, and none gets a redelivery.
+  const hasOwnCopy = isBrowser || (message.queue === undefined && isTopicSubscription(message.destination));
+  const receiver = hasOwnCopy ? `-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : '';
   // Queues that have received the same SEND share its message id.
-  return id === '' ? null : `${messageId}-${checksum(message.queue ?? message.destination)}-${checksum(id)}`;
+  return `${messageId}${receiver}-${checksum(message.queue ?? message.destination)}-${checksum(id)}`;
 }
 
 /**

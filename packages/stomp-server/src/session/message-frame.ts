@@ -53,6 +53,7 @@ export function writeMessageFrame(
   subscriptionId: string,
   ackId: string | null,
   destination: string = delivery.message.destination,
+  isBrowser: boolean = false,
 ): void {
   const { message } = delivery;
   const { version } = writer;
@@ -79,7 +80,8 @@ export function writeMessageFrame(
     writer.header('original-destination', message.deadLetter.originalDestination);
   } else if (message.topic) writer.header('original-destination', message.topic);
   const sentVersion = versionOf(message.envelope);
-  const copyOf = message.attributes === null && job === 0 ? null : copyOfHeader(message, messageId, sentVersion);
+  const copyOf =
+    message.attributes === null && job === 0 ? null : copyOfHeader(delivery, messageId, sentVersion, isBrowser);
   if (copyOf !== null) writer.header('lockstep-copy-of', copyOf);
   writer.headerBlock(transcodeHeaderBlock(message.headerBlock, sentVersion, version));
   writer.end(message.body);

@@ -32,6 +32,7 @@ export class Subscription {
   readonly destination: string;
   readonly mode: AckMode;
   readonly prefetchBytes: number;
+  readonly isBrowser: boolean;
   /** For `ack:auto`: tags of messages that have been written and not settled. */
   writtenTags: number[] = [];
   /** Unacknowledged messages that belong to no transaction, by key. */
@@ -47,12 +48,20 @@ export class Subscription {
   /** Whether a message has come from two destinations. */
   #hasDuplicateIds = false;
 
-  constructor(number: number, id: string, destination: string, mode: AckMode, prefetchBytes: number) {
+  constructor(
+    number: number,
+    id: string,
+    destination: string,
+    mode: AckMode,
+    prefetchBytes: number,
+    isBrowser: boolean = false,
+  ) {
     this.number = number;
     this.id = id;
     this.destination = destination;
     this.mode = mode;
     this.prefetchBytes = prefetchBytes;
+    this.isBrowser = isBrowser;
   }
 
   addUnacknowledged(held: UnacknowledgedMessage): void {

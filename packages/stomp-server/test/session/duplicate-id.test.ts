@@ -3,8 +3,10 @@ import { SessionBench } from './support.ts';
 import type { DeliverySettings, Headers } from './support.ts';
 
 /** The headers with which a client receives the message. */
-function received(settings: DeliverySettings): Headers {
-  const bench = SessionBench.connected('1.2').client('SUBSCRIBE', { id: 's', destination: '/queue/a', ack: 'client' });
+function received(settings: DeliverySettings, subscribe: Headers = {}, session?: string): Headers {
+  const bench = new SessionBench({}, undefined, undefined, session);
+  bench.client('CONNECT', { 'accept-version': '1.2', 'client-id': 'c' }).answer().written();
+  for (const id of ['s', 't']) bench.client('SUBSCRIBE', { id, destination: '/queue/a', ack: 'client', ...subscribe });
   const [head = ''] = bench.deliver(settings).written()[0]!.split('\n\n');
   const lines = head.split('\n').slice(1);
   return Object.fromEntries(lines.map((line) => line.split(':') as [string, string]));
@@ -45,6 +47,33 @@ t.test('the same copy is a duplicate, also after a redelivery', async (t) => {
   t.equal(sent(received({ ...original, redelivered: true, deliveryCount: 2 })).key, key);
   t.not(sent(received(original), 'other').key, key, 'another body is another message');
   t.not(sent(received({ ...original, destination: '/queue/b' })).key, key, 'each queue has its own message');
+});
+
+t.test('each plain subscription and each browser has its own copy', async (t) => {
+  const original = { ...sent({ 'duplicate-id': 'd' }).stored, position: 7 };
+  const topic = { destination: '/topic/a' };
+  const cases: [string, DeliverySettings, Headers, number][] = [
+    ['plain subscribers', topic, topic, 3],
+    ['browsers', { queue: '/queue/a' }, { browser: 'true' }, 3],
+    ['consumers of a queue', { queue: '/queue/a' }, {}, 1],
+    [
+      'consumers of a durable subscription',
+      { ...topic, queue: '/dsub/n' },
+      { ...topic, 'durable-subscription-name': 'n' },
+      1,
+    ],
+  ];
+  const node = 'n'.repeat(255);
+  for (const [name, settings, subscribe, count] of cases) {
+    const copies = [
+      received({ ...original, ...settings }, subscribe, `${node}-0123456789abcdef-1`),
+      received({ ...original, ...settings, subscription: 2 }, subscribe, `${node}-0123456789abcdef-1`),
+      received({ ...original, ...settings }, subscribe, `${node}-f123456789abcdef-1`),
+    ];
+    const keys = new Set([...copies, ...copies].map((headers) => sent(headers).key));
+    t.equal(keys.size, count, name);
+    t.notOk(keys.has('d'));
+  }
 });
 
 t.test('a duplicate-id that the client has replaced counts alone', async (t) => {

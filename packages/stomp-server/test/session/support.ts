@@ -38,6 +38,7 @@ export interface DeliverySettings {
   readonly volatileId?: string;
   readonly tag?: number;
   readonly destination?: string;
+  readonly queue?: string;
   readonly envelope?: number;
   readonly headerBlock?: string;
   readonly body?: string;
@@ -60,6 +61,7 @@ export function delivery(session: SessionId, settings: DeliverySettings = {}): E
       position,
       volatileId: settings.volatileId ?? null,
       destination: settings.destination ?? '/queue/a',
+      ...(settings.queue !== undefined && { queue: settings.queue }),
       timestampMs: 1_700_000_000_000,
       envelope: settings.envelope ?? 2,
       headerBlock: encodeText(settings.headerBlock ?? ''),
@@ -76,7 +78,7 @@ export function delivery(session: SessionId, settings: DeliverySettings = {}): E
 
 /** A session between a scripted client and a scripted broker. */
 export class SessionBench {
-  readonly id = 'a-1-1' as SessionId;
+  readonly id: SessionId;
   readonly session: Session;
   readonly #writer = new FrameWriter();
   readonly #parser = new FrameParser({ headerBytesMax: 65536, headersMax: 1000, bodyBytesMax: 1e8 });
@@ -95,7 +97,9 @@ export class SessionBench {
     limits: Partial<StompLimits> = {},
     failover = 'failover:(tcp://h:1)',
     budget: InputBudget = new InputBudget(Infinity),
+    id = 'a-1-1',
   ) {
+    this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
     this.session = new Session(this.id, self, { ...defaultStompLimits, ...limits }, budget, this.#writer, {
       onConnected: () => this.opened++,
