@@ -7,7 +7,7 @@ export function formatDuration(ms: number): string {
 }
 
 export function formatByteCount(bytes: number): string {
-  if (bytes < 10 * 1024) return `${bytes} bytes`;
+  if (bytes < 10 * 1024) return formatQuantity(bytes, 'byte');
   if (bytes < 10 * 1024 * 1024) return `${Math.round(bytes / 1024)} KiB`;
   return `${Math.round(bytes / (1024 * 1024))} MiB`;
 }

@@ -42,6 +42,12 @@ t.test('destinations and message ids are parsed in the forms that users write', 
 t.test('durations, byte counts and lists are formatted as text', async (t) => {
   const spans = [-1, 940, 9_999, 12_400, 119_000, 120_000, 7_199_000, 7_200_000];
   t.same(spans.map(formatDuration), ['0.0 s', '0.9 s', '10.0 s', '12 s', '119 s', '2 min', '120 min', '2 h']);
-  t.same([0, 10_239, 10_240, 10 << 20].map(formatByteCount), ['0 bytes', '10239 bytes', '10 KiB', '10 MiB']);
+  t.same([0, 1, 10_239, 10_240, 10 << 20].map(formatByteCount), [
+    '0 bytes',
+    '1 byte',
+    '10239 bytes',
+    '10 KiB',
+    '10 MiB',
+  ]);
   t.same([[], ['a'], ['a', 'b'], ['a', 'b', 'c']].map(formatList), ['', 'a', 'a and b', 'a, b and c']);
 });
