@@ -50,6 +50,14 @@ export class BrokerBench {
     return true;
   }
 
+  /** Returns the dead letters in the queue to their original queues. */
+  retry(queue: string): void {
+    const admin = this.#broker.master.queueAdmin!;
+    const positions = admin.browse(queue, 0, Infinity).map(({ position }) => position);
+    admin.move(queue, positions, null);
+    this.#apply();
+  }
+
   /** Advances the clock by a day: jobs run, and messages expire. */
   runForADay(): void {
     for (let step = 0; step < 6; step++) {

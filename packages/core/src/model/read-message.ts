@@ -8,10 +8,11 @@ import { innerType, jobOf } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import { isVirtualTopicQueue } from '../edge/bound-queue.ts';
-import { isTopicBacklog, readRouteTopic } from './destinations/topic-route.ts';
+import { isTopicBacklog, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
 
 const input = new ByteReader();
 const letterT = 't'.charCodeAt(0);
+const noteEnd = '!'.charCodeAt(0);
 
 /** A stored message with views of its record. */
 class StoredMessage implements Message {
@@ -32,6 +33,7 @@ class StoredMessage implements Message {
   constructor({ position, destination, deadLetter }: MessageReference, record: Uint8Array) {
     this.position = position;
     this.queue = destination;
+    this.#record = record;
     input.start(record);
     assert(input.byte() === commandVersion, `the record at ${position} is of an unknown version`);
     const type = innerType(input.byte(), input);
@@ -47,15 +49,15 @@ class StoredMessage implements Message {
     // Consumers of a topic's backlog expect the topic as the destination.
     const isOfTopic =
       isTopicBacklog(destination) || (deadLetter !== null && isTopicBacklog(deadLetter.originalDestination));
-    // The second letter distinguishes topics from queues cheaply.
-    const isFromTopic = !isOfTopic && record[routeFrom + 1] === letterT && isVirtualTopicQueue(destination);
-    const topic =
-      isOfTopic || isFromTopic ? readRouteTopic(decodeText(record.subarray(routeFrom, routeFrom + routeLength))) : '';
+    // The last and the second letter distinguish notes and topics from queues cheaply.
+    const noted = record[this.#routeTo - 1] === noteEnd ? readNotedTopic(this.route) : null;
+    const hasTopic = noted !== null || record[routeFrom + 1] === letterT;
+    const isFromTopic = !isOfTopic && hasTopic && isVirtualTopicQueue(destination);
+    const topic = isOfTopic || isFromTopic ? (noted ?? readRouteTopic(this.route)) : '';
     this.topic = isFromTopic ? topic : null;
     this.destination = isTopicBacklog(destination) ? topic : destination;
     this.deadLetter = isOfTopic && deadLetter !== null ? { ...deadLetter, originalDestination: topic } : deadLetter;
     const headerLength = input.number();
-    this.#record = record;
     this.#headerFrom = input.skip(headerLength);
     this.#headerTo = input.at;
   }

@@ -1,6 +1,7 @@
 import { decodeText } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { isTemporaryQueue, temporaryOwnerOf } from '../model/destinations/temporary.ts';
+import { isTopicNote } from '../model/destinations/topic-route.ts';
 import type { Queue } from './queue.ts';
 import type { MessageStore } from './message-store.ts';
 import type { ProposalStreamState } from './proposal-stream-state.ts';
@@ -55,7 +56,7 @@ export class TemporaryQueues {
    */
   admits(queue: string): boolean {
     if (this.accepts(queue)) return true;
-    this.#dropped++;
+    if (!isTopicNote(queue)) this.#dropped++;
     return false;
   }
 

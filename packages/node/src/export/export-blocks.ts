@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 
-import { inspectCommand, isTopicBacklog, jobQueue, readMessage } from '@lockstep/core';
+import { inspectCommand, isTopicBacklog, jobQueue, readMessage, splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { bindingLine, endLine, headLine, messageLine } from './export-file.ts';
+import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
 
 export interface ExportBlock {
   /** Complete lines. */
@@ -39,11 +39,13 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
   };
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
   yield block([headLine(id), ...bindings, ''].join('\n'));
+  const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
+  const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {
     const records = await read(batch.map(({ position }) => position));
     const lines = batch.flatMap((live, i) => {
       const record = records[i] ?? null;
-      return record === null ? [] : [`${messageLine(toImportedMessage(live, record))}\n`];
+      return record === null ? [] : [`${messageLine(toImportedMessage(live, record, boundTopics))}\n`];
     });
     messages += lines.length;
     yield block(lines.join(''));
@@ -65,13 +67,37 @@ function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessa
   if (batch.length > 0) yield batch;
 }
 
-function toImportedMessage(live: LiveMessage, record: Uint8Array): ImportedMessage {
-  const { destination, timestampMs, envelope, headerBlock, body, attributes } = readMessage(record, live);
+/**
+ * Returns a topic under which an import puts the message into a queue that is bound to `bound`. Its own topic does not
+ * do if an import has lost it, or if the subscription changed its topic while the message was a dead letter.
+ */
+function importableTopic(own: string, bound: string): string {
+  if (isSingleTopic(own) && (own === bound || topicMatcher(bound)(own))) return own;
+  return splitComposite(bound)[0]!.replaceAll(/(?<=^\/topic\/|\.)[*>](?=\.|$)/g, 'unknown');
+}
+
+/** Returns the topic of a dead letter, or of a message in the queue of a virtual topic. */
+function originalTopicOf(live: LiveMessage, record: Uint8Array, topic: string | null): { originalTopic?: string } {
+  const origin = live.deadLetter?.originalDestination;
+  if (origin === undefined) return isSingleTopic(topic) ? { originalTopic: topic } : {};
+  const returned = readMessage(record, { position: live.position, destination: origin, deadLetter: null });
+  const originalTopic = isTopicBacklog(origin) ? returned.destination : returned.topic;
+  return isSingleTopic(originalTopic) ? { originalTopic } : {};
+}
+
+function toImportedMessage(
+  live: LiveMessage,
+  record: Uint8Array,
+  boundTopics: ReadonlyMap<string, string>,
+): ImportedMessage {
+  const stored = readMessage(record, live);
+  const { destination, timestampMs, envelope, headerBlock, body, attributes } = stored;
   const { destination: queue, count, deadLetter, notBeforeMs } = live;
-  const topic = isTopicBacklog(queue) ? destination : null;
+  const topic = isTopicBacklog(queue) ? importableTopic(destination, boundTopics.get(queue) ?? destination) : null;
   const message = { queue, topic, timestampMs, count, deadLetter, envelope, headerBlock, body, attributes };
   const schedule = attributes?.schedule ?? null;
-  if (queue !== jobQueue || schedule === null) return message;
+  if (queue !== jobQueue || schedule === null)
+    return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };
   // The exported job continues from its current state: its next time becomes its first one.
   const { delayMs, periodMs, repeat } = schedule;
   const runsDone =

@@ -24,6 +24,7 @@ import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
  * Bindings are queues that receive messages from topics; they precede all messages. A message has these optional
  * fields:
  * - `topic` if its queue keeps it for a subscriber of that topic;
+ * - `originalTopic` if it is a dead letter or in the queue of a virtual topic, and was sent to that topic;
  * - `attributes` with those attributes that its sender set;
  * - `deliveries` with the number of unsuccessful deliveries;
  * - `deadLetter` ({reason, originalDestination}) if it is a dead letter.
@@ -37,6 +38,17 @@ const queueBytesMax = 1024;
 const queueName = /^\/(?:queue|dsub|retained)\/./;
 /** One topic only: a comma would separate several. */
 const topicName = /^\/topic\/[^,]+$/;
+
+export function isSingleTopic(name: unknown): name is string {
+  return typeof name === 'string' && topicName.test(name) && !hasWildcard(name);
+}
+
+/** Returns a test of whether a binding to these topics or patterns receives the messages of a topic. */
+export function topicMatcher(bound: string): (topic: string) => boolean {
+  const names = splitComposite(bound);
+  const patterns = names.filter(hasWildcard).map((name) => DestinationPattern.parse(name));
+  return (topic) => names.includes(topic) || patterns.some((pattern) => pattern?.covers(topic) === true);
+}
 
 export function headLine(broker: string): string {
   return JSON.stringify({ lockstep: 'export', version: exportVersion, broker });
@@ -63,10 +75,12 @@ export function bindingLine({ queue, topic, selector, notFrom, owner }: Exported
 }
 
 export function messageLine(message: ImportedMessage): string {
-  const { queue, topic, timestampMs, count, deadLetter, envelope, headerBlock, body, attributes } = message;
+  const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
+  const { envelope, headerBlock, body, attributes } = message;
   return JSON.stringify({
     queue,
     ...(topic === null ? {} : { topic }),
+    ...(originalTopic === undefined ? {} : { originalTopic }),
     timestamp: timestampMs,
     ...(count === 0 ? {} : { deliveries: count }),
     ...(deadLetter === null ? {} : { deadLetter }),
@@ -148,8 +162,8 @@ function findDestinationProblem(sentTo: string, isScheduled: boolean): string | 
   return parts.every((part) => /^\/(?:queue|topic)\/./.test(part)) ? null : '`queue` must be a list of /queue/NAME';
 }
 
-/** Returns the message, or a description of the problem. */
-function parseMessage(fields: Fields): ImportedMessage | string {
+/** Returns the message, or a description of the problem. `soleTopics`: of durable subscriptions to a single topic. */
+function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): ImportedMessage | string {
   const { queue, topic = null, timestamp, deliveries = 0, envelope } = fields;
   // A scheduled message may be sent to a topic.
   const isScheduled = typeof fields['attributes'] === 'object' && Object.hasOwn(fields['attributes'] ?? {}, 'schedule');
@@ -173,6 +187,10 @@ function parseMessage(fields: Fields): ImportedMessage | string {
   if (isOfTopic && schedule !== null && (schedule.repeat > 0 || schedule.cron !== '')) {
     return '`attributes.schedule` cannot repeat a message that a subscriber has already received';
   }
+  // Versions before 0.3.0 do not write it.
+  const { originalTopic = soleTopics.get(deadLetter?.originalDestination ?? '') } = fields;
+  if (originalTopic !== undefined && !isSingleTopic(originalTopic)) return '`originalTopic` must be /topic/NAME';
+  const isJob = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || queue.includes('/topic/'));
   const headerBlock = decodeField(fields, 'headers');
   const body = decodeField(fields, 'body');
   if (headerBlock === null) return '`headers` or `headersBase64` is missing';
@@ -183,6 +201,7 @@ function parseMessage(fields: Fields): ImportedMessage | string {
   return {
     queue,
     topic: sentTo,
+    ...(originalTopic === undefined || isJob || queue.includes(',') ? {} : { originalTopic }),
     timestampMs: timestamp,
     count: deliveries,
     deadLetter,
@@ -205,6 +224,7 @@ export class ExportFileReader {
   #skipped = 0;
   /** For each queue that has been bound: whether it receives messages of a topic. */
   readonly #bindings = new Map<string, (topic: string) => boolean>();
+  readonly #soleTopics = new Map<string, string>();
   #hasEnded = false;
   readonly #onDamage: ((damage: ExportFileError) => void) | null;
   readonly #isRedirected: boolean;
@@ -252,14 +272,12 @@ export class ExportFileReader {
     if (fields['lockstep'] === 'binding') {
       const binding = parseBinding(fields);
       if (typeof binding === 'string') this.#fail(binding);
-      const names = splitComposite(binding.topic);
-      const patterns = names.filter(hasWildcard).map((name) => DestinationPattern.parse(name));
-      const isBound = (topic: string): boolean =>
-        names.includes(topic) || patterns.some((pattern) => pattern?.covers(topic) === true);
-      this.#bindings.set(binding.queue, isBound);
+      const { queue, topic } = binding;
+      this.#bindings.set(queue, topicMatcher(topic));
+      if (isTopicBacklog(queue) && isSingleTopic(topic)) this.#soleTopics.set(queue, topic);
       return binding;
     }
-    const message = parseMessage(fields);
+    const message = parseMessage(fields, this.#soleTopics);
     if (typeof message === 'string') this.#fail(message);
     const { queue, topic } = message;
     // The broker would drop it.

@@ -5,7 +5,7 @@ import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
 import { writeBind } from './topics.ts';
 import { ownerRecord } from '../destinations/durable-owner.ts';
-import { encodeSingleQueueRoute } from '../destinations/topic-route.ts';
+import { encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
 import type { NewMessage } from '../requests.ts';
 import type { Binding } from '../../state/bindings.ts';
@@ -18,6 +18,8 @@ export interface ImportedMessage extends NewMessage {
   readonly queue: string;
   /** The topic to which it was sent, if its queue belongs to a durable subscription (`/dsub/…`); else null. */
   readonly topic: string | null;
+  /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for jobs. */
+  readonly originalTopic?: string;
   readonly timestampMs: number;
   /** Number of counted deliveries. */
   readonly count: number;
@@ -56,14 +58,15 @@ export class ImportWriter {
   }
 
   message(message: ImportedMessage): Uint8Array {
-    const { queue, topic, timestampMs, count, deadLetter } = message;
+    const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
+    const direct = originalTopic === undefined ? queue : encodeNotedRoute(queue, originalTopic);
     const part = this.#partCount++;
     if (count > 0 || deadLetter !== null) this.#histories.push({ part, count, deadLetter });
     this.#out.clear();
     writeEnqueue(
       this.#out,
       commandType.transactionPart,
-      encodeText(topic === null ? queue : encodeSingleQueueRoute(topic, queue)),
+      encodeText(topic === null ? direct : encodeSingleQueueRoute(topic, queue)),
       timestampMs,
       message,
     );

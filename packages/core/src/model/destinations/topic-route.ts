@@ -61,6 +61,27 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
+/** Begins the name of a temporary queue that never has an owner, so that replicas of every version skip it. */
+const topicNotePrefix = '/remote-temp-queue/0./topic/';
+
+/**
+ * Encodes a queue that receives an imported message without a binding, with a note of the topic to which the message
+ * was first sent: `QUEUE,/remote-temp-queue/0.TOPIC!`.
+ */
+export function encodeNotedRoute(queue: string, topic: string): string {
+  return joinComposite([queue, topicNotePrefix + topic.slice('/topic/'.length) + exclusionMark]);
+}
+
+export function isTopicNote(name: string): boolean {
+  return name.startsWith(topicNotePrefix);
+}
+
+/** Returns the topic in a route of `encodeNotedRoute`; null: it is another route. */
+export function readNotedTopic(route: string): string | null {
+  const note = route.slice(route.indexOf(',') + 1);
+  return isTopicNote(note) ? `/topic/${note.slice(topicNotePrefix.length, -1)}` : null;
+}
+
 /** Returns the topic of a route; for other messages the destination. */
 export function readRouteTopic(route: string): string {
   const end = route.indexOf(',');
@@ -81,5 +102,6 @@ export function selectRoutedQueues(route: string, all: readonly string[]): reado
 
 /** Like `readRouteTopic`, but keeps a list of destinations whole. For texts that users read. */
 export function withoutRoute(destination: string): string {
-  return destination.includes(`,${exclusionMark}`) ? readRouteTopic(destination) : destination;
+  const hasRoute = destination.includes(`,${exclusionMark}`) || readNotedTopic(destination) !== null;
+  return hasRoute ? readRouteTopic(destination) : destination;
 }
