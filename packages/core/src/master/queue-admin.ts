@@ -1,4 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
+import { isVirtualTopicQueue } from '../edge/bound-queue.ts';
 import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/commands/queue-admin.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -173,7 +174,8 @@ export class QueueAdmin {
       const list = this.#state.queues.get(queue)?.list;
       if (list?.find(position) !== true) continue;
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
-      if (target === queue || this.#isGone(target) || !this.#dispatcher.startSettlement(null, queue, position))
+      const isGone = to === null ? this.#isOriginGone(target) : this.#isGone(target);
+      if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position))
         continue;
       begun.push(position);
       const others = targets.get(target);
@@ -216,6 +218,11 @@ export class QueueAdmin {
     const { temporaryQueues: temporary, bindings } = this.#state;
     if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
     return temporary.isGone(queue) || (isTopicBacklog(queue) && bindings.get(queue) === undefined);
+  }
+
+  /** The queue of a virtual topic belongs to the broker at which it is bound: links do not take its messages there. */
+  #isOriginGone(queue: string): boolean {
+    return this.#isGone(queue) || (isVirtualTopicQueue(queue) && this.#state.bindings.get(queue) === undefined);
   }
 
   #beginDropping(queue: string, position: number, forced: boolean): boolean {

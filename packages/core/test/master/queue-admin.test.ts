@@ -139,6 +139,19 @@ t.test('dead letters of a deleted durable subscription stay in the dead letter q
   t.match(bench.broker.status.queues(), [{ name: dlq, depth: 1 }]);
 });
 
+t.test('a dead letter returns to the queue of a virtual topic only where that queue is bound', async (t) => {
+  const bench = new Bench();
+  const [dlq, queue] = ['/queue/ActiveMQ.DLQ', '/queue/Consumer.A.VirtualTopic.v'];
+  bench.do(subscribe('c', 1, queue));
+  bench.do(settle('c', 1, 'dead-letter', tags(bench.do(send('p', '/topic/VirtualTopic.v', '1')))));
+  bench.do(unsubscribe('c', 1));
+  perform(bench, (one) => one.forget(queue));
+  t.equal(perform(bench, (one) => one.move(dlq, found(bench, dlq), null)).messages, 0);
+  t.match(bench.broker.status.queues(), [{ name: dlq, depth: 1 }]);
+  bench.do(subscribe('c', 2, queue));
+  t.same(deliveries(perform(bench, (one) => one.move(dlq, found(bench, dlq), null)).effects), ['c/2 1 again']);
+});
+
 t.test('a paused queue delivers nothing until it is resumed, even under a new master', async (t) => {
   const bench = new Bench();
   bench.do(send('p', '/queue/q', '1'), send('p', '/queue/q', '2'));
