@@ -175,8 +175,7 @@ export class QueueAdmin {
       if (list?.find(position) !== true) continue;
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
       const isGone = to === null ? this.#isOriginGone(target) : this.#isGone(target);
-      if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position))
-        continue;
+      if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position)) continue;
       begun.push(position);
       const others = targets.get(target);
       if (others === undefined) targets.set(target, [position]);
@@ -188,6 +187,15 @@ export class QueueAdmin {
       return out;
     });
     return this.#propose(queue, begun, commands);
+  }
+
+  /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
+  countWithoutOrigin(queue: string, positions: readonly number[]): number {
+    const list = this.#state.queues.get(queue)?.list;
+    return positions.filter((position) => {
+      const origin = list?.find(position) === true ? list.deadLetter?.originalDestination : undefined;
+      return origin !== undefined && this.#isOriginGone(origin);
+    }).length;
   }
 
   /** Pauses delivery from the queue under any master, or (`on` false) resumes it. */

@@ -5,6 +5,7 @@ import type { Clock, NodeId } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
+import { formatQuantity } from '../explain/wording.ts';
 import { withCost } from './paging.ts';
 import type { ListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
@@ -84,12 +85,18 @@ export class QueueService {
     let found: Pick<QueueAdminStep, 'unknownQueue'> = {};
     let cursor: QueueAdminCursor | null = null;
     let messages = 0;
+    let withoutOrigin = 0;
     for (let attempts = 1; ;) {
       const step = (await this.#ask({ order, cursor })) as QueueAdminStep | null;
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== null && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;
         if (!step.done) return { ...step, messages };
+        withoutOrigin += step.withoutOrigin ?? 0;
+        if (step.next === null && withoutOrigin > 0) {
+          const warning = `left ${formatQuantity(withoutOrigin, 'dead letter')} whose subscription or queue is gone or at another broker: consume, move or purge such messages`;
+          return { done: true, messages, warning };
+        }
         if (step.next === null) return { done: true, messages, ...found };
         cursor = step.next;
         attempts = 1;

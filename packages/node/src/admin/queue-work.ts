@@ -38,7 +38,9 @@ const readBytesMax = 4 * 1024 * 1024;
 const retryMs = 20;
 
 type Failure = Omit<QueueAdminRefusal, 'messages'>;
-type StepResult = { readonly messages: number; readonly next: number | null } | Failure;
+type StepResult =
+  | { readonly messages: number; readonly next: number | null; readonly withoutOrigin?: number }
+  | Failure;
 
 const notMaster: Failure = { done: false, why: 'no-leader', reason: 'this node is no longer the master' };
 const notConfirmed: Failure = {
@@ -110,19 +112,27 @@ export class QueueWork {
     const isDropping = order.type === 'purge' || order.type === 'delete';
     const inMemory = cursor === null && isDropping ? (broker.master.queueAdmin?.dropInMemory(order.queue) ?? 0) : 0;
     let messages = inMemory;
+    let withoutOrigin = 0;
+    const progress = (next: QueueAdminCursor | null): QueueAdminStep => ({
+      done: true,
+      messages,
+      next,
+      ...(withoutOrigin === 0 ? {} : { withoutOrigin }),
+    });
     for (const queue of await runInTurns(clock, this.#queuesOf(order, cursor))) {
       for (let from: number | null = queue === cursor?.queue ? cursor.from : 0; from !== null;) {
         const rest = left === null ? null : left - messages;
         if (rest === 0) return { done: true, messages, next: null };
-        if (clock.monotonicMs() >= endMs) return { done: true, messages, next: { queue, from, through, left: rest } };
+        if (clock.monotonicMs() >= endMs) return progress({ queue, from, through, left: rest });
         const step = await this.#runStep(order, { queue, from, through, left: rest });
         if ('why' in step) return { ...step, messages };
         messages += step.messages;
+        withoutOrigin += step.withoutOrigin ?? 0;
         from = step.next;
         await this.#yieldIfDue();
       }
     }
-    if (order.type !== 'delete') return { done: true, messages, next: null };
+    if (order.type !== 'delete') return progress(null);
     return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue), messages);
   }
 
@@ -163,12 +173,13 @@ export class QueueWork {
     const of = order.type !== 'retry' ? 'all' : cameFrom === null ? 'dead' : { cameFrom };
     const foundMax = Math.min(commandMessagesMax, left ?? Infinity);
     const { positions, next } = queueAdmin.find({ queue, from, through, of, foundMax, seenMax: checkedMessagesMax });
+    const withoutOrigin = order.type === 'retry' ? queueAdmin.countWithoutOrigin(queue, positions) : 0;
     const done = await this.#proposeAndWait((now) => {
       if (order.type === 'move') return now.move(queue, positions, order.to);
       if (order.type === 'retry') return now.move(queue, positions, null);
       return now.drop(queue, positions, order.type === 'delete' && order.forced);
     });
-    return typeof done === 'number' ? { messages: done, next } : done;
+    return typeof done === 'number' ? { messages: done, next, withoutOrigin } : done;
   }
 
   /** Moves the messages on one page of the queue that match the selector. */

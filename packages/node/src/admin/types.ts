@@ -30,7 +30,7 @@ export interface QueueAdminRefusal {
 }
 
 export type QueueAdminResult =
-  /** `warning`: the request names a queue that the master did not know. */
+  /** `warning`: the request names a queue that the master did not know, or a retry has left dead letters. */
   { readonly done: true; readonly messages: number; readonly warning?: string } | QueueAdminRefusal;
 
 /** The response to `GET /api/v1/queues/{name}`. */
@@ -89,7 +89,13 @@ export interface QueueAdminCursor {
 
 /** The result of one step on the master. `next` is null if the request is complete. */
 export type QueueAdminStep = (
-  | { readonly done: true; readonly messages: number; readonly next: QueueAdminCursor | null }
+  | {
+      readonly done: true;
+      readonly messages: number;
+      readonly next: QueueAdminCursor | null;
+      /** Number of dead letters that a retry has left, because their origin is not at this broker. */
+      readonly withoutOrigin?: number;
+    }
   | QueueAdminRefusal
 ) & { readonly unknownQueue?: UnknownQueue };
 

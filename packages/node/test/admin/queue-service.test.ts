@@ -259,3 +259,18 @@ t.test('a purge includes the messages that a client has just returned', async (t
   await bench.turn();
   t.same(await carryOut({ type: 'purge', queue: '/queue/q' }), { done: true, messages: 3 });
 });
+
+t.test('a retry warns of the dead letters that it leaves', async (t) => {
+  const { bench, carryOut } = await start();
+  const running = bench.broker.master.queueAdmin!.beginImport(100_000)!;
+  await bench.settle();
+  const content = { envelope: 0, headerBlock: new Uint8Array(0), body: new Uint8Array(1), attributes: null };
+  for (const originalDestination of ['/topic/t', '/queue/Consumer.A.VirtualTopic.v', '/queue/q']) {
+    const deadLetter = { reason: 'rejected', originalDestination };
+    running.add({ queue: '/queue/dead', topic: null, timestampMs: 1, count: 1, deadLetter, ...content });
+  }
+  await bench.settle();
+  t.type(running.end(), 'number');
+  await bench.settle();
+  t.match(await carryOut({ type: 'retry', queue: null }), { messages: 1, warning: /^left 2 dead letters whose / });
+});

@@ -13,7 +13,7 @@ export const queueAdminDone: z.ZodType<{ readonly done: true; readonly messages:
       warning: z
         .string()
         .exactOptional()
-        .meta({ description: 'Present if a named queue was unknown. Names the most similar one.' }),
+        .meta({ description: 'Present if a named queue was unknown, or a retry has left dead letters.' }),
     })
     .meta({ id: 'DoneWithMessages' });
 
