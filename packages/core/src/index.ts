@@ -73,12 +73,13 @@ export {
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
 export { DestinationIndex } from './model/destinations/destination-index.ts';
-export { isVirtualTopicQueue, virtualTopicOf } from './edge/bound-queue.ts';
 export {
   endsWithConsumers,
   isTopicBacklog,
   isSharedSubscription,
   topicOfRetained,
+  isVirtualTopicQueue,
+  virtualTopicOf,
 } from './model/destinations/topic-route.ts';
 export type { Binding } from './state/bindings.ts';
 export { joinComposite, isComposite, splitComposite } from './model/destinations/composite.ts';

@@ -1,20 +1,7 @@
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
+import { virtualTopicOf } from '../model/destinations/topic-route.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
-
-/** `/queue/Consumer.NAME.VirtualTopic.X` receives the messages sent to `/topic/VirtualTopic.X`. */
-const virtualTopicQueue = /^\/queue\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
-
-/** True for the queue of a virtual topic. A name with wildcards is still one queue, bound to all matching topics. */
-export function isVirtualTopicQueue(queue: string): boolean {
-  return virtualTopicQueue.test(queue);
-}
-
-/** Returns the topic bound to this queue; null: the queue belongs to no virtual topic. */
-export function virtualTopicOf(queue: string): string | null {
-  const topic = virtualTopicQueue.exec(queue)?.[1];
-  return topic === undefined ? null : `/topic/${topic}`;
-}
 
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'>;
 

@@ -1,12 +1,11 @@
 import type { LogPosition } from '@lockstep/kernel';
-import { isVirtualTopicQueue } from '../edge/bound-queue.ts';
 import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/commands/queue-admin.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import { isTopicBacklog } from '../model/destinations/topic-route.ts';
+import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
 import type { ProposalPosition } from './proposal-position.ts';

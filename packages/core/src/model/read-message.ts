@@ -7,8 +7,7 @@ import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
 import { innerType, jobOf } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
-import { isVirtualTopicQueue } from '../edge/bound-queue.ts';
-import { isTopicBacklog, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
+import { isTopicBacklog, isVirtualTopicQueue, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
 
 const input = new ByteReader();
 const letterT = 't'.charCodeAt(0);

@@ -7,6 +7,20 @@ export function isTopic(destination: string): boolean {
   return destination.startsWith('/topic/') || isTemporaryTopic(destination);
 }
 
+/** `/queue/Consumer.NAME.VirtualTopic.X` receives the messages sent to `/topic/VirtualTopic.X`. */
+const virtualTopicQueue = /^\/queue\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
+
+/** True for the queue of a virtual topic. A name with wildcards is still one queue, bound to all matching topics. */
+export function isVirtualTopicQueue(queue: string): boolean {
+  return virtualTopicQueue.test(queue);
+}
+
+/** Returns the topic bound to this queue; null: the queue belongs to no virtual topic. */
+export function virtualTopicOf(queue: string): string | null {
+  const topic = virtualTopicQueue.exec(queue)?.[1];
+  return topic === undefined ? null : `/topic/${topic}`;
+}
+
 const retainedPrefix = '/retained/';
 
 /** True if the queue stores messages for a topic's subscribers, who never see its name. */
