@@ -5,7 +5,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import { isTopicBacklog } from '../model/destinations/topic-route.ts';
+import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
 import type { ProposalPosition } from './proposal-position.ts';
@@ -173,8 +173,8 @@ export class QueueAdmin {
       const list = this.#state.queues.get(queue)?.list;
       if (list?.find(position) !== true) continue;
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
-      if (target === queue || this.#isGone(target) || !this.#dispatcher.startSettlement(null, queue, position))
-        continue;
+      const isGone = to === null ? this.#isOriginGone(target) : this.#isGone(target);
+      if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position)) continue;
       begun.push(position);
       const others = targets.get(target);
       if (others === undefined) targets.set(target, [position]);
@@ -186,6 +186,15 @@ export class QueueAdmin {
       return out;
     });
     return this.#propose(queue, begun, commands);
+  }
+
+  /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
+  countWithoutOrigin(queue: string, positions: readonly number[]): number {
+    const list = this.#state.queues.get(queue)?.list;
+    return positions.filter((position) => {
+      const origin = list?.find(position) === true ? list.deadLetter?.originalDestination : undefined;
+      return origin !== undefined && this.#isOriginGone(origin);
+    }).length;
   }
 
   /** Pauses delivery from the queue under any master, or (`on` false) resumes it. */
@@ -216,6 +225,11 @@ export class QueueAdmin {
     const { temporaryQueues: temporary, bindings } = this.#state;
     if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
     return temporary.isGone(queue) || (isTopicBacklog(queue) && bindings.get(queue) === undefined);
+  }
+
+  /** The queue of a virtual topic belongs to the broker at which it is bound: links do not take its messages there. */
+  #isOriginGone(queue: string): boolean {
+    return this.#isGone(queue) || (isVirtualTopicQueue(queue) && this.#state.bindings.get(queue) === undefined);
   }
 
   #beginDropping(queue: string, position: number, forced: boolean): boolean {
