@@ -3,7 +3,7 @@
  * seed. The test then searches from seed 1, and prints the seed to put here.
  */
 export const firstSeeds: Readonly<Record<string, number>> = {
-  'entries of an earlier term are committed by counting': 34,
+  'entries of an earlier term are committed by counting': 23,
   'a SEND gets its RECEIPT before its entry is committed': 2,
   'a master dispatches messages without a majority': 167,
   'a resumed node answers a read without a majority': 3,
@@ -12,6 +12,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a leader without a majority does not step down': 26,
   'a member votes for a candidate that lacks entries': 2,
   'entries are accepted without a check of the previous entry': 10,
+  'leadership is transferred to a member that lacks entries': 2,
   'a read is answered without a majority': 32,
   'a member with an empty journal votes': 3,
   'a member votes again before it has recovered its lost entries': 8,
@@ -22,6 +23,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'an applied command is sent and accepted again': 7,
   'an attachment omits messages that were acknowledged above the applied position': 17,
   'an acknowledgement of the previous consumer is dropped': 12,
+  'expired messages are delivered': 3,
   'delayed messages are delivered at once': 2,
   'missed times of a schedule are omitted': 4,
   'a new master uses its own clock': 2,
@@ -31,7 +33,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a topic message is complete when it is forwarded': 3,
   'an absent node does not get topic messages through the log': 5,
   'a snapshot skips topic messages without an ERROR': 5,
-  'messages in memory are sent again to the next master': 43,
+  'messages in memory are sent again to the next master': 64,
   'fsync returns before it is complete': 2,
   'votes are not persisted': 2,
   'directories are never synced': 4,
@@ -41,7 +43,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a journal counts as intact without a check of its checksums': 3,
   'the unsynced end of the journal is not written again': 14,
   'a failed fsync counts as completed': 11,
-  'the term is written after its entries': 19,
+  'the term is written after its entries': 38,
   'the log does not restart after an installed snapshot': 8,
   'a snapshot is stored before the journal is synced': 220,
   'a committed entry is applied twice': 2,
@@ -52,5 +54,5 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'compaction uses the current live records instead of those in the snapshot': 2,
   'no snapshot is taken while the disk is behind': 8,
   'a snapshot lacks a live record': 2,
-  'a snapshot changes after its start': 5,
+  'a snapshot changes after its start': 8,
 };
