@@ -42,6 +42,25 @@ export function versionOf(envelope: number): StompVersion {
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
+/** The last result of `deliveryLines`, and the values in it. */
+let last = { redelivered: false, count: -1, timestampMs: 0, isStored: false, priority: 0, lines: new Uint8Array(0) };
+
+/**
+ * Encodes the headers that are the same for all subscribers of a topic and for all messages of a burst, and so are mostly
+ * those of the previous call. None of them needs escaping.
+ */
+function deliveryLines({ message, redelivered, deliveryCount: count }: Delivery): Uint8Array {
+  const timestampMs = hasOwnTimestamp(message.envelope) ? -1 : message.timestampMs;
+  const isStored = message.volatileId === null;
+  const priority = message.attributes?.priority ?? defaultPriority;
+  const isSameMessage = timestampMs === last.timestampMs && isStored === last.isStored && priority === last.priority;
+  if (isSameMessage && redelivered === last.redelivered && count === last.count) return last.lines;
+  const optional = `${timestampMs === -1 ? '' : `timestamp:${timestampMs}\n`}${isStored ? 'persistent:true\n' : ''}`;
+  const text = `redelivered:${redelivered}\ndelivery-count:${count}\n${optional}priority:${priority}\n`;
+  last = { redelivered, count, timestampMs, isStored, priority, lines: Buffer.from(text, 'latin1') };
+  return last.lines;
+}
+
 /**
  * Writes a MESSAGE. The broker's headers come first, so that they take precedence (STOMP 1.2, Repeated Header
  * Entries), followed by the sender's unchanged headers. `destination`: the name known to the client.
@@ -65,11 +84,7 @@ export function writeMessageFrame(
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
   if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0)
     writer.number('content-length', message.body.length);
-  writer.header('redelivered', delivery.redelivered ? 'true' : 'false');
-  writer.number('delivery-count', delivery.deliveryCount);
-  if (!hasOwnTimestamp(message.envelope)) writer.number('timestamp', message.timestampMs);
-  if (message.volatileId === null) writer.header('persistent', 'true');
-  writer.number('priority', message.attributes?.priority ?? defaultPriority);
+  writer.headerBlock(deliveryLines(delivery));
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
   if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
