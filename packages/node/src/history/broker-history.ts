@@ -1,4 +1,5 @@
 import type { QueueCounters } from '@lockstep/core';
+import { runInTurns } from '@lockstep/kernel';
 import type { Clock, Disk, Timer } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
@@ -123,8 +124,8 @@ export class BrokerHistory {
     if (before !== null) {
       const { messages: depth, receivedPerSecond: inPerSecond, deliveredPerSecond: outPerSecond } = figures;
       rows.set(brokerKey, { depth, consumers: 0, inPerSecond, outPerSecond });
-      const isComplete = this.#needsComplete;
-      this.#store.add({ fromMs: now.wallMs - spanMs, toMs: now.wallMs, isComplete, rows: encodeRows(rows) });
+      const head = { fromMs: now.wallMs - spanMs, toMs: now.wallMs, isComplete: this.#needsComplete };
+      await runInTurns(clock, this.#store.add({ ...head, rows: await runInTurns(clock, encodeRows(rows)) }));
     }
     this.#needsComplete = before === null;
     return this.#untilNextMs(0);
@@ -167,7 +168,7 @@ export class BrokerHistory {
     const asked = await this.#ports.questions.askLeader({ historyAfterMs: this.#store.samples.at(-1)?.toMs ?? 0 });
     if (!Array.isArray(asked?.answer) || this.#ports.isMaster()) return delayMs;
     const samples = asked.answer.flatMap((text) => decodeSample(Buffer.from(String(text), 'base64')) ?? []);
-    for (const sample of samples) this.#store.add(sample);
+    for (const sample of samples) await runInTurns(this.#ports.clock, this.#store.add(sample));
     const bytes = samples.reduce((sum, { rows }) => sum + rows.byteLength, 0);
     return bytes > answerBytes ? 0 : this.#untilNextMs(delayMs);
   }

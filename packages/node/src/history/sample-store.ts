@@ -1,5 +1,5 @@
 import { DiskError } from '@lockstep/kernel';
-import type { Disk } from '@lockstep/kernel';
+import type { Disk, Steps } from '@lockstep/kernel';
 
 import { decodeSample, encodeSample, findRow, mergeSamples, noFigures } from './sample.ts';
 import type { QueueFigures, Sample } from './sample.ts';
@@ -55,7 +55,7 @@ export class SampleStore {
   }
 
   /** Adds the newest sample. It replaces later ones, which stem from a clock that was ahead. */
-  add(sample: Sample): void {
+  *add(sample: Sample): Steps {
     const samples = this.#samples.filter(({ toMs }) => toMs < sample.toMs);
     samples.push({ ...sample, fromMs: Math.max(sample.fromMs, samples.at(-1)?.toMs ?? -Infinity) });
     this.#samples = samples;
@@ -63,7 +63,7 @@ export class SampleStore {
       const i = this.#findMerge(sample.toMs);
       if (i === -1) break;
       const [older, newer] = [samples[i]!, samples[i + 1]!];
-      samples.splice(i, 2, mergeSamples(older, newer, i > 0 || newer.toMs > sample.toMs - keptMs));
+      samples.splice(i, 2, yield* mergeSamples(older, newer, i > 0 || newer.toMs > sample.toMs - keptMs));
     }
     // Only if a few samples alone are too large.
     while (samples.length > 1 && this.#bytes > this.#bytesMax) samples.shift();

@@ -1,6 +1,9 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 
+import { sortInSteps } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
+
 /** A queue at the end of a sample, and its average rates during it. */
 export interface QueueFigures {
   readonly depth: number;
@@ -32,10 +35,14 @@ export function keyOf(name: string): number {
   return createHash('sha256').update(name).digest().readUIntLE(0, 6);
 }
 
-export function encodeRows(queues: ReadonlyMap<number, QueueFigures>): DataView {
+export function* encodeRows(queues: ReadonlyMap<number, QueueFigures>): Steps<DataView> {
   const rows = new DataView(new ArrayBuffer(queues.size * rowBytes));
-  const keys = Float64Array.from(queues.keys()).sort();
-  keys.forEach((key, i) => writeRow(rows, i * rowBytes, key, queues.get(key)!));
+  let at = 0;
+  for (const key of yield* sortInSteps([...queues.keys()], (one, other) => one - other)) {
+    writeRow(rows, at, key, queues.get(key)!);
+    at += rowBytes;
+    yield 2;
+  }
   return rows;
 }
 
@@ -54,12 +61,13 @@ export function findRow({ rows }: Sample, key: number): QueueFigures | null {
  * Combines two consecutive samples into one. `keepsRates` false: only the state at the end matters, and the result
  * leaves out queues that are empty and unused.
  */
-export function mergeSamples(older: Sample, newer: Sample, keepsRates: boolean): Sample {
+export function* mergeSamples(older: Sample, newer: Sample, keepsRates: boolean): Steps<Sample> {
   const rows = new DataView(new ArrayBuffer(older.rows.byteLength + newer.rows.byteLength));
   const olderMs = older.toMs - older.fromMs;
   const weight = olderMs / (olderMs + newer.toMs - newer.fromMs);
   let length = 0;
   for (let i = 0, j = 0; i < older.rows.byteLength || j < newer.rows.byteLength;) {
+    yield 2;
     const key = Math.min(keyAt(older.rows, i), keyAt(newer.rows, j));
     const [isInOlder, isInNewer] = [keyAt(older.rows, i) === key, keyAt(newer.rows, j) === key];
     const before = isInOlder ? readRow(older.rows, i) : noFigures;

@@ -1,4 +1,5 @@
 import type { QueueCounters } from '@lockstep/core';
+import { runInTurns } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { AnswerQuestion } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
@@ -115,13 +116,14 @@ t.test(
   'when there are too many busy queues, samples become longer, and memory and files stay within the limit',
   async (t) => {
     const world = new SimWorld(1);
-    const { disk } = world.host('a').start();
-    const rows = encodeRows(new Map(Array.from({ length: 100 }, (_, i) => [i, { ...noFigures, inPerSecond: 4 }])));
+    const { clock, disk } = world.host('a').start();
+    const queues = new Map(Array.from({ length: 100 }, (_, i) => [i, { ...noFigures, inPerSecond: 4 }]));
+    const rows = await runInTurns(clock, encodeRows(queues));
     const store = new SampleStore(disk, 20 * rows.byteLength);
     let files: readonly string[] = [];
     void (async () => {
       for (let toMs = 10_000; toMs <= 2 * hourMs; toMs += 10_000) {
-        store.add({ fromMs: toMs - 10_000, toMs, isComplete: false, rows });
+        await runInTurns(clock, store.add({ fromMs: toMs - 10_000, toMs, isComplete: false, rows }));
         await store.save();
       }
       files = await disk.list('samples');
