@@ -105,7 +105,9 @@ t.test('unknown paths and methods return 404', async (t) => {
   const server = serverOf(new FakeNode());
   const missing = await server.inject('/api/v1/nothing');
   t.equal(missing.statusCode, 404);
-  t.match(missing.json(), { error: /^there is no page or route at \/api\/v1\/nothing; \/api\/docs lists the API, and/ });
+  t.match(missing.json(), {
+    error: /^there is no page or route at \/api\/v1\/nothing; \/api\/docs lists the API, and/,
+  });
   t.equal((await server.inject({ method: 'DELETE', url: '/api/v1/queues' })).statusCode, 404);
 });
 
