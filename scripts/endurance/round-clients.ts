@@ -30,7 +30,7 @@ export class RoundClients {
     this.#consume({ name: 'others', ...queue('colours'), selector: "colour <> 'red'" });
     this.#consume({ name: 'large', ...queue('large') });
     this.#consume({ name: 'memory', ...queue('memory') });
-    this.#consume({ name: 'topic', destination: '/topic/endurance.>', channel: 'topic' });
+    this.#consume({ name: 'prices', destination: '/topic/endurance.>', channel: 'prices' });
     this.#consume({ name: 'durable', destination: '/topic/endurance-news', channel: 'durable', isDurable: true });
     this.#consume({ name: 'out1', ...queue('out1') });
     this.#consume({ name: 'out2', ...queue('out2') });
@@ -64,7 +64,7 @@ export class RoundClients {
     this.#produce({ ...queue('colours'), headers: 'colour:blue\n' });
     this.#produce({ ...queue('large'), bodyBytes: 100_000, burst: 1 });
     this.#produce({ ...queue('memory'), mayBeLost: true });
-    this.#produce({ destination: '/topic/endurance.prices', channel: 'topic', mayBeLost: true });
+    this.#produce({ destination: '/topic/endurance.prices', channel: 'prices', mayBeLost: true });
     this.#produce({ destination: '/topic/endurance-news', channel: 'durable' });
     this.#produce({ ...queue('in'), channel: 'relay', isUnique: true, burst: 10 });
     // Nobody consumes them.
