@@ -97,3 +97,11 @@ export function findExpired({ messages, events }: Records): readonly string[] {
       .map(({ consumer }) => `${id} at ${consumer}`);
   });
 }
+
+/** ERRORs that no client provoked. A consumer at a node whose lease expired has lost its messages, so its COMMIT must fail. */
+export function findRefused({ events, stranded }: Records): readonly string[] {
+  return events
+    .filter((event) => event.type === 'refused')
+    .filter(({ consumer, reason }) => !(stranded.has(consumer) && reason.includes('no longer holds')))
+    .map(({ consumer, reason }) => `${consumer}: ${reason}`);
+}

@@ -97,6 +97,17 @@ t.test('two consumers may settle the same message after the lease of the first c
   t.end();
 });
 
+t.test('a COMMIT may be refused for a lost message only after the lease of the consumer’s node has expired', (t) => {
+  const connected: Step = { type: 'connected', consumer: 'c', node: 'x' };
+  const expired = (node: string): Step => ({ type: 'leaseExpired', node });
+  const refused = (reason: string): Step => ({ type: 'refused', consumer: 'c', reason });
+  const lost = refused('the transaction acknowledges a message that this session no longer holds');
+  t.same(broken(connected, expired('x'), lost), []);
+  t.same(broken(connected, expired('z'), lost), ['refused']);
+  t.same(broken(connected, expired('x'), refused('unknown transaction')), ['refused']);
+  t.end();
+});
+
 t.test('a repeated delivery is reported only if it lacks the redelivered header', (t) => {
   t.same(broken(sent('p-0'), delivered('p-0'), delivered('p-0', 'd')), ['unmarkedRepeats']);
   t.same(broken(sent('p-0'), delivered('p-0'), delivered('p-0', 'd', true)), []);

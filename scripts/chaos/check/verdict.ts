@@ -5,6 +5,7 @@ import {
   findLost,
   findMissed,
   findPhantoms,
+  findRefused,
   findReordered,
   findUnmarked,
 } from './delivery-rules.ts';
@@ -42,7 +43,7 @@ export function judge(history: readonly ChaosEvent[]): Verdict {
     halfTransactions: findHalfTransactions(records),
     sharedGroups: findSharedGroups(records),
     expired: findExpired(records),
-    refused: history.flatMap((event) => (event.type === 'refused' ? [`${event.consumer}: ${event.reason}`] : [])),
+    refused: findRefused(records),
     unavailable: history.flatMap((event) => (event.type === 'unavailable' ? [event.reason] : [])),
   };
 }
