@@ -1,5 +1,5 @@
 /** The audit trail of a real node: in its log, in a file that is rotated, and as advisories. */
-import { once } from 'node:events';
+import { on } from 'node:events';
 import { readFileSync, renameSync } from 'node:fs';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
@@ -31,7 +31,9 @@ class Subscriber {
   }
 
   async waitFor(text: string): Promise<void> {
-    while (!this.text.includes(text)) await once(this.socket, 'data');
+    if (this.text.includes(text)) return;
+    for await (const _ of on(this.socket, 'data', { close: ['close'] })) if (this.text.includes(text)) return;
+    throw new Error(`the connection ended before '${text}': ${this.text}`);
   }
 }
 
