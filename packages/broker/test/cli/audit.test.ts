@@ -31,9 +31,12 @@ class Subscriber {
   }
 
   async waitFor(text: string): Promise<void> {
-    if (this.text.includes(text)) return;
-    for await (const _ of on(this.socket, 'data', { close: ['close'] })) if (this.text.includes(text)) return;
-    throw new Error(`the connection ended before '${text}': ${this.text}`);
+    const chunks = on(this.socket, 'data', { close: ['close'] });
+    while (!this.text.includes(text)) {
+      const { done } = await chunks.next();
+      if (done === true) throw new Error(`the connection ended before '${text}': ${this.text}`);
+    }
+    await chunks.return?.();
   }
 }
 
