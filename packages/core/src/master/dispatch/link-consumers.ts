@@ -210,7 +210,7 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * True if the consumer stays as it is for now. Its demand has vanished with a link, so the clients behind it may still
+   * True while the consumer waits for a broker. Its demand has vanished with a link, so the clients behind it may still
    * hold messages of its groups, or of a queue that is exclusively theirs.
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
