@@ -51,8 +51,8 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/attachments.js',
-        from: 'return this.#rules.canDispatch(isMarked);',
-        to: 'return true;',
+        from: 'if (this.#awaited.size === 0)',
+        to: 'if (true)',
       },
     ],
     nemeses: ['isolate'],

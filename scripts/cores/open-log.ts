@@ -1,5 +1,5 @@
 import { NodeClock, NodeDisk, NodeNetwork, NodeRandom } from '@lockstep/broker';
-import { Broker, defaultBrokerOptions, storedFormats, StreamRules } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, storedFormats } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { createHostLog, SessionHost } from '@lockstep/node';
@@ -17,9 +17,8 @@ const longMs = 3_600_000;
  */
 export async function openLog(directory: string): Promise<SessionHost> {
   const clock = new NodeClock();
-  const rules = new StreamRules();
   const broker = new Broker({
-    ...{ ...defaultBrokerOptions, node, run, rules, storeBytesMax: Infinity, indexBytesMax: Infinity },
+    ...{ ...defaultBrokerOptions, node, run, storeBytesMax: Infinity, indexBytesMax: Infinity },
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),
   });
@@ -28,7 +27,6 @@ export async function openLog(directory: string): Promise<SessionHost> {
     ...{ node, run, clock, broker, logger: silentLogger, windowBytes: 32 * mebibyte },
     channelLimits: { frameBytesMax: mebibyte, unsentBytesMax: mebibyte },
     ...{ leaseMs: longMs, masterWaitMs: longMs },
-    isLeaseExpired: (silentMs, leaseMs) => rules.isLeaseExpired(silentMs, leaseMs),
     log: createHostLog(
       () => log,
       () => log!,

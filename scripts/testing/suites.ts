@@ -34,7 +34,6 @@ export interface Suite {
 
 /** Tests that put bugs into the code and show that a simulation finds them. */
 const mutants = [
-  'packages/core/build/test/stream/mutants.test.js',
   'packages/federation/build/test/network/mutants.test.js',
   'packages/raft-log/build/test/node/mutants.test.js',
 ];

@@ -25,6 +25,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
 const subpaths: Readonly<Record<string, readonly string[]>> = {
   client: ['./connection'],
   'stomp-server': ['./codec'],
+  core: ['./trials'],
   'raft-log': ['./offline', './trials'],
 };
 

@@ -6,9 +6,9 @@ import { register } from 'node:module';
 
 import { featureMutants } from '../mutants/feature-mutants.ts';
 import { sourceMutants } from '../mutants/source-mutants.ts';
-import { editedStreams } from '../mutants/stream-edits.ts';
+import { streamMutants } from '../mutants/stream-mutants.ts';
 
-const mutant = [...sourceMutants, ...featureMutants, ...editedStreams].find(
+const mutant = [...sourceMutants, ...featureMutants, ...streamMutants].find(
   ({ name }) => name === process.env['LOCKSTEP_MUTANT'],
 );
 if (mutant?.edits !== undefined) register(new URL('mutant-hooks.js', import.meta.url), { data: mutant.edits });

@@ -1,79 +1,105 @@
-import type { BrokerNodeOptions } from '@lockstep/broker';
-import { StreamRules } from '@lockstep/core';
+import type { Mutant, SourceEdit } from './mutant.ts';
 
-import type { Mutant } from './mutant.ts';
-import { epochReused, holes, sentAgain } from './stream-edits.ts';
+const core = 'core/build/src';
+const proposals = `${core}/master/stream-proposals.js`;
+const attachments = `${core}/master/attachments.js`;
+const streamCommands = `${core}/state/stream-commands.js`;
+const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
 
-/** A restarted process continues the proposal stream of the previous one. */
-class ReusesEpochs extends StreamRules {
-  override epochOf(open: Parameters<StreamRules['epochOf']>[0], run: string, position: number): number {
-    return open?.epoch ?? super.epochOf(open, run, position);
-  }
-}
+/** Brokers over one log, without disks and Raft. The trial is imported when it runs, after the edits apply. */
+const trial: NonNullable<Mutant['trial']> = {
+  of: 'brokers over one log',
+  run: async (seed) => {
+    const violation = (await import('@lockstep/core/trials')).findViolation(seed, {});
+    return violation === null ? null : { invariant: violation, detail: '' };
+  },
+};
 
-/** The master accepts gaps in the numbers, and a node omits one command when it sends commands again. */
-class LeavesHoles extends StreamRules {
-  override acceptsNumber(last: number, number: number): boolean {
-    return number > last;
-  }
-  override resendFrom(applied: number): number {
-    return applied + 2;
-  }
-}
+const omitsCommand: SourceEdit = {
+  file: `${core}/edge/master-attachment.js`,
+  from: 'this.#completedNumber() + 1',
+  to: 'this.#completedNumber() + 2',
+};
 
-/** Accepts repeated commands like new ones. */
-class ForgetsNumbers extends StreamRules {
-  override acceptsNumber(): boolean {
-    return true;
-  }
-}
+/** Removes the master's checks of the numbers. */
+const withoutNumberChecks: readonly SourceEdit[] = [
+  {
+    file: proposals,
+    from: '!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)',
+    to: 'false',
+  },
+  { file: proposals, from: 'if (number !== attachedNode.number + 1)', to: 'if (false)' },
+  { file: proposals, from: 'if (number > attachedNode.number + 1)', to: 'if (false)' },
+];
 
-/** An attachment reports only messages without a pending settlement. */
-class ForgetsSettlements extends StreamRules {
-  override heldForAttach(settling: boolean): boolean {
-    return !settling;
-  }
-}
-
-class StartsAtOnce extends StreamRules {
-  override canDispatch(): boolean {
-    return true;
-  }
-}
-
-/** Gives the unacknowledged messages of a silent node to other clients at once. */
-class IgnoresLeases extends StreamRules {
-  override isLeaseExpired(): boolean {
-    return true;
-  }
-}
-
-class DropsLate extends StreamRules {
-  override acceptsLateSettlement(): boolean {
-    return false;
-  }
-}
-
-/** `faults`: the faults that reveal the bug. Default: all. */
-function broken(
-  name: string,
-  streamRules: StreamRules,
-  { faults, ...more }: Partial<Mutant> & { readonly faults?: readonly string[] } = {},
-): Mutant {
-  const options = (plain: BrokerNodeOptions): BrokerNodeOptions => ({ ...plain, streamRules });
-  return { name, mutation: () => ({ options, ...(faults === undefined ? {} : { faults }) }), ...more };
-}
-
-/** Bugs that break a rule for proposal streams or unacknowledged messages. */
+/** Bugs that break a rule for proposal streams or unacknowledged messages. This module must not load the edited code. */
 export const streamMutants: readonly Mutant[] = [
-  broken(epochReused.name, new ReusesEpochs(), { edits: epochReused.edits }),
-  broken(holes.name, new LeavesHoles(), { edits: holes.edits }),
-  broken(sentAgain.name, new ForgetsNumbers(), {
-    edits: sentAgain.edits,
-    faults: ['kill', 'transfer', 'slowLinks', 'breakConnections'],
-  }),
-  broken('an attachment omits messages that were acknowledged above the applied position', new ForgetsSettlements()),
-  broken('a queue starts before all nodes that may hold its messages have attached', new StartsAtOnce()),
-  broken('a lease is ignored', new IgnoresLeases()),
-  broken('an acknowledgement of the previous consumer is dropped', new DropsLate(), { faults: ['pause'] }),
+  {
+    name: 'an epoch is reused after a crash',
+    edits: [
+      {
+        file: streamCommands,
+        from: 'if (old?.run === run)',
+        to: 'if (old !== undefined) { old.run = run; listener?.opened(node, run, old.epoch); } if (old !== undefined)',
+      },
+    ],
+  },
+  {
+    name: 'a gap in the numbers of a proposal stream is accepted',
+    edits: [
+      ...withoutNumberChecks,
+      omitsCommand,
+      { file: streamCommands, from: 'number !== stream.number + 1', to: 'number <= stream.number' },
+    ],
+  },
+  {
+    name: 'an applied command is sent and accepted again',
+    mutation: () => ({ faults: ['kill', 'transfer', 'slowLinks', 'breakConnections'] }),
+    edits: [
+      ...withoutNumberChecks,
+      { file: proposals, from: 'Math.min(count, Math.max(0, attachedNode.number + 1 - number))', to: '0' },
+      { file: streamCommands, from: 'number !== stream.number + 1', to: 'false' },
+    ],
+  },
+  {
+    name: 'an attachment omits messages that were acknowledged above the applied position',
+    trial,
+    edits: [{ file: `${core}/edge/queue-subscriptions.js`, from: 'of consumer.outstanding)', to: 'of [])' }],
+  },
+  {
+    name: 'a queue starts before all nodes that may hold its messages have attached',
+    edits: [{ file: attachments, from: 'if (this.#awaited.size === 0)', to: 'if (true)' }],
+  },
+  {
+    name: 'a lease is ignored',
+    edits: [{ file: 'node/build/src/node-leases.js', from: 'silentMs >= leaseMs', to: 'true' }],
+  },
+  {
+    name: 'an acknowledgement of the previous consumer is dropped',
+    trial,
+    edits: [{ file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (true)' }],
+  },
+  {
+    name: 'an acknowledgement of the previous consumer settles a message that another one holds',
+    trial,
+    edits: [
+      { file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (false)' },
+      {
+        file: queueDispatch,
+        from: 'this.#recordInFlight(null);',
+        to: 'if (list.holder === 0) this.#recordInFlight(null);',
+      },
+    ],
+  },
+  { name: 'a node does not send all unapplied commands again', trial, edits: [omitsCommand] },
+  {
+    name: 'a node keeps the messages that it reports after its lease has expired',
+    trial,
+    edits: [{ file: attachments, from: 'stream.leaseExpiredAt > message.attachedAt', to: 'false' }],
+  },
+  {
+    name: 'later messages of a session are accepted after a refused one',
+    trial,
+    edits: [{ file: proposals, from: 'attachedNode.refused.has(session) || newlyRefused.has(session)', to: 'false' }],
+  },
 ];

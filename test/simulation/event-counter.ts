@@ -22,6 +22,7 @@ const logEvents: readonly (readonly [name: string, text: RegExp])[] = [
   ['leadership transfers because of a slow disk', /^writes to this node's disk take .* transferring leadership/],
   ['members joined with an empty disk', /joins cluster .* with an empty disk/],
   ['leaders whose process ended', /^lost contact with the master.* its process has ended/],
+  ['leases of silent nodes ended', /^the lease of node \S+ has expired/],
   ['silent leaders', /^lost contact with the master.* silent for too long/],
   ['leaders without a majority', /it has not heard from a majority for too long$/],
   ['leadership transfers', /^node \S+ transfers leadership to node/],
@@ -40,19 +41,19 @@ export class EventCounter {
   }
 
   /** Creates a log that counts events and forwards all messages. Calls `onEvent` for each event. */
-  countLog(log: Logger, onEvent: (name: string) => void): Logger {
-    const countMessage = (message: string): void => {
+  countLog(log: Logger, onEvent: (name: string, fields?: LogFields) => void): Logger {
+    const countMessage = (message: string, fields?: LogFields): void => {
       for (const [name, text] of logEvents) {
         if (!text.test(message)) continue;
         this.count(name);
-        onEvent(name);
+        onEvent(name, fields);
         return;
       }
     };
     const forward =
       (write: (message: string, fields?: LogFields) => void) =>
       (message: string, fields?: LogFields): void => {
-        countMessage(message);
+        countMessage(message, fields);
         write(message, fields);
       };
     return {

@@ -3,6 +3,7 @@
  * without violations no longer prove anything about it. The table of a long run shows more states.
  */
 export const rareStates: readonly string[] = [
+  'acknowledgements after an expired lease',
   'attachments after a change of master',
   'attachments with settlements in flight',
   'bits changed in a sealed segment',
@@ -22,12 +23,12 @@ export const rareStates: readonly string[] = [
   'journals truncated at damage, with loss of the vote',
   'journals void',
   'late retroactive subscribers',
-  'late settlements accepted',
   'leaders whose process ended',
   'leaders without a majority',
   'leadership transfers',
   'leadership transfers by an elected witness',
   'log suffixes replaced',
+  'masters that waited for the attachment of a node',
   'members joined with an empty disk',
   'membership: changes begun',
   'membership: crashes during a joint configuration',
@@ -42,7 +43,6 @@ export const rareStates: readonly string[] = [
   'non-persistent messages lost',
   'programs upgraded at a restart',
   'proposals refused',
-  'queues that waited for the attachment of a node',
   'Raft messages out of order',
   'Raft messages received twice',
   'reads answered',

@@ -1,5 +1,4 @@
 import { BrokerNode } from '@lockstep/broker';
-import { StreamRules } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/broker';
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Address, BrokerId, Disk, Logger, NodeId } from '@lockstep/kernel';
@@ -266,10 +265,12 @@ export class SimCluster {
     member.host.device.onOperation = (operation, path) => crashStates.diskOperation(operation, path);
     const disk = this.#mutation.disk?.(process.disk) ?? process.disk;
     const watched = this.#watched(member, process);
-    const log = this.events.countLog(this.#log?.(member.name) ?? silentLogger, (event) => {
+    const log = this.events.countLog(this.#log?.(member.name) ?? silentLogger, (event, fields) => {
       if (event === 'snapshots offered') this.onSnapshotOffered(member);
       crashStates.logged(event, this.underLoad);
       this.sessions.logged(watched, event);
+      if (event === 'leases of silent nodes ended')
+        this.sessions.leaseExpired(Number(fields?.['silentMs']), shared.cluster.leaseMs);
     });
     const shared = nodeOptions(
       member.name,
@@ -287,7 +288,6 @@ export class SimCluster {
     const options: BrokerNodeOptions = {
       ...mutated,
       network: this.sessions.network(watched, mutated.network, stompPort),
-      streamRules: this.sessions.rules(mutated.streamRules ?? new StreamRules(), () => this.leader === member),
       makeRaftNode: (raft) => {
         const node = this.#messageChecker.watch(member.name, make(raft), () => member.host.device);
         return this.sessions.log(this.reordering.watch(member, node));
@@ -298,6 +298,7 @@ export class SimCluster {
       const node = await BrokerNode.start(options);
       if (member.process !== process) return;
       member.node = node;
+      this.sessions.attachments(node.broker);
       node.onFailure((error) => this.#failed(member, process, error));
     } catch (error) {
       this.#failed(member, process, error as Error);

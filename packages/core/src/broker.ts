@@ -12,7 +12,6 @@ import type { BrokerOptions } from './model/options.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
-import { StreamRules } from './stream/stream-rules.ts';
 import { BrokerTime } from './time/broker-time.ts';
 
 /** Commands whose topic messages each node delivers to its own subscribers. */
@@ -49,10 +48,10 @@ export class Broker {
   #effects: BrokerEffect[] = [];
 
   constructor(options: BrokerOptions) {
-    const { rules = new StreamRules(), monotonicMs, records } = options;
+    const { monotonicMs, records } = options;
     const names = new DestinationNames();
     const time = new BrokerTime(options);
-    const replica = new Replica(names, rules);
+    const replica = new Replica(names);
     const state = (): Replica['state'] => replica.state;
     // All timestamps use the logical broker's time.
     const shared = {
@@ -65,10 +64,9 @@ export class Broker {
     this.time = time;
     this.edge = new Edge(replica.state, names, {
       ...shared,
-      rules,
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
-    this.master = new Master({ state, names, rules, time, options: shared });
+    this.master = new Master({ state, names, time, options: shared });
     const isUpToDate = (): boolean => this.master.isActive || this.edge.isAccepting;
     this.status = new StatusReader({ state, master: this.master, records, monotonicMs, isUpToDate });
   }

@@ -102,7 +102,6 @@ export type {
   TopicInterest,
 } from './stream/messages.ts';
 export type { MasterMessage, NodeMessage } from './stream/messages.ts';
-export { StreamRules } from './stream/stream-rules.ts';
 export type {
   MessageTotals,
   BoundMessageDetails,

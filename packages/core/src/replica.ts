@@ -16,7 +16,6 @@ import type { LiveMessage } from './state/live-messages.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import { StateCommands } from './state/state-commands.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
-import { StreamRules } from './stream/stream-rules.ts';
 
 /** A message that is sent again whenever it is due. */
 export interface ScheduledJob {
@@ -40,14 +39,12 @@ export interface ReplicaRestore {
  */
 export class Replica {
   readonly #names: DestinationNames;
-  readonly #rules: StreamRules;
   #state = new ReplicatedState();
   #commands: StateCommands;
 
-  constructor(names: DestinationNames = new DestinationNames(), rules: StreamRules = new StreamRules()) {
+  constructor(names: DestinationNames = new DestinationNames()) {
     this.#names = names;
-    this.#rules = rules;
-    this.#commands = new StateCommands(this.#state, names, rules);
+    this.#commands = new StateCommands(this.#state, names);
   }
 
   /** For the other classes of this package. `restore` replaces it. */
@@ -150,7 +147,7 @@ export class Replica {
         const state = reader.finish();
         state.links.continueHistory(this.#state.links, state.applied);
         this.#state = state;
-        this.#commands = new StateCommands(state, this.#names, this.#rules);
+        this.#commands = new StateCommands(state, this.#names);
       },
     };
   }

@@ -1,4 +1,4 @@
-import { storedFormats, StreamRules } from '@lockstep/core';
+import { storedFormats } from '@lockstep/core';
 import type { AdvisoryEvent, Broker, BrokerEffect, QueueStatus } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 import type { Address, LogPosition, NodeId } from '@lockstep/kernel';
@@ -60,17 +60,15 @@ export class BrokerNode implements RunningNode {
     const { clock, node, access } = options;
     const sessionIds = new SessionIds(node, options.random);
     const run = Array.from(options.random.bytes(16), (byte) => byte.toString(16).padStart(2, '0')).join('');
-    const rules = options.streamRules ?? new StreamRules();
     const turns = new InputScheduler(clock);
     const openedLog = (): ReplicatedLog | null => this.#log;
     const log = (): ReplicatedLog => this.log;
     const host = (): SessionHost => this.#host;
-    this.#broker = createNodeBroker(options, { run, rules, limits: this.#limits, openedLog, log, host });
+    this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, host });
     this.#host = new SessionHost({
       ...{ node, run, clock, turns, logger: options.log },
       ...{ broker: this.#broker, windowBytes: this.#limits.windowBytes, channelLimits: this.#limits.channel },
       leaseMs: options.cluster.leaseMs,
-      isLeaseExpired: (silentMs, leaseMs) => rules.isLeaseExpired(silentMs, leaseMs),
       masterWaitMs: options.cluster.masterWaitMs,
       log: createHostLog(openedLog, log),
       onTurnEnd: (isMaster) => this.#services?.linking.links.processTurn(isMaster),
@@ -243,6 +241,10 @@ export class BrokerNode implements RunningNode {
    */
   digest(): { readonly position: number; readonly digest: string } {
     return { position: this.#broker.replica.applied, digest: this.#broker.replica.digest() };
+  }
+
+  get broker(): Broker {
+    return this.#broker;
   }
 
   get log(): ReplicatedLog {

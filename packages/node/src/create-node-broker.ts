@@ -1,5 +1,4 @@
 import { Broker, defaultBrokerOptions, defaultPolicy } from '@lockstep/core';
-import type { StreamRules } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
@@ -10,7 +9,6 @@ import type { BrokerNodeOptions } from './node-options.ts';
 export interface NodeBrokerPorts {
   /** Identifies this process. */
   readonly run: string;
-  readonly rules: StreamRules;
   readonly limits: NodeLimits;
   /** Null until the log is open. */
   readonly openedLog: () => ReplicatedLog | null;
@@ -22,10 +20,11 @@ export interface NodeBrokerPorts {
 /** Creates the node's `Broker`, and connects it with the log and the sessions, which are created later. */
 export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPorts): Broker {
   const { clock, destinations, duplicates } = options;
-  const { run, rules, limits, openedLog, log, host } = ports;
+  const { run, limits, openedLog, log, host } = ports;
   return new Broker({
     ...defaultBrokerOptions,
-    ...{ node: options.node, run, rules },
+    node: options.node,
+    run,
     wallMs: () => clock.wallMs(),
     duplicateIdsMax: duplicates?.idsMax ?? defaultBrokerOptions.duplicateIdsMax,
     duplicateAgeMs: duplicates?.ageMs ?? defaultBrokerOptions.duplicateAgeMs,

@@ -46,7 +46,6 @@ export interface MasterServiceOptions {
   readonly leaseMs: number;
   /** A node without a master disconnects its clients after this time. */
   readonly masterWaitMs: number;
-  readonly isLeaseExpired: (silentMs: number, leaseMs: number) => boolean;
   /** There is new input: call `beginTurn` and the other steps at the end of this turn. */
   readonly wake: () => void;
 }
@@ -74,18 +73,17 @@ export class MasterService implements Proposer {
   constructor(options: MasterServiceOptions) {
     this.#options = options;
     this.#windowBytes = options.windowBytes;
-    const { clock, broker, leaseMs, masterWaitMs, isLeaseExpired, logger, limits } = options;
+    const { clock, broker, leaseMs, masterWaitMs, logger, limits } = options;
     this.#leases = new NodeLeases({
       clock,
       leaseMs,
       // Twice `masterWaitMs`, because the node may notice later than the master that they have lost each other.
       clientsMs: leaseMs + 2 * masterWaitMs,
-      isExpired: isLeaseExpired,
-      onExpired: (node, gone) => {
+      onExpired: (node, gone, silentMs) => {
         const text = gone
           ? `the clients of node ${node} are gone: their temporary queues are deleted and their unacknowledged messages are redelivered`
           : `the lease of node ${node} has expired: the unacknowledged messages of its clients are redelivered`;
-        logger.info(text, { silent: node });
+        logger.info(text, { silent: node, silentMs: Math.round(silentMs) });
         broker.master.expireLease(node, gone);
         options.wake();
       },

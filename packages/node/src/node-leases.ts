@@ -6,13 +6,11 @@ export interface NodeLeaseOptions {
   readonly leaseMs: number;
   /** How long a silent node may still have clients. It disconnects them when it has found no master for some time. */
   readonly clientsMs: number;
-  /** See `StreamRules.isLeaseExpired`. */
-  readonly isExpired: (silentMs: number, leaseMs: number) => boolean;
   /**
    * The messages held by the node's clients may be delivered to others. `gone`: the clients are gone too, so their
    * temporary queues end. A second call may report that later.
    */
-  readonly onExpired: (node: string, gone: boolean) => void;
+  readonly onExpired: (node: string, gone: boolean, silentMs: number) => void;
 }
 
 interface Silence {
@@ -53,9 +51,10 @@ export class NodeLeases {
    * clients.
    */
   endLease(node: string): void {
-    if (!this.#silences.has(node)) return;
+    const silence = this.#silences.get(node);
+    if (silence === undefined) return;
     this.clearLease(node);
-    this.#options.onExpired(node, true);
+    this.#options.onExpired(node, true, this.#options.clock.monotonicMs() - silence.sinceMs);
   }
 
   /** Milliseconds until the silent node's lease expires; null if the node is not silent or its lease has expired. */
@@ -72,12 +71,12 @@ export class NodeLeases {
   }
 
   #checkLease(node: string, silence: Silence): void {
-    const { clock, leaseMs, clientsMs, isExpired, onExpired } = this.#options;
+    const { clock, leaseMs, clientsMs, onExpired } = this.#options;
     const silentMs = clock.monotonicMs() - silence.sinceMs;
     if (silence.hasExpired && silentMs >= clientsMs) return this.endLease(node);
-    if (!silence.hasExpired && isExpired(silentMs, leaseMs)) {
+    if (!silence.hasExpired && silentMs >= leaseMs) {
       silence.hasExpired = true;
-      onExpired(node, false);
+      onExpired(node, false, silentMs);
     }
     const nextMs = silence.hasExpired ? clientsMs : leaseMs;
     silence.timer = clock.setTimer(Math.max(1, nextMs - silentMs), () => this.#checkLease(node, silence));

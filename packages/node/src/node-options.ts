@@ -14,7 +14,6 @@ import type {
 } from '@lockstep/kernel';
 import type { Dial } from '@lockstep/client/connection';
 import type { RaftNode, RaftOptions, ReplicatedLogSettings } from '@lockstep/raft-log';
-import type { StreamRules } from '@lockstep/core';
 
 import type { AlarmCheck } from './alarms/types.ts';
 import type { DestinationDirectory } from './destination-directory.ts';
@@ -58,11 +57,6 @@ export interface BrokerNodeOptions {
   readonly logSettings?: Partial<ReplicatedLogSettings>;
   /** See `ReplicatedLogOptions.levelMax`. */
   readonly levelMax?: number | null;
-  /**
-   * The safety conditions for sessions on every node. A simulation replaces them to show that it detects a broken
-   * condition.
-   */
-  readonly streamRules?: StreamRules;
   /** See `ReplicatedLogOptions.makeNode`. */
   readonly makeRaftNode?: (options: RaftOptions) => RaftNode;
 }

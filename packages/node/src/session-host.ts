@@ -36,7 +36,6 @@ export interface SessionHostOptions {
   readonly windowBytes: number;
   readonly channelLimits: ChannelLimits;
   readonly leaseMs: number;
-  readonly isLeaseExpired: (silentMs: number, leaseMs: number) => boolean;
   /** How long clients stay connected without a master, or to a node that makes no progress. */
   readonly masterWaitMs: number;
   /**

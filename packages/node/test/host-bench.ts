@@ -121,7 +121,6 @@ export class HostBench {
       windowBytes,
       channelLimits: { frameBytesMax: 1e6, unsentBytesMax: 1e6 },
       leaseMs: 10_000,
-      isLeaseExpired: (silentMs, leaseMs) => silentMs >= leaseMs,
       masterWaitMs: 30_000,
       turns: new InputScheduler(clock),
       deliveries: { ...defaultStoredDeliveriesOptions, ...deliveries },

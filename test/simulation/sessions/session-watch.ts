@@ -1,4 +1,4 @@
-import type { StreamRules } from '@lockstep/core';
+import type { Broker } from '@lockstep/core';
 import type { Network } from '@lockstep/kernel';
 import type { RaftNode } from '@lockstep/raft-log';
 import type { Frame } from '@lockstep/stomp-server/codec';
@@ -9,7 +9,6 @@ import { CommandWatch } from './command-watch.ts';
 import { ExpiryWatch } from './expiry-watch.ts';
 import { watchedNetwork } from './watched-network.ts';
 import type { ConnectionObserver } from './watched-network.ts';
-import { ruleEvents, WatchedRules } from './watched-rules.ts';
 
 /** The node at the other end of a client's connection. */
 export interface WatchedNode {
@@ -73,7 +72,11 @@ export class SessionWatch {
     'transactions kept open during a fail-over': 0,
     'messages given to another client after an expired lease': 0,
     'messages given to another client after an ack-timeout': 0,
-    ...Object.fromEntries(ruleEvents.map((name) => [name, 0])),
+    'acknowledgements after an expired lease': 0,
+    'attachments after a change of master': 0,
+    'attachments with settlements in flight': 0,
+    'cold starts of masters': 0,
+    'masters that waited for the attachment of a node': 0,
   };
 
   constructor(report: (violation: InvariantViolation) => void, nowMs: () => number) {
@@ -86,13 +89,28 @@ export class SessionWatch {
     return watchedNetwork(network, port, () => new ObservedConnection(this, node));
   }
 
-  rules(rules: StreamRules, leads: () => boolean): StreamRules {
-    return new WatchedRules(rules, {
-      leads,
-      seen: this.seen,
-      report: (invariant, detail) => this.report(invariant, detail),
-      masterships: () => this.commands.masterships,
-    });
+  /** Counts the attachments of a node that has just started. */
+  attachments({ edge, master }: Broker): void {
+    const { seen, commands } = this;
+    let attachedUnder = 0;
+    if (master.isActive) seen['cold starts of masters']!++;
+    const takeMessages = edge.takeMessages.bind(edge);
+    edge.takeMessages = () => {
+      const messages = takeMessages();
+      if (!messages.some(({ type }) => type === 'attach')) return messages;
+      if (attachedUnder === 0 && master.isActive) seen['cold starts of masters']!++;
+      if (attachedUnder > 0 && attachedUnder < commands.masterships) seen['attachments after a change of master']!++;
+      if (messages.some(({ type }) => type === 'settle')) seen['attachments with settlements in flight']!++;
+      if (master.awaitedNodes.length > 0) seen['masters that waited for the attachment of a node']!++;
+      attachedUnder = commands.masterships;
+      return messages;
+    };
+  }
+
+  /** The messages go to other clients after any expiry, so later checks could not detect an early one. */
+  leaseExpired(silentMs: number, leaseMs: number): void {
+    if (silentMs < leaseMs)
+      this.report('a silent node keeps its lease', `the lease expired after ${silentMs} of ${leaseMs} ms`);
   }
 
   log(raft: RaftNode): RaftNode {
@@ -318,6 +336,8 @@ class ObservedConnection implements ConnectionObserver {
     if (delivery === undefined) return;
     this.#byAck.delete(ack);
     if (isAck && !inTransaction) delivery.acknowledged = true;
+    if (isAck && this.#watch.commands.leaseExpiredAt(this.node.name) > delivery.applied)
+      this.#watch.seen['acknowledgements after an expired lease']!++;
     if (isAck) return;
     const { subscription } = delivery;
     // A NACK is cumulative in the mode `client`, like an ACK (STOMP 1.2, SUBSCRIBE).

@@ -42,9 +42,4 @@ type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filt
 export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscribersOptions, QueueCapacityOptions {
   /** The master has reported the logical broker's time. */
   readonly onMasterTime: (timeMs: number) => void;
-  /** `StreamRules`. */
-  readonly rules: {
-    resendFrom(applied: number): number;
-    heldForAttach(settling: boolean): boolean;
-  };
 }

@@ -39,13 +39,13 @@ export interface EdgeParts {
 }
 
 export function createEdgeParts(initial: EdgeState, names: DestinationNames, options: EdgeOptions): EdgeParts {
-  const { wallMs, rules, filterOf, policyOf, mayRead } = options;
+  const { wallMs, filterOf, policyOf, mayRead } = options;
   const state = (): EdgeState => parts.state;
   const outbox = new NodeOutbox();
   const topics = new TopicFanOut(filterOf);
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
-  const consumers = new QueueSubscriptions(outbox, (settling) => rules.heldForAttach(settling));
+  const consumers = new QueueSubscriptions(outbox);
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox);
   const unbindings = new DurableUnsubscribes(outbox);

@@ -21,7 +21,7 @@ const noMaster = 'there is no master';
  */
 export class MasterAttachment {
   readonly #parts: EdgeParts;
-  readonly #options: Pick<EdgeOptions, 'node' | 'run' | 'rules'>;
+  readonly #options: Pick<EdgeOptions, 'node' | 'run'>;
   /** `opening`: the master was asked for a stream. `attaching`: the attachment was sent and is not answered yet. */
   #phase: 'detached' | 'opening' | 'attaching' | 'attached' = 'detached';
   #number = 0;
@@ -35,7 +35,7 @@ export class MasterAttachment {
   /** Why the window is reduced or closed; empty: it is not. */
   #reason = noMaster;
 
-  constructor(parts: EdgeParts, options: Pick<EdgeOptions, 'node' | 'run' | 'rules'>) {
+  constructor(parts: EdgeParts, options: Pick<EdgeOptions, 'node' | 'run'>) {
     this.#parts = parts;
     this.#options = options;
   }
@@ -160,7 +160,7 @@ export class MasterAttachment {
     const interests = [...topics.interests(), ...multiQueue.interests()];
     const { epoch } = stream;
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
-    stream.resendFrom(this.#options.rules.resendFrom(this.#completedNumber()));
+    stream.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...requests.unbindings.resendAll((queue) => state.bindings.get(queue)));
     subscriptions.sendUnsubscribes();
   }

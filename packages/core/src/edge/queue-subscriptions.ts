@@ -45,7 +45,6 @@ export interface QueueLookup {
  */
 export class QueueSubscriptions {
   readonly #outbox: NodeOutbox;
-  readonly #holdsSettling: (settling: boolean) => boolean;
   readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
   /** Consumers with settlements of this turn. */
   #withSettlements: QueueSubscription[] = [];
@@ -59,10 +58,8 @@ export class QueueSubscriptions {
     | { readonly number: number; readonly consumer: ConsumerKey; readonly positions: readonly number[] }[]
     | null = null;
 
-  /** `holdsSettling`: `StreamRules.heldForAttach`. */
-  constructor(outbox: NodeOutbox, holdsSettling: (settling: boolean) => boolean) {
+  constructor(outbox: NodeOutbox) {
     this.#outbox = outbox;
-    this.#holdsSettling = holdsSettling;
   }
 
   add(
@@ -343,8 +340,7 @@ export class QueueSubscriptions {
     const list = queues.get(consumer.destination)?.list;
     if (list === undefined) return [];
     const isHeld = (position: number): boolean => list.find(position) && consumer.isStillOwn(position, list.count);
-    const held = this.#holdsSettling(false) ? consumer.unacknowledged.filter(isHeld) : [];
-    if (!this.#holdsSettling(true)) return held;
+    const held = consumer.unacknowledged.filter(isHeld);
     for (const { positions, late } of consumer.outstanding) {
       for (const position of positions) if (isHeld(position) && !late.has(position)) held.push(position);
     }

@@ -6,7 +6,6 @@ import { isInMemory } from '../state/queue-position.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
 import type { MemoryMessages } from './memory-messages.ts';
@@ -32,7 +31,6 @@ type Awaited = Pick<ProposalStreamView, 'node' | 'marks'>;
 export class Attachments {
   /** Consumers of large attachments that may still be resumed in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
-  readonly #rules: StreamRules;
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
   readonly #memory: MemoryMessages;
@@ -47,14 +45,12 @@ export class Attachments {
 
   constructor(
     state: ReplicatedState,
-    rules: StreamRules,
     dispatcher: Dispatcher,
     marks: ConsumerMarks,
     memory: MemoryMessages,
     servingNodes: readonly string[],
   ) {
     this.#memory = memory;
-    this.#rules = rules;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
@@ -76,11 +72,11 @@ export class Attachments {
     return this.#attachedNodes.get(epoch);
   }
 
+  /** A queue delivers nothing while a node that has not attached to this master may hold messages of it. */
   canDispatch(queue: string): boolean {
     if (this.#awaited.size === 0) return true;
-    let isMarked = false;
-    for (const { marks } of this.#awaited.values()) isMarked ||= marks.has(queue);
-    return this.#rules.canDispatch(isMarked);
+    for (const { marks } of this.#awaited.values()) if (marks.has(queue)) return false;
+    return true;
   }
 
   /**
@@ -96,7 +92,7 @@ export class Attachments {
     if (this.#followUps.has(stream.node)) return null;
     const attachedNode = this.#attachedNodes.get(stream.epoch) ?? new AttachedNode(stream, this.#memory);
     this.#attachedNodes.set(stream.epoch, attachedNode);
-    const leaseExpired = !this.#rules.acceptsHeld(message.attachedAt, stream.leaseExpiredAt);
+    const leaseExpired = stream.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
     const begun = attachedNode.attachProgress?.consumers === consumers ? attachedNode.attachProgress : null;
     const steps = begun?.steps ?? this.#replaceConsumers(attachedNode, consumers, isReady, leaseExpired);

@@ -6,7 +6,6 @@ import type { BrokerOptions } from '../model/options.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { BrokerTime } from '../time/broker-time.ts';
 import { Timers } from '../time/timers.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
@@ -18,7 +17,6 @@ import type { QueueAdmin } from './queue-admin.ts';
 export interface MasterPorts {
   readonly state: () => ReplicatedState;
   readonly names: DestinationNames;
-  readonly rules: StreamRules;
   readonly time: BrokerTime;
   readonly options: BrokerOptions;
 }
@@ -49,11 +47,11 @@ export class Master {
   startMastership(proposer: Proposer): void {
     assert(this.#mastership === null, 'the node is already master');
     this.#masterships++;
-    const { state: currentState, options, names, rules, time } = this.#ports;
+    const { state: currentState, options, names, time } = this.#ports;
     const state = currentState();
     const gap = time.startMastership(state.mastershipStart.wallMs, state.loggedMs);
     const ports = { proposer, now: options.wallMs, timers: this.#timers, gap, expired: this.#expired };
-    this.#mastership = new Mastership(state, options, names, rules, ports);
+    this.#mastership = new Mastership(state, options, names, ports);
   }
 
   /**

@@ -2,7 +2,6 @@ import { StreamedMessageReader } from '../model/commands/streamed-message-reader
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
 import type { Timers } from '../time/timers.ts';
 import { Advisories } from './advisories.ts';
@@ -64,7 +63,6 @@ export function createMastershipParts(
   state: ReplicatedState,
   options: BrokerOptions,
   names: DestinationNames,
-  rules: StreamRules,
   { proposer: log, now, timers, gap, expired }: MastershipPorts,
 ): MastershipParts {
   const { node, policyOf, records, duplicateAgeMs } = options;
@@ -75,7 +73,6 @@ export function createMastershipParts(
   const canDispatch = (queue: string): boolean => attachments.canDispatch(queue);
   const dispatchLimits = {
     canDispatch,
-    acceptsLateSettlement: (heldByAnother: boolean) => rules.acceptsLateSettlement(heldByAnother),
     readFromMemory: (position: number) => memory.readMessage(position),
   };
   const onAckTimeout = (consumer: DispatchConsumer): void => timekeeping.returnOverdue(consumer);
@@ -83,7 +80,7 @@ export function createMastershipParts(
   const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer);
-  const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes());
+  const attachments = new Attachments(state, dispatcher, marks, memory, options.servingNodes());
   const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const shared = {
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
@@ -105,7 +102,7 @@ export function createMastershipParts(
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
     ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping },
-    proposals: new StreamProposals(rules, proposer, dispatcher, limits, writer),
+    proposals: new StreamProposals(proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
       send: (name, message) => connectionOf(name).send(message),
       canDispatch,

@@ -5,7 +5,6 @@ import type { BrokerOptions } from '../model/options.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { MasterLinkPort } from './master-link-port.ts';
@@ -30,15 +29,9 @@ export class Mastership {
   readonly #waiting = new Set<EdgeConnection>();
   #links: MasterLinkPort | null = null;
 
-  constructor(
-    state: ReplicatedState,
-    options: BrokerOptions,
-    names: DestinationNames,
-    rules: StreamRules,
-    ports: MastershipPorts,
-  ) {
+  constructor(state: ReplicatedState, options: BrokerOptions, names: DestinationNames, ports: MastershipPorts) {
     this.#firstPosition = state.applied + 1;
-    this.#parts = createMastershipParts(state, options, names, rules, ports);
+    this.#parts = createMastershipParts(state, options, names, ports);
     this.#handler = new NodeMessageHandler(this.#parts);
     this.#proposeStart();
   }

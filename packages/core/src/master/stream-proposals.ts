@@ -8,7 +8,6 @@ import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../stream/messages.ts';
 import { removeCompletedRefusals, recordRefused } from '../stream/refused-sessions.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
@@ -39,21 +38,13 @@ const scratchBytesKept = 1024 * 1024;
  * refused.
  */
 export class StreamProposals {
-  readonly #rules: StreamRules;
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
   readonly #limits: StoreLimits;
   readonly #settlements: SettlementWriter;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
-  constructor(
-    rules: StreamRules,
-    proposer: Proposer,
-    dispatcher: Dispatcher,
-    limits: StoreLimits,
-    settlements: SettlementWriter,
-  ) {
-    this.#rules = rules;
+  constructor(proposer: Proposer, dispatcher: Dispatcher, limits: StoreLimits, settlements: SettlementWriter) {
     this.#proposer = proposer;
     this.#dispatcher = dispatcher;
     this.#limits = limits;
@@ -82,7 +73,7 @@ export class StreamProposals {
 
   settle(attachedNode: AttachedNode, { number, groups, canWait }: Settle): ProposalAcceptance {
     if (number <= attachedNode.number) return 'accepted';
-    if (!this.#rules.acceptsNumber(attachedNode.number, number)) return 'invalid';
+    if (number !== attachedNode.number + 1) return 'invalid';
     this.#scratch.clear();
     writeStreamedHead(this.#scratch, attachedNode.epoch, number, commandType.settle);
     const begun: SettlementGroup[] = [];
@@ -108,9 +99,7 @@ export class StreamProposals {
     if (attachedNode.number >= last) return 'accepted';
     if (!areNext(attachedNode, commands, commandType.transactionPart)) return 'invalid';
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
-    const refusal = this.#rules.refusesAfterRefusal(attachedNode.refused.has(session))
-      ? predecessorRefused()
-      : this.#refusalOfParts(commands);
+    const refusal = attachedNode.refused.has(session) ? predecessorRefused() : this.#refusalOfParts(commands);
     if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
     const begun: SettlementGroup[] = [];
     for (const group of groups) {
@@ -142,7 +131,7 @@ export class StreamProposals {
     count: number,
   ): readonly Uint8Array[] | null {
     const acceptedCount = Math.min(count, Math.max(0, attachedNode.number + 1 - number));
-    if (acceptedCount < count && !this.#rules.acceptsNumber(attachedNode.number, number + acceptedCount)) return null;
+    if (number > attachedNode.number + 1) return null;
     return acceptedCount === 0 ? commands : commands.slice(acceptedCount);
   }
 
@@ -162,7 +151,8 @@ export class StreamProposals {
     for (const [i, command] of commands.entries()) {
       const session = sessions[i]!;
       const number = attachedNode.number + 1 + i;
-      const isBehind = this.#rules.refusesAfterRefusal(attachedNode.refused.has(session) || newlyRefused.has(session));
+      // After a refusal, nothing more of the session enters the log: it would overtake what its client sends again.
+      const isBehind = attachedNode.refused.has(session) || newlyRefused.has(session);
       const refusal = isBehind ? predecessorRefused() : this.#limits.refusalOf(command, before);
       if (refusal === null) {
         decided.push(command);

@@ -7,7 +7,6 @@ import type { DestinationPolicy } from './destination-policy.ts';
 import type { MessageFilter } from './message-filter.ts';
 import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 
 export interface BrokerOptions {
   /** The name of this node and of its proposal stream. */
@@ -23,8 +22,6 @@ export interface BrokerOptions {
    * every command, snapshot and message. The level can rise at any time, and nodes learn of it one after the other.
    */
   readonly featureLevel: () => number;
-  /** Tests replace a rule with a broken one and check that the error is detected. */
-  readonly rules?: StreamRules;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
   /**

@@ -6,7 +6,6 @@ import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';
 import { advanceJob } from '../schedule/job.ts';
 import type { StreamListener } from '../stream/stream-listener.ts';
-import { StreamRules } from '../stream/stream-rules.ts';
 import { LinkCommands } from './link-commands.ts';
 import { LostEntries } from './lost-entries.ts';
 import { MessageCommands } from './message-commands.ts';
@@ -29,10 +28,10 @@ export class StateCommands {
   readonly #links: LinkCommands;
   readonly lostEntries: LostEntries = new LostEntries();
 
-  constructor(state: ReplicatedState, names: DestinationNames, rules: StreamRules = new StreamRules()) {
+  constructor(state: ReplicatedState, names: DestinationNames) {
     this.#state = state;
     this.#messages = new MessageCommands(state, names, this.lostEntries);
-    this.#streams = new StreamCommands(state, names, rules, this.lostEntries);
+    this.#streams = new StreamCommands(state, names, this.lostEntries);
     this.#queues = new QueueAdminCommands(state, names);
     this.#topics = new TopicCommands(state, names);
     this.#links = new LinkCommands(state);

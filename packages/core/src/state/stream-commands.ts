@@ -4,7 +4,6 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { refusalCodeOf } from '../model/refusals.ts';
 import { removeCompletedRefusals, recordRefused } from '../stream/refused-sessions.ts';
 import type { StreamListener } from '../stream/stream-listener.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { ProposalStreamState } from './proposal-stream-state.ts';
@@ -14,15 +13,13 @@ import type { ProposalStreams } from './proposal-streams.ts';
 export class StreamCommands {
   readonly #state: ReplicatedState;
   readonly #names: DestinationNames;
-  readonly #rules: StreamRules;
   readonly #streams: ProposalStreams;
   readonly #lost: LostEntries;
 
-  constructor(state: ReplicatedState, names: DestinationNames, rules: StreamRules, lost: LostEntries) {
+  constructor(state: ReplicatedState, names: DestinationNames, lost: LostEntries) {
     this.#state = state;
     this.#streams = state.proposalStreams;
     this.#names = names;
-    this.#rules = rules;
     this.#lost = lost;
   }
 
@@ -30,8 +27,7 @@ export class StreamCommands {
   acceptNumber(epoch: number, number: number): ProposalStreamState | null {
     const stream = this.#streams.open(epoch) ?? this.#restoreLost(epoch);
     if (stream === null) return null;
-    if (!this.#rules.acceptsNumber(stream.number, number) && !(stream.acceptsGap && number > stream.number))
-      return null;
+    if (number !== stream.number + 1 && !(stream.acceptsGap && number > stream.number)) return null;
     stream.acceptsGap = false;
     stream.number = number;
     return stream;
@@ -51,16 +47,16 @@ export class StreamCommands {
     const node = decodeText(input.prefixed());
     const run = decodeText(input.prefixed());
     const old = this.#streams.byNode.get(node);
-    const epoch = this.#rules.epochOf(old ?? null, run, position);
+    // Only the process that owns the open stream keeps its epoch.
+    if (old?.run === run) return;
     if (old !== undefined) {
-      if (epoch === old.epoch) return;
       this.#state.transactions.drop(old);
       this.#releaseMarks(old, position, listener);
       this.#state.temporaryQueues.removeOwnersOf(old);
     }
-    const stream = new ProposalStreamState(node, epoch, run);
+    const stream = new ProposalStreamState(node, position, run);
     this.#streams.replace(stream);
-    listener?.opened(node, run, epoch);
+    listener?.opened(node, run, position);
   }
 
   refuse(input: ByteReader, listener: StreamListener | null): void {

@@ -1,6 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { SimRandom } from '@lockstep/testkit';
-import type { LiveRecords, MasterMessage, NodeMessage, StreamRules } from '../../src/index.ts';
+import type { LiveRecords, MasterMessage, NodeMessage } from '../../src/index.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
 import type { Client } from './client.ts';
 import { GuaranteeChecker, require } from './guarantee-checker.ts';
@@ -27,12 +27,10 @@ export class StreamCluster {
   full = false;
   /** False: there are no random faults. */
   faults = true;
-  readonly #rules: StreamRules;
   readonly #log: Uint8Array[] = [];
 
-  constructor(random: SimRandom, nodes: number, rules: StreamRules) {
+  constructor(random: SimRandom, nodes: number) {
     this.random = random;
-    this.#rules = rules;
     this.checker = new GuaranteeChecker(this.#log);
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, nodes).map((name) => this.#fresh(name, 1));
   }
@@ -278,7 +276,7 @@ export class StreamCluster {
       const channel = master.served.get(node.name);
       if (channel?.openAtMaster === true) continue;
       const silentMs = node.alive ? this.nowMs - (master.heardMs.get(node.name) ?? 0) : Infinity;
-      if (!this.#rules.isLeaseExpired(silentMs, LEASE_MS)) continue;
+      if (silentMs < LEASE_MS) continue;
       if (silentMs >= LEASE_MS) this.checker.nodesWithExpiredLease.add(node.name);
       else this.checker.nodesWithExpiredLease.delete(node.name);
       master.broker.master.expireLease(node.name, !node.alive);
@@ -307,7 +305,6 @@ export class StreamCluster {
 
   #fresh(name: string, run: number): Node {
     return newNode(name, run, {
-      rules: this.#rules,
       wallMs: () => 1_000 + this.nowMs,
       servingNodes: () => this.nodes.map((node) => node.name),
       sendsRefused: () => (this.full ? 'the store is full' : null),

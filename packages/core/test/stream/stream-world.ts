@@ -1,5 +1,4 @@
 import { SimRandom } from '@lockstep/testkit';
-import { StreamRules } from '../../src/index.ts';
 import { Client } from './client.ts';
 import { makeRandomRequest } from './client-chance.ts';
 import { require } from './guarantee-checker.ts';
@@ -18,13 +17,13 @@ export class StreamWorld {
   readonly #queues: readonly string[];
   readonly #partitions: boolean;
 
-  constructor(seed: number, nodes: number = 3, rules: StreamRules = new StreamRules()) {
+  constructor(seed: number, nodes: number = 3) {
     this.#random = new SimRandom(`stream/${seed}`);
     this.#fullness = seed % 4 === 3 ? new SimRandom(`full/${seed}`) : null;
     this.#faultiness = this.#random.pick([0.01, 0.03, 0.1]);
     this.#queues = ['/queue/a', '/queue/b'].slice(this.#random.below(2));
     this.#partitions = this.#random.chance(0.5);
-    this.#cluster = new StreamCluster(this.#random, nodes, rules);
+    this.#cluster = new StreamCluster(this.#random, nodes);
   }
 
   get checker(): GuaranteeChecker {

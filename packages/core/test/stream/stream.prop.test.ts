@@ -1,5 +1,4 @@
 import t from 'tap';
-import { StreamRules } from '../../src/index.ts';
 import { findViolation } from './trial.ts';
 
 /** More seeds: `STREAM_SEEDS=5000 node build/test/stream/stream.prop.test.js`. One seed: `STREAM_SEED=247` with `STREAM_SEEDS=1`. */
@@ -27,7 +26,7 @@ const requiredEvents = [
 t.test('faults between nodes and masters neither lose nor duplicate messages', (t) => {
   const seen: Record<string, number> = {};
   const all = [...known, ...Array.from({ length: seeds }, (_, i) => first + i)];
-  for (const seed of all) t.equal(findViolation(seed, new StreamRules(), seen), null);
+  for (const seed of all) t.equal(findViolation(seed, seen), null);
   if (seeds >= 40) for (const what of requiredEvents) t.ok((seen[what] ?? 0) > 0, `the seeds reach the event ${what}`);
   t.end();
 });

@@ -1,12 +1,11 @@
-import type { StreamRules } from '../../src/index.ts';
 import { Violation } from './guarantee-checker.ts';
 import { StreamWorld } from './stream-world.ts';
 
 const STEPS = 2000;
 
 /** Runs the simulation with that seed. Returns the violated guarantee, or null. Adds the counts of events to `seen`. */
-export function findViolation(seed: number, rules: StreamRules, seen: Record<string, number>): string | null {
-  const world = new StreamWorld(seed, 3, rules);
+export function findViolation(seed: number, seen: Record<string, number>): string | null {
+  const world = new StreamWorld(seed, 3);
   try {
     world.run(STEPS);
     world.settle();

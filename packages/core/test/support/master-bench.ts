@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { commandType } from '../../src/model/commands/format.ts';
-import { defaultBrokerOptions, StreamRules } from '../../src/index.ts';
+import { defaultBrokerOptions } from '../../src/index.ts';
 import type { MessageAttributes } from '../../src/model/attributes.ts';
 import type { AttachedConsumer, BrokerOptions, MasterMessage, NodeMessage, SettlementGroup } from '../../src/index.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
@@ -103,7 +103,6 @@ export class TestNode {
 export class MasterBench {
   readonly options: BrokerOptions;
   readonly names: DestinationNames = new DestinationNames();
-  readonly rules: StreamRules;
   readonly state: ReplicatedState = new ReplicatedState();
   readonly #commands: StateCommands;
   readonly log: TestLog = new TestLog();
@@ -117,8 +116,7 @@ export class MasterBench {
 
   constructor(options: Partial<BrokerOptions> = {}) {
     this.options = { ...defaultBrokerOptions, wallMs: () => this.log.next, ...options };
-    this.rules = options.rules ?? new StreamRules();
-    this.#commands = new StateCommands(this.state, this.names, this.rules);
+    this.#commands = new StateCommands(this.state, this.names);
     this.timers = new Timers(this.options.wallMs);
     this.mastership = this.#newMastership();
     this.apply();
@@ -183,7 +181,7 @@ export class MasterBench {
       gap: { wentBackMs: 0, outageMs: 0 },
       expired: new ExpiredCounts(),
     };
-    return new Mastership(this.state, this.options, this.names, this.rules, ports);
+    return new Mastership(this.state, this.options, this.names, ports);
   }
 }
 

@@ -18,7 +18,7 @@ import {
   writeStreamedHead,
 } from '../../src/model/commands/stream-encoder.ts';
 import { writeMoveMessages } from '../../src/model/commands/queue-admin.ts';
-import type { MessageAttributes, StreamRules } from '../../src/index.ts';
+import type { MessageAttributes } from '../../src/index.ts';
 import { ReplicatedState } from '../../src/state/replicated-state.ts';
 import { StateCommands } from '../../src/state/state-commands.ts';
 import { newMessage, RecordSet } from './test-bench.ts';
@@ -103,8 +103,8 @@ export class StateBench {
   readonly records: RecordSet = new RecordSet();
   readonly events: string[] = [];
 
-  constructor(rules?: StreamRules) {
-    this.commands = new StateCommands(this.state, new DestinationNames(), rules);
+  constructor() {
+    this.commands = new StateCommands(this.state, new DestinationNames());
   }
 
   /** Returns the position. */

@@ -21,11 +21,6 @@ export interface DispatchContext {
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
   readonly awaitedLinks: AwaitedLinks;
-  /**
-   * Returns whether a settlement by a consumer that does not hold the message is accepted, given that another consumer
-   * may hold it.
-   */
-  acceptsLateSettlement(heldByAnother: boolean): boolean;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: QueueDispatch, dead: DeadLetters, count: number): void;
   /** Queues that may have room for more messages from other brokers. Null: not recorded. */

@@ -30,7 +30,6 @@ import { DispatchBudget } from './dispatch-budget.ts';
 /** Rules of the mastership that the dispatcher depends on. */
 export interface DispatchLimits {
   canDispatch(queue: string): boolean;
-  acceptsLateSettlement(heldByAnother: boolean): boolean;
   /** Reads a message from the master's memory; null: it was removed. */
   readFromMemory(position: number): Message | null;
 }
@@ -276,10 +275,6 @@ export class Dispatcher implements DispatchContext {
 
   canDispatch(queue: string): boolean {
     return this.#limits.canDispatch(queue);
-  }
-
-  acceptsLateSettlement(heldByAnother: boolean): boolean {
-    return this.#limits.acceptsLateSettlement(heldByAnother);
   }
 
   wake(queue: QueueDispatch): void {

@@ -294,19 +294,13 @@ export class QueueDispatch implements QueueListener {
       return true;
     }
     if (!list.find(position)) return false;
-    const isFree = list.holder === 0;
     // A node that has not attached yet may report that one of its clients holds the message.
-    const mayBeHeld = !isFree || !this.#context.canDispatch(this.queue.name);
-    if (!this.#context.acceptsLateSettlement(mayBeHeld)) {
+    const mayBeHeld = list.holder !== 0 || !this.#context.canDispatch(this.queue.name);
+    if (mayBeHeld) {
       this.#releaseIfIdle();
       return false;
     }
-    if (isFree) this.#recordInFlight(null);
-    // Only a test with broken `StreamRules` gets here.
-    else if (list.holder === setAside) {
-      this.#setAside--;
-      this.#picker.recordInFlight(null);
-    }
+    this.#recordInFlight(null);
     list.recordDelivery(settledByOther, list.deliveryNumber);
     return true;
   }

@@ -13,11 +13,7 @@ t.test('a cancelled settlement leaves the message with its consumer', async (t) 
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
   const ports = { timers: new Timers(() => 0), now: () => 0, onAckTimeout: () => {}, advisories };
   const options = { ...defaultBrokerOptions, ...ports };
-  const dispatcher = new Dispatcher(
-    state,
-    { canDispatch: () => true, acceptsLateSettlement: () => false, readFromMemory: () => null },
-    options,
-  );
+  const dispatcher = new Dispatcher(state, { canDispatch: () => true, readFromMemory: () => null }, options);
   const delivered: number[] = [];
   const request = {
     consumer: 7,
