@@ -81,7 +81,4 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     [{ file: 'core/build/src/edge/edge.js', from: "this.closeTopicSubscribers('this node was too", to: "void ('" }],
     ['isolate'],
   ),
-  broken('messages in memory are sent again to the next master', 'messages in memory', [
-    { file: stream, from: 'if (isTopic(destination))', to: 'if (number > 0)' },
-  ]),
 ];

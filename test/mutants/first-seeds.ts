@@ -37,7 +37,6 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a topic message is complete when it is forwarded': 3,
   'an absent node does not get topic messages through the log': 5,
   'a snapshot skips topic messages without an ERROR': 5,
-  'messages in memory are sent again to the next master': 64,
   'fsync returns before it is complete': 2,
   'votes are not persisted': 2,
   'directories are never synced': 4,

@@ -58,7 +58,7 @@ class TestClient {
   }
 }
 
-const inMemory = ['persistent', 'false'] as const;
+const transient = ['persistent', 'false'] as const;
 
 function texts(messages: readonly Frame[]): readonly string[] {
   return messages.map((frame) =>
@@ -80,11 +80,11 @@ for (const logStart of [0, 2 ** 33 - 10, 2 ** 52 - 2 ** 20]) {
       const [sender, consumer] = [new TestClient(world, 'sender', 'n1'), new TestClient(world, 'taker', 'n2')];
 
       await sender.send('1');
-      await sender.send('2', inMemory);
+      await sender.send('2', transient);
       await sender.send('3');
-      await sender.send('4', inMemory);
-      await sender.send('short', inMemory, ['ttl', '100']);
-      await sender.send('urgent', inMemory, ['priority', '9']);
+      await sender.send('4', transient);
+      await sender.send('short', transient, ['ttl', '100']);
+      await sender.send('urgent', transient, ['priority', '9']);
       t.ok(cluster.leader!.node!.applied > logStart);
       await simulation.runUntil(simulation.nowMs + 3000);
       await consumer.request('SUBSCRIBE', [
@@ -103,7 +103,7 @@ for (const logStart of [0, 2 ** 33 - 10, 2 ** 52 - 2 ** 20]) {
       await consumer.request('UNSUBSCRIBE', [['id', 's']]);
       t.equal((await consumer.messages(0)).length, 0);
 
-      await sender.send('5', inMemory);
+      await sender.send('5', transient);
       await sender.send('6');
       const purged = await simulation.run(() => cluster.leader!.node!.queueAdmin.carryOut({ type: 'purge', queue }));
       t.same(purged, { done: true, messages: 2 });

@@ -403,7 +403,6 @@ export function nodeOptions(
       headers: 100,
       bodyBytes: 1024 * 1024,
       halfSentBytes: 64 * 1024 * 1024,
-      memoryBytes: 1024 * 1024,
       indexBytes: 64 * 1024 * 1024,
       connections: 1000,
       subscriptions: 100,

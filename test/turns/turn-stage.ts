@@ -71,7 +71,7 @@ export class TurnStage {
     const starts = names.map((name) => {
       const process = world.host(name).start();
       const options = nodeOptions(name, names, process, process.disk, silentLogger, nodes === 1, { ...cluster, sizes });
-      const limits = { ...options.limits, connections: 20_000, subscriptions: 20_000, memoryBytes: 64 * mebibyte };
+      const limits = { ...options.limits, connections: 20_000, subscriptions: 20_000 };
       return BrokerNode.start({ ...options, limits, journal: { ...options.journal, cacheBytes: 64 * mebibyte } });
     });
     stage.nodes.push(...(await stage.finish(Promise.all(starts))));

@@ -64,7 +64,7 @@ export class StatusReader {
     const bound = links.describeBound();
     for (const { name, list, traffic } of queues.values()) {
       if (isInternal(name)) continue;
-      const depth = bound.get(name)?.reduce((sum, { messages }) => sum + messages, list.total) ?? list.total;
+      const depth = bound.get(name)?.reduce((sum, { messages }) => sum + messages, list.length) ?? list.length;
       const { consumers } = this.#consumersOf(name);
       yield { name, depth, consumers, added: traffic.added, removed: traffic.removed };
     }
@@ -81,7 +81,7 @@ export class StatusReader {
     const bound = links.describeBound();
     for (const { name, list, paused } of queues.values()) {
       if (isInternal(name)) continue;
-      const isKept = list.total > 0 || paused || bound.has(name) || bindings.get(name) !== undefined;
+      const isKept = list.length > 0 || paused || bound.has(name) || bindings.get(name) !== undefined;
       if (isKept || this.#consumersOf(name).consumers > 0) yield name;
     }
     for (const { queue } of bindings.all()) if (!queues.has(queue) && !isOwnerRecord(queue)) yield queue;
@@ -95,7 +95,7 @@ export class StatusReader {
       const queue = this.#ports.state().queues.get(name);
       const { consumers, inFlight } = this.#consumersOf(name);
       const { depth, bytes, paused, topic } = this.#describe(name, bound);
-      const unsettled = depth - (queue?.list.total ?? 0) + inFlight;
+      const unsettled = depth - (queue?.list.length ?? 0) + inFlight;
       return { name, depth, bytes, consumers, unsettled, paused, topic, ...(queue?.traffic.rates ?? noTraffic) };
     };
   }
@@ -104,7 +104,7 @@ export class StatusReader {
   describeQueue(name: string): QueueDetails {
     this.updateTime();
     const { queues, links } = this.#ports.state();
-    const dispatch = this.#ports.master.describeQueue(name, queues.get(name)?.list.total ?? 0);
+    const dispatch = this.#ports.master.describeQueue(name, queues.get(name)?.list.length ?? 0);
     return { ...this.#describe(name, links.describeBound()), dispatch };
   }
 
@@ -131,11 +131,10 @@ export class StatusReader {
     return null;
   }
 
-  /** Totals over all queues. Only the master knows messages that are not in the log. */
+  /** Totals over all queues. */
   get messageTotals(): MessageTotals {
     const { messages, messageBytes } = this.#ports.state().messages.counts;
-    const inMemory = this.#ports.master.queueAdmin?.inMemory ?? { messages: 0, bytes: 0 };
-    return { messages: messages + inMemory.messages, bytes: messageBytes + inMemory.bytes };
+    return { messages, bytes: messageBytes };
   }
 
   /**
@@ -181,7 +180,7 @@ export class StatusReader {
     const rates = queue?.traffic.rates ?? noTraffic;
     return {
       name,
-      depth: (queue?.list.total ?? 0) + boundMessages + copies.countFor(name),
+      depth: (queue?.list.length ?? 0) + boundMessages + copies.countFor(name),
       bound,
       bytes: bytes + boundBytes,
       known,

@@ -48,7 +48,6 @@ t.test('an exclusive queue is deleted with its messages when its connection ends
   for (const how of ['clean', 'lost'] as const) {
     const bench = new Bench();
     bench.do(own('a'), declare('a', 1, '/queue/n', exclusive), send('p', '/queue/n', '1'));
-    // The log stores even a non-persistent message, since one in the master's memory would not be deleted with the queue.
     bench.do(unsubscribe('a', 1), send('p', '/queue/n', '2', { persistence: 'no' }));
     bench.pass(10_000);
     t.same(depths(bench), ['/queue/n 2'], 'the queue outlives its consumers');

@@ -1,7 +1,6 @@
 import t from 'tap';
 import type { MessageAttributes } from '../src/index.ts';
-import { sequenceMax } from '../src/state/queue-position.ts';
-import { Bench, deliveries, everywhere, replies, send, settle, subscribe, tags } from './support/test-bench.ts';
+import { Bench, deliveries, replies, send, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const queue = '/queue/q';
@@ -19,7 +18,7 @@ for (const exponent of [31, 32, 33, 42, 52]) {
   // Below the power of two, with room for the entries of the tests.
   const first = 2 ** exponent - 10_000;
 
-  t.test(`after 2^${exponent} − 10,000 entries, messages in memory and in the log keep their order`, async (t) => {
+  t.test(`after 2^${exponent} − 10,000 entries, messages keep their order`, async (t) => {
     const bench = new Bench({}, first);
     bench.do(sendTransient('1'), send('p', queue, '2'));
     bench.do(sendTransient('3'), sendTransient('4'), send('p', queue, '5'), sendTransient('6'));
@@ -31,39 +30,8 @@ for (const exponent of [31, 32, 33, 42, 52]) {
       expected.map((body) => `c/1 ${body}`),
     );
     const again = bench.do(settle('c', 1, 'requeue', tags(delivered).slice(2, 5)));
-    t.same(
-      deliveries(again),
-      ['c/1 1 again #2', 'c/1 3 again #2', 'c/1 2 again #2'],
-      'the stored message returns last, since it goes through the log',
-    );
+    t.same(deliveries(again), ['c/1 1 again #2', 'c/1 2 again #2', 'c/1 3 again #2']);
     t.same(replies(bench.do(settle('c', 1, 'ack', tags(delivered)))), ['c']);
     t.equal(depth(bench), 0);
   });
-
-  t.test(`after 2^${exponent} − 10,000 entries, messages in memory expire and can be purged`, async (t) => {
-    const bench = new Bench(everywhere({ maxDeliveries: 2 }), first);
-    bench.do(
-      sendTransient('short', { expiresAtMs: bench.now + 100 }),
-      sendTransient('long'),
-      send('p', queue, 'stored'),
-    );
-    bench.pass(3000);
-    t.equal(depth(bench), 2);
-    t.equal(bench.broker.master.queueAdmin!.dropInMemory(queue), 1);
-    t.same(deliveries(bench.do(subscribe('c', 1, queue))), ['c/1 stored']);
-  });
 }
-
-t.test('messages in memory share a log position until its sequence numbers are used up', async (t) => {
-  const bench = new Bench();
-  const entries = bench.log.commands.length;
-  const bodies = Array.from({ length: 2 * sequenceMax + 1 }, (_, i) => `${i}`);
-  for (const body of bodies) bench.do(sendTransient(body));
-  t.equal(bench.log.commands.length, entries + 2);
-  bench.do(send('p', queue, 'stored'));
-  const delivered = bench.do(subscribe('c', 1, queue, 10_000));
-  t.same(
-    deliveries(delivered),
-    [...bodies, 'stored'].map((body) => `c/1 ${body}`),
-  );
-});

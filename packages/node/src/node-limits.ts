@@ -47,7 +47,7 @@ const unsentBytesMax = 64 * mebibyte;
 export interface NodeLimits {
   readonly broker: Pick<
     BrokerOptions,
-    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax' | 'memoryBytesMax'
+    'messageBytesMax' | 'commandBytesMax' | 'requestBytesMax' | 'waitingBytesMax' | 'indexBytesMax'
   >;
   readonly channel: ChannelLimits;
   readonly log: Pick<ReplicatedLogSettings, 'payloadBytesMax' | 'uncommittedBytesMax'>;
@@ -77,7 +77,6 @@ export function nodeLimits(limits: LimitOptions): NodeLimits {
       // A client may send this much before the node stops reading from it, plus one more request.
       waitingBytesMax: defaultFlowOptions.unansweredBytes + ownRequestBytesMax,
       indexBytesMax: limits.indexBytes,
-      memoryBytesMax: limits.memoryBytes,
     },
     channel: { frameBytesMax: channelFrameBytesMax, unsentBytesMax },
     log: { payloadBytesMax: entryBytesMax, uncommittedBytesMax },

@@ -177,8 +177,6 @@ export interface LimitOptions extends StompLimits {
   readonly halfSentBytes: number;
   /** Memory for the index of waiting messages before SENDs are refused. */
   readonly indexBytes: number;
-  /** The master's memory for non-persistent queue messages. Above it they are written to the log. */
-  readonly memoryBytes: number;
   readonly connections: number;
   /** Messages that may wait for a topic subscription before its client is disconnected as too slow. */
   readonly topicBacklogBytes: number;

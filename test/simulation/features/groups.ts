@@ -31,6 +31,7 @@ export class Groups implements Feature {
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),
       ['JMSXGroupID', `g${numberOf(id) % groups}`],
+      ['persistent', String(numberOf(id) % 3 !== 0)],
     ];
     this.#producer = startProducer(context, 'grouped', { destination, checker, headersOf, messages: 200 });
   }

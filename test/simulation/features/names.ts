@@ -9,7 +9,7 @@ export const featureNames = [
   'schedules',
   'ack-timeout',
   'request and reply',
-  'messages in memory',
+  'non-persistent messages',
   'retroactive subscribers',
   'full queues',
 ] as const;

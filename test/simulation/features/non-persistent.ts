@@ -8,7 +8,7 @@ import { startClient, numberOf } from './feature.ts';
 import type { Feature, FeatureContext } from './feature.ts';
 import { FeatureConsumer } from './feature-consumer.ts';
 
-const destination = '/queue/fleeting';
+const destination = '/queue/transient';
 const headers = [
   ['destination', destination],
   ['persistent', 'false'],
@@ -69,14 +69,14 @@ export class NonPersistentMessages implements Feature {
 
   constructor(context: FeatureContext) {
     const check = (frame: Frame, connection: number): string | null => this.#check(frame, connection);
-    this.#consumer = FeatureConsumer.start(context, 'fleeting', {
+    this.#consumer = FeatureConsumer.start(context, 'transient', {
       destination,
       checker: null,
       isOnlyConsumer: true,
       check,
     });
-    const paceMs = context.random.fork('fleeting pace').pick([20, 100]);
-    this.#publisher = startClient(context, 'fleeting talker', new Publisher(context.clients, paceMs));
+    const paceMs = context.random.fork('transient pace').pick([20, 100]);
+    this.#publisher = startClient(context, 'transient talker', new Publisher(context.clients, paceMs));
   }
 
   #check(frame: Frame, connection: number): string | null {
@@ -100,7 +100,7 @@ export class NonPersistentMessages implements Feature {
     this.#publisher.stop();
   }
 
-  /** Messages in memory may be lost. */
+  /** Messages without a RECEIPT may be lost. */
   readonly missing: null = null;
 
   get errors(): readonly string[] {

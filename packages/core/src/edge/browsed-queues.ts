@@ -49,7 +49,7 @@ export class BrowsedQueues implements CopySource {
   *#messagesOf(destination: string, priority: number, lastPosition: number): Generator<CopiedMessage | number, void> {
     for (let from = 0; ;) {
       const queue = this.#state().queues.get(destination);
-      if (queue?.list.findStoredFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
+      if (queue?.list.findFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
       const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;
       from = position + 1;
       const now = this.#now();

@@ -7,6 +7,7 @@ import type { ProposalStream } from './proposal-stream.ts';
 import type { QueueCapacityOptions, QueueUsage } from './queue-capacity.ts';
 import type { QueueLookup, QueueSubscriptions } from './queue-subscriptions.ts';
 import type { SessionSubscriptions } from './session-subscriptions.ts';
+import type { SettlementBatch } from './settlement-batch.ts';
 import type { SlowSubscribersOptions } from './slow-subscribers.ts';
 
 export interface EdgeSessionsOptions {
@@ -20,11 +21,10 @@ export interface EdgeSessionsOptions {
 export interface EdgeSessionsParts {
   readonly names: DestinationNames;
   readonly stream: ProposalStream;
+  readonly settlements: SettlementBatch;
   readonly consumers: QueueSubscriptions;
   readonly subscriptions: SessionSubscriptions;
   readonly state: () => EdgeState;
-  /** True if the queue has a limit. Its messages go through the log, where the limit is enforced. */
-  readonly isLimited: (queue: string) => boolean;
   /** Called when a session has ended. */
   readonly onSessionEnded: (session: SessionId) => void;
 }

@@ -12,6 +12,7 @@ import { ProposalStream } from './proposal-stream.ts';
 import { QueueCapacity } from './queue-capacity.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
+import { SettlementBatch } from './settlement-batch.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
 
@@ -27,6 +28,7 @@ export interface EdgeParts {
   readonly outbox: NodeOutbox;
   readonly stream: ProposalStream;
   readonly capacity: QueueCapacity;
+  readonly settlements: SettlementBatch;
   readonly consumers: QueueSubscriptions;
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;
@@ -45,7 +47,8 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const topics = new TopicFanOut(filterOf);
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
-  const consumers = new QueueSubscriptions(outbox);
+  const settlements = new SettlementBatch(stream, outbox, (queue) => capacity.isLimited(queue));
+  const consumers = new QueueSubscriptions(outbox, settlements);
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox);
   const unbindings = new DurableUnsubscribes(outbox);
@@ -58,6 +61,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const advisories = new AdvisoryEvents(outbox);
   const subscriptions = new SessionSubscriptions({
     names,
+    settlements,
     consumers,
     topics,
     topicRequests,
@@ -78,7 +82,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
       consumers,
       subscriptions,
       state,
-      isLimited: (queue) => capacity.isLimited(queue),
+      settlements,
       onSessionEnded: (session) => advisories.endSession(session),
     },
     options,
@@ -89,6 +93,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
     outbox,
     stream,
     capacity,
+    settlements,
     consumers,
     topics,
     topicMessages: new TopicMessages(topics, stream, state),

@@ -40,7 +40,7 @@ export type UnloggedStep =
   | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
 
 /**
- * A session on this node. Its requests form two series: durable ones, which go through the log, and volatile steps
+ * A session on this node. Its requests form two series: durable ones, which go through the log, and unlogged steps
  * between them.
  */
 export class EdgeSession {
@@ -65,11 +65,11 @@ export class EdgeSession {
   #ownedAt = 0;
   /** The client's queue declarations, by queue; null: there are none. */
   declared: Map<string, BindingOptions> | null = null;
-  /** True if this turn's gathered settlements include some of this session. */
-  hasGatheredSettlements = false;
+  /** True if this turn's `SettlementBatch` includes requests of this session. */
+  hasBatchedSettlements = false;
   /** Number of its last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
-  /** Volatile steps, each with the number of the durable request that it follows. */
+  /** Unlogged steps, each with the number of the durable request that it follows. */
   #waitingSteps = new Fifo<{ readonly after: number; readonly step: UnloggedStep }>();
   #waitingBytes = 0;
 

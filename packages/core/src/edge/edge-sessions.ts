@@ -4,19 +4,19 @@ import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refu
 import type { Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
 import { isComposite } from '../model/destinations/composite.ts';
+import { isTopic } from '../model/destinations/topic-route.ts';
+import { isJob } from '../schedule/job.ts';
 import { InFlightTransaction, InFlightSettlements } from './in-flight-commands.ts';
 import type { InFlightCommand } from './in-flight-commands.ts';
 import type { ProposalStream } from './proposal-stream.ts';
-import type { QueueSubscription } from './queue-subscription.ts';
+import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSessionsOptions, EdgeSessionsParts } from './edge-options.ts';
 import { ClosedSessions, EdgeSession, reply } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
-import { GatheredSettlements } from './gathered-settlements.ts';
+import type { SettlementBatch } from './settlement-batch.ts';
 import { RequestLimits } from './request-limits.ts';
-import { SendRouting, splitSends } from './send-routing.ts';
-import { returnToConsumers } from './settle-unacknowledged.ts';
-import type { SettledMessages } from './settle-unacknowledged.ts';
+import { splitSends } from './send-routing.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
@@ -26,7 +26,6 @@ type CommitRequest = Extract<Request, { type: 'commit' }>;
 type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 
 const noSends: readonly PendingTopicSend[] = [];
-const noSettlements: SettledMessages = { groups: [], inMemory: [] };
 
 /** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
 export class EdgeSessions {
@@ -38,28 +37,16 @@ export class EdgeSessions {
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
   readonly #closed = new ClosedSessions();
-  readonly #gathered: GatheredSettlements;
+  readonly #settlements: SettlementBatch;
   readonly #limits: RequestLimits;
-  readonly #routing: SendRouting;
 
   constructor(parts: EdgeSessionsParts, options: EdgeSessionsOptions) {
     this.#parts = parts;
     this.#options = options;
     this.#stream = parts.stream;
     this.#consumers = parts.consumers;
-    this.#gathered = new GatheredSettlements(parts.consumers, parts.stream, parts.isLimited);
+    this.#settlements = parts.settlements;
     this.#limits = new RequestLimits(parts.names, options);
-    this.#routing = new SendRouting(parts.state, parts.isLimited);
-  }
-
-  /** Requests whose settlements were gathered but not proposed. */
-  get gatheredRequests(): number {
-    return this.#gathered.size;
-  }
-
-  /** `isFull`: the master's memory takes no more queue messages. */
-  setMemoryFull(isFull: boolean): void {
-    this.#routing.memoryIsFull = isFull;
   }
 
   handle(request: Request, effects: BrokerEffect[]): void {
@@ -98,11 +85,6 @@ export class EdgeSessions {
 
   /** See `Edge.recheckAccess`. */
   readonly recheckAccess = (id: SessionId): void => this.#parts.subscriptions.recheckAccess(this.#sessions.get(id));
-
-  /** Proposes the settlements of this turn. */
-  proposeSettlements(): void {
-    this.#gathered.propose();
-  }
 
   /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction. */
   completeNumbers(
@@ -170,7 +152,7 @@ export class EdgeSessions {
   /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
   abandonAll(effects: BrokerEffect[]): void {
     for (const session of this.#sessions.values()) this.#abandon(session, effects);
-    this.#gathered.clear();
+    this.#settlements.clear();
   }
 
   /** Closes the session of a topic subscription that is too slow. */
@@ -214,21 +196,30 @@ export class EdgeSessions {
       this.#refusalInAdvance(session, destination);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
-    } else if (isComposite(destination) || this.#routing.mustFollowThroughLog(session, destination)) {
-      this.#carryOut(session, token, [{ destination, message }], noSettlements, effects);
-    } else if (this.#routing.isPublished(session, destination, message)) {
+    } else if (isComposite(destination) || this.#mustFollowThroughLog(session, destination)) {
+      this.#carryOut(session, token, [{ destination, message }], [], effects);
+    } else if (isTopic(destination) && !isJob(destination, message.attributes)) {
       this.#publishSteps(session, token, [{ destination, message }], effects);
     } else {
-      if (session.hasGatheredSettlements) this.#gathered.propose();
+      if (session.hasBatchedSettlements) this.#settlements.propose();
       session.issued++;
       this.#stream.proposeMessage(session, token, destination, message);
     }
   }
 
+  /**
+   * True for a topic message that queues will store, if durable requests of the session are in flight. It follows them
+   * through the log at once: if it waited here for its turn, messages that the session later sends in a transaction
+   * would overtake it.
+   */
+  #mustFollowThroughLog({ hasNoPendingRequests }: EdgeSession, destination: string): boolean {
+    return !hasNoPendingRequests && isTopic(destination) && this.#parts.state().bindings.of(destination).size > 0;
+  }
+
   #settle(session: EdgeSession, request: SettleRequest, effects: BrokerEffect[]): void {
     const { token, settlement, canWait = false } = request;
     if (this.#parts.subscriptions.settle(session, settlement)) {
-      this.#gathered.add(session, token, canWait);
+      this.#settlements.addRequest(session, token, canWait);
       return;
     }
     this.#runInTurn(session, { type: 'reply', token, refusal: null }, effects);
@@ -239,7 +230,7 @@ export class EdgeSessions {
     let refusal = this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
-    if (session.hasGatheredSettlements) this.#gathered.propose();
+    if (session.hasBatchedSettlements) this.#settlements.propose();
     const { subscriptions } = this.#parts;
     const held = refusal === null ? subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);
@@ -251,7 +242,7 @@ export class EdgeSessions {
     session: EdgeSession,
     token: number,
     sends: CommitRequest['sends'],
-    { groups, inMemory }: SettledMessages,
+    groups: readonly PendingSettlements[],
     effects: BrokerEffect[],
   ): void {
     const { bindings, links } = this.#parts.state();
@@ -263,21 +254,20 @@ export class EdgeSessions {
     // are in flight through the log.
     const byMaster = inLog === 0 || (toTopics.length === 1 && session.hasNoPendingRequests);
     if (toLog.length === inLog && groups.length === 0 && byMaster) {
-      this.#consumers.settleInMemory(inMemory);
       this.#publishSteps(session, token, toTopics, effects);
       return;
     }
-    if (session.hasGatheredSettlements) this.#gathered.propose();
+    if (session.hasBatchedSettlements) this.#settlements.propose();
     session.issued++;
     const [only] = toLog;
-    if (toLog.length === 1 && groups.length + toTopics.length + inMemory.length === 0) {
+    if (toLog.length === 1 && groups.length + toTopics.length === 0) {
       this.#stream.proposeMessage(session, token, only!.destination, only!.message);
       return;
     }
     const topicSends = this.#stream.copyTopicSends(session, toTopics).map((send, i) => {
       return { send, part: toTopics[i]!.part };
     });
-    this.#stream.commit(session, token, { sends: toLog, groups, topicSends, inMemory });
+    this.#stream.commit(session, token, { sends: toLog, groups, topicSends });
   }
 
   #registerOwner(session: EdgeSession, { token, owner }: OwnRequest, effects: BrokerEffect[]): void {
@@ -323,7 +313,7 @@ export class EdgeSessions {
 
   /** Has settlements that can wait written at once, because the session waits for their result now. */
   #hurry(session: EdgeSession): void {
-    if (session.hasGatheredSettlements) this.#gathered.hurry();
+    if (session.hasBatchedSettlements) this.#settlements.hurry();
     else this.#stream.hurry();
   }
 
@@ -396,12 +386,7 @@ export class EdgeSessions {
       const onEnded = (consumer: QueueSubscription): void => this.answer(consumer, null, effects);
       this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
     }
-    if (!(unit instanceof InFlightTransaction)) return noSends;
-    if (!accepted) {
-      returnToConsumers(unit.inMemory, this.#consumers);
-      return noSends;
-    }
-    this.#consumers.settleInMemory(unit.inMemory);
+    if (!accepted || !(unit instanceof InFlightTransaction)) return noSends;
     return unit.topicSends.map(({ send, part }) => {
       return part === null ? send : { ...send, stored: parts[part]?.position ?? 0 };
     });

@@ -66,8 +66,7 @@ export class Edge {
       outbox.send({ type: 'release', consumer: key, positions: [position] });
       return false;
     }
-    consumer.recordWritten(priority, position, deliveryCount);
-    consumer.parent?.recordWritten(delivery.tag, consumer, position);
+    consumer.recordWritten(delivery.tag, position, deliveryCount, priority);
     return true;
   }
 
@@ -149,8 +148,8 @@ export class Edge {
 
   /** Requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
-    const { stream, sessions, multiQueue } = this.#parts;
-    return stream.outstanding.size + stream.publications.size + sessions.gatheredRequests + multiQueue.unfinishedTasks;
+    const { stream, settlements, multiQueue } = this.#parts;
+    return stream.outstanding.size + stream.publications.size + settlements.requests + multiQueue.unfinishedTasks;
   }
 
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
@@ -188,7 +187,7 @@ export class Edge {
     topics.dispatch(effects, this.#options.wallMs, turnBudget);
     const slow = this.#slowSubscribers.applyPolicies(topics.takeBehind(), effects);
     for (const consumer of slow) sessions.closeSlow(consumer, effects);
-    sessions.proposeSettlements();
+    this.#parts.settlements.propose();
     consumers.sendUnsubscribes();
     if (stream.publications.takeAwaited() && this.#options.featureLevel() >= 3) outbox.send({ type: 'hurry' });
   }

@@ -1,13 +1,11 @@
-import type { CommitRequest } from './proposal-stream.ts';
-import type { MemoryGroup } from '../stream/messages.ts';
-import type { InFlightSettlementGroup } from './queue-subscription.ts';
+import type { PendingSettlements } from './queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
 
 /** All settlements of a turn, which share one number. */
 export class InFlightSettlements {
-  readonly groups: readonly InFlightSettlementGroup[];
+  readonly groups: readonly PendingSettlements[];
 
-  constructor(groups: readonly InFlightSettlementGroup[]) {
+  constructor(groups: readonly PendingSettlements[]) {
     this.groups = groups;
   }
 }
@@ -21,17 +19,14 @@ export interface CommittedTopicSend {
 /** A transaction: one number for each part and one for its end. */
 export class InFlightTransaction {
   readonly parts: readonly Uint8Array[];
-  readonly groups: readonly InFlightSettlementGroup[];
+  readonly groups: readonly PendingSettlements[];
   /** Published if the transaction is accepted. */
   readonly topicSends: readonly CommittedTopicSend[];
-  /** Settled if the transaction is accepted. */
-  readonly inMemory: readonly MemoryGroup[];
 
-  constructor(parts: readonly Uint8Array[], { groups, topicSends, inMemory }: Omit<CommitRequest, 'sends'>) {
+  constructor(parts: readonly Uint8Array[], { groups, topicSends }: Omit<InFlightTransaction, 'parts'>) {
     this.parts = parts;
     this.groups = groups;
     this.topicSends = topicSends;
-    this.inMemory = inMemory;
   }
 }
 

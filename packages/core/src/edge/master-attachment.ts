@@ -150,9 +150,18 @@ export class MasterAttachment {
 
   /** Transmits the node's whole state to the master. */
   #sendState(): void {
-    const { state, outbox, stream, consumers: subscriptions, sessions, topics, multiQueue, ...requests } = this.#parts;
+    const {
+      state,
+      outbox,
+      stream,
+      consumers: subscriptions,
+      settlements,
+      topics,
+      multiQueue,
+      ...requests
+    } = this.#parts;
     this.#phase = 'attaching';
-    sessions.proposeSettlements();
+    settlements.propose();
     multiQueue.dropIdleBeforeAttachment();
     const consumers = subscriptions.listForAttachment(state, (consumer) => this.#answerLater(consumer));
     for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
@@ -193,7 +202,6 @@ export class MasterAttachment {
         if (this.isAccepted) consumers.deliverFromMemory(message, effects);
         return;
       case 'memory':
-        sessions.setMemoryFull(message.isFull);
         return;
       case 'publish':
         return this.#parts.topicMessages.publish(message, owned);
@@ -223,7 +231,6 @@ export class MasterAttachment {
   #handleAttached({ applied, number, windowBytes, leaseExpired }: Attached, effects: BrokerEffect[]): void {
     const { state, consumers, sessions, topics, localCopies } = this.#parts;
     this.#phase = 'attached';
-    sessions.setMemoryFull(false);
     this.#attachedAt = applied;
     this.#windowBytes = windowBytes;
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';

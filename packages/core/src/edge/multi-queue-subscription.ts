@@ -32,8 +32,6 @@ export class MultiQueueSubscription {
   isOpen = true;
   /** Number of consumers at which idle ones are searched for. */
   sweepAt: number = idleMin;
-  /** Queues whose consumers the last search has ended. */
-  swept: Set<string> = new Set();
   /** Unacknowledged messages by tag, in the order in which they were written to the client. */
   readonly #delivered = new Map<number, Delivered>();
   #lastTag = 0;
@@ -61,9 +59,9 @@ export class MultiQueueSubscription {
     this.#delivered.set(tag, { consumer, position });
   }
 
-  /** True if all tags of queue messages are known. */
-  hasTags(tags: readonly number[]): boolean {
-    return tags.every((tag) => tag > 0 || this.#delivered.has(tag));
+  isUnsettled(tag: number): boolean {
+    const delivered = this.#delivered.get(tag);
+    return delivered?.consumer.isUnsettled(delivered.position) === true;
   }
 
   /** Removes the tags and returns their positions by consumer, in order. */

@@ -4,7 +4,6 @@ import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { Fifo } from '../model/fifo.ts';
-import type { Settlement } from '../model/requests.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
@@ -82,10 +81,8 @@ export class MultiQueueSubscriptions {
    */
   end(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): void {
     const state = this.#state();
-    const isHeld = (consumer: QueueSubscription, position: number): boolean => {
-      const list = state.queues.get(consumer.destination)?.list;
-      return list?.find(position) === true && consumer.isStillOwn(position, list.count);
-    };
+    const isHeld = (consumer: QueueSubscription, position: number): boolean =>
+      consumer.holds(state.queues.get(consumer.destination)?.list, position);
     const longest = how === 'lost' ? subscription.findOldestHolder(isHeld) : undefined;
     subscription.isOpen = false;
     this.#withPatterns.delete(subscription);
@@ -104,23 +101,13 @@ export class MultiQueueSubscriptions {
     this.#start(this.#followAccess(subscription));
   }
 
-  /** Interest for the master, which also has messages in memory that the replicated state does not show. */
+  /** Interest for the master, which reports it to linked brokers. */
   interestIn(pattern: string): TopicInterest {
     return { topic: pattern, consumers: this.#patterns.get(pattern) ?? 0 };
   }
 
   interests(): readonly TopicInterest[] {
     return [...this.#patterns.keys()].map((pattern) => this.interestIn(pattern));
-  }
-
-  /** Settles messages; returns how many queue messages the client held. */
-  settle(subscription: MultiQueueSubscription, settlement: Settlement): number {
-    let settled = 0;
-    for (const [consumer, tags] of subscription.take(settlement.tags)) {
-      this.#consumers.settleFromMemory(consumer, { ...settlement, tags });
-      settled += this.#consumers.settle(consumer, { ...settlement, tags });
-    }
-    return settled;
   }
 
   /** Ends a turn: adds consumers for queues that have received messages, and continues unfinished tasks. */
@@ -239,7 +226,7 @@ export class MultiQueueSubscriptions {
     const { consumers } = subscription;
     const holders = subscription.holders();
     // The answer waits for the messages that this consumer returns, which are the last.
-    const answering = holders.findLast(({ unacknowledged }) => unacknowledged.length > 0);
+    const answering = holders.findLast(({ unacknowledged }) => unacknowledged > 0);
     for (const part of [holders, consumers.values()]) {
       for (const consumer of part) {
         if (answering === undefined ? consumers.size === 1 : consumer === answering) consumer.token = token;
@@ -252,11 +239,10 @@ export class MultiQueueSubscriptions {
   *#sweep(subscription: MultiQueueSubscription): Steps {
     const swept = new Set<string>();
     const before = subscription.consumers.size;
-    subscription.swept = swept;
     for (const [queue, consumer] of subscription.consumers) {
       if (!subscription.isOpen) return;
-      const isEmpty = (this.#state().queues.get(queue)?.list.total ?? 0) === 0;
-      // The consumer of a queue that was announced again is at the end of the map.
+      const isEmpty = (this.#state().queues.get(queue)?.list.length ?? 0) === 0;
+      // The consumer of a queue that has filled again is at the end of the map.
       const isIdle = isEmpty && consumer.isIdle && !subscription.names.has(queue) && !swept.has(queue);
       if (isIdle) swept.add(queue);
       yield isIdle ? this.#endConsumer(subscription, consumer, 'clean') : checkCost;
@@ -279,8 +265,6 @@ export class MultiQueueSubscriptions {
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
     consumer.parent = subscription;
     consumers.set(queue, consumer);
-    // A slave takes a queue for empty whose messages are in the master's memory. Its return must not cause a sweep.
-    if (subscription.swept.has(queue)) subscription.sweepAt += 2;
     if (consumers.size > subscription.sweepAt) {
       subscription.sweepAt = Infinity;
       this.#tasks.push(this.#sweep(subscription));

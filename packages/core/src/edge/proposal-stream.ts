@@ -10,15 +10,13 @@ import type { BrokerOptions } from '../model/options.ts';
 import type { NewMessage } from '../model/requests.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { CommandArena } from './command-arena.ts';
-import { isTopic } from './destination-kind.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import { InFlightTransaction, InFlightCommands, InFlightSettlements } from './in-flight-commands.ts';
 import type { CommittedTopicSend, InFlightCommand } from './in-flight-commands.ts';
 import type { QueueCapacity } from './queue-capacity.ts';
 import { PendingPublications } from './pending-publications.ts';
 import type { PendingPublication, PublishRequest } from './pending-publications.ts';
-import type { MemoryGroup } from '../stream/messages.ts';
-import type { InFlightSettlementGroup } from './queue-subscription.ts';
+import type { PendingSettlements } from './queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
@@ -39,9 +37,8 @@ const noSession = 0;
 
 export interface CommitRequest {
   readonly sends: readonly { readonly destination: string; readonly message: NewMessage }[];
-  readonly groups: readonly InFlightSettlementGroup[];
+  readonly groups: readonly PendingSettlements[];
   readonly topicSends: readonly CommittedTopicSend[];
-  readonly inMemory: readonly MemoryGroup[];
 }
 
 /**
@@ -124,21 +121,16 @@ export class ProposalStream {
   }
 
   /** The caller adds the requests that wait for this number. `canWait`: no client waits for the answer. */
-  settle(
-    groups: readonly InFlightSettlementGroup[],
-    session: EdgeSession | null,
-    token: number,
-    canWait: boolean,
-  ): void {
+  settle(groups: readonly PendingSettlements[], canWait: boolean): void {
     const number = ++this.#lastNumber;
-    this.outstanding.push(number, new InFlightSettlements(groups), session, token);
+    this.outstanding.push(number, new InFlightSettlements(groups), null, 0);
     this.#outbox.send({ type: 'settle', number, groups, canWait });
     this.#delayedNumber = canWait ? number : 0;
   }
 
   /** Sends a command that can't wait if the last one can, since the master then writes both. */
   hurry(): void {
-    if (this.#delayedNumber === this.#lastNumber && this.outstanding.size > 0) this.settle([], null, 0, false);
+    if (this.#delayedNumber === this.#lastNumber && this.outstanding.size > 0) this.settle([], false);
   }
 
   /** Adds a request that is answered with the last number. */
@@ -199,7 +191,7 @@ export class ProposalStream {
     let published = 0;
     const publishBefore = (number: number): void => {
       for (; published < publications.length && publications[published]!.after < number; published++)
-        this.#publishAgain(publications[published]!);
+        this.#sendPublication(publications[published]!);
     };
     this.outstanding.forEachUnit((unit, last, session) => {
       if (last < from) return;
@@ -216,13 +208,6 @@ export class ProposalStream {
       } else this.#send(last, 0, unit, session);
     });
     publishBefore(Infinity);
-  }
-
-  #publishAgain(publication: PendingPublication): void {
-    const { number, destination } = publication;
-    // An earlier master may have received a message for a queue in memory and delivered it, so it is not sent twice.
-    if (isTopic(destination)) this.#sendPublication(publication);
-    else this.#outbox.send({ type: 'skip', number });
   }
 
   /** Frees the bytes of a completed unit. Units complete in order. */

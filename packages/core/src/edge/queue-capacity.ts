@@ -14,7 +14,7 @@ export interface QueueCapacityOptions {
 
 /** The counted values of a queue in the replicated state. */
 export interface QueueUsage {
-  readonly queues: ReadonlyMap<string, { readonly list: { readonly total: number }; readonly bytes: number }>;
+  readonly queues: ReadonlyMap<string, { readonly list: { readonly length: number }; readonly bytes: number }>;
 }
 
 /** Senders are told once a queue has reached this part of a limit. */
@@ -48,7 +48,7 @@ export class QueueCapacity {
     if (whenFull === 'drop-oldest' || whenFull === 'dead-letter') return null;
     const queue = queues.get(destination);
     const inFlight = this.#inFlight.get(destination);
-    const messages = (queue?.list.total ?? 0) + (inFlight?.messages ?? 0);
+    const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);
     const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0);
     if (messages < messagesMax * scarceFrom && bytes < bytesMax * scarceFrom) return null;
     const full = messages >= messagesMax || bytes >= bytesMax;

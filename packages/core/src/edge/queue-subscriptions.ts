@@ -1,33 +1,20 @@
-import { outcomeCode } from '../model/commands/format.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { unpackDelivery } from '../model/packed-delivery.ts';
-import type { Settlement } from '../model/requests.ts';
 import type { ReplicatedLinkState } from '../state/replicated-link-state.ts';
 import type { Bindings } from '../state/bindings.ts';
 import type { MessageStore } from '../state/message-store.ts';
 import type { Queue } from '../state/queue.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
-import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../stream/messages.ts';
+import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../stream/messages.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import { QueueSubscription } from './queue-subscription.ts';
-import type { MemoryGroup } from '../stream/messages.ts';
-import type { InFlightSettlementGroup } from './queue-subscription.ts';
+import type { PendingSettlements } from './queue-subscription.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import type { SettlementBatch } from './settlement-batch.ts';
 import type { EdgeSession } from './edge-session.ts';
-
-/**
- * Maximum positions per settle command. The command is applied in one turn and stays far below 1 MiB, however scattered
- * the positions are.
- */
-const settlePositionsMax = 4000;
-
-/** All outcomes that clients choose, except `delay`, which is collected by delay. */
-const outcomes = (['ack', 'requeue', 'dead-letter', 'discard', 'return'] as const).map(
-  (name) => [name, outcomeCode[name]] as const,
-);
 
 /** The parts of the replicated state that consumers read. */
 export interface QueueLookup {
@@ -45,9 +32,8 @@ export interface QueueLookup {
  */
 export class QueueSubscriptions {
   readonly #outbox: NodeOutbox;
+  readonly #settlements: SettlementBatch;
   readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
-  /** Consumers with settlements of this turn. */
-  #withSettlements: QueueSubscription[] = [];
   /** Consumers that ended since the last `sendUnsubscribes`. The master learns of them after their settlements. */
   #ended: QueueSubscription[] = [];
   #lastKey = 0;
@@ -58,15 +44,12 @@ export class QueueSubscriptions {
     | { readonly number: number; readonly consumer: ConsumerKey; readonly positions: readonly number[] }[]
     | null = null;
 
-  constructor(outbox: NodeOutbox) {
+  constructor(outbox: NodeOutbox, settlements: SettlementBatch) {
+    this.#settlements = settlements;
     this.#outbox = outbox;
   }
 
-  add(
-    session: EdgeSession,
-    request: Omit<AttachedConsumer, 'consumer' | 'held' | 'heldInMemory'>,
-    subscription: number,
-  ): QueueSubscription {
+  add(session: EdgeSession, request: Omit<ConsumerRequest, 'consumer'>, subscription: number): QueueSubscription {
     const { destination, prefetchMessages, prefetchBytes, window, attributes, binding } = request;
     const key = ++this.#lastKey;
     const consumer = new QueueSubscription(key, session, subscription, request);
@@ -103,35 +86,13 @@ export class QueueSubscriptions {
 
   clear(): void {
     this.#byKey.clear();
-    this.#withSettlements = [];
     this.#ended = [];
     this.#settledSinceAttach = null;
   }
 
-  /** Settles messages; returns how many of them the client held. */
-  settle(consumer: QueueSubscription, { outcome, delayMs = 0, tags }: Settlement): number {
-    let settled = 0;
-    for (const tag of tags) if (consumer.settle(tag, outcomeCode[outcome], delayMs)) settled++;
-    if (settled > 0) this.#markWithSettlements(consumer);
-    return settled;
-  }
-
-  /** Settles those of the messages that only the master's memory holds, without the log. */
-  settleFromMemory(consumer: QueueSubscription, { outcome, delayMs, tags }: Settlement): void {
-    if (consumer.heldInMemory.size === 0) return;
-    const positions = consumer.takeFromMemory(tags);
-    if (positions.length === 0) return;
-    const group = { consumer: consumer.key, outcome, positions };
-    this.settleInMemory([delayMs === undefined ? group : { ...group, delayMs }]);
-  }
-
-  settleInMemory(groups: readonly MemoryGroup[]): void {
-    for (const group of groups) this.#outbox.send({ type: 'settleInMemory', ...group });
-  }
-
   /**
    * Ends the subscription and returns the client's messages to the queue. `lost`: the connection broke, so the message
-   * held longest counts a delivery. If a transaction is pending, `QueueSubscriptions.settled` completes the end.
+   * held longest counts a delivery. If a transaction is pending, `completeSettlements` completes the end.
    */
   end(consumer: QueueSubscription, how: 'clean' | 'lost', queues: QueueLookup): void {
     consumer.close();
@@ -140,45 +101,12 @@ export class QueueSubscriptions {
       return;
     }
     consumer.pendingEnd = null;
-    const list = queues.queues.get(consumer.destination)?.list;
-    let lost = how === 'lost';
-    for (const position of consumer.drain()) {
-      if (list === undefined || !list.find(position) || !consumer.isStillOwn(position, list.count)) continue;
-      consumer.returnMessage(position, lost ? outcomeCode.requeue : outcomeCode.return);
-      this.#markWithSettlements(consumer);
-      lost = false;
-    }
+    const held = consumer.listHeld(queues.queues.get(consumer.destination)?.list);
+    if (how === 'lost') this.#settlements.add(consumer, { outcome: 'requeue' }, held.slice(0, 1));
+    this.#settlements.add(consumer, { outcome: 'return' }, held);
+    consumer.ledger.clear();
     consumer.hasLeft = true;
     this.#ended.push(consumer);
-  }
-
-  /** Returns the settlements of this turn as groups, which are then in flight; null: there are none left. */
-  takeGathered(): readonly InFlightSettlementGroup[] | null {
-    if (this.#withSettlements.length === 0) return null;
-    const groups: InFlightSettlementGroup[] = [];
-    let positionsLeft = settlePositionsMax;
-    while (this.#withSettlements.length > 0) {
-      const consumer = this.#withSettlements[this.#withSettlements.length - 1]!;
-      for (const [name, code] of outcomes) {
-        const group = consumer.takeGathered(code, name, positionsLeft);
-        if (group === null) continue;
-        groups.push(group);
-        positionsLeft -= group.positions.length;
-        if (positionsLeft === 0) return groups;
-      }
-      for (
-        let group = consumer.takeDelayed(positionsLeft);
-        group !== null;
-        group = consumer.takeDelayed(positionsLeft)
-      ) {
-        groups.push(group);
-        positionsLeft -= group.positions.length;
-        if (positionsLeft === 0) return groups;
-      }
-      consumer.finishGathering();
-      this.#withSettlements.pop();
-    }
-    return groups.length === 0 ? null : groups;
   }
 
   /** Tells the master of ended subscriptions. Their settlements have been sent before. */
@@ -194,7 +122,7 @@ export class QueueSubscriptions {
    */
   completeSettlements(
     number: number,
-    groups: readonly InFlightSettlementGroup[],
+    groups: readonly PendingSettlements[],
     accepted: boolean,
     queues: QueueLookup,
     onEnded: (consumer: QueueSubscription) => void,
@@ -202,11 +130,10 @@ export class QueueSubscriptions {
     for (const group of groups) {
       const consumer = this.#byKey.get(group.consumer);
       if (consumer === undefined) continue;
-      consumer.removeGroup(group);
+      consumer.complete(group, accepted);
       const removes = group.outcome === 'ack' || group.outcome === 'discard';
       if (accepted && !removes)
         this.#settledSinceAttach?.push({ number, consumer: group.consumer, positions: group.positions });
-      if (!accepted) consumer.restore(group.positions, group.late);
       if (consumer.pendingEnd !== null) this.end(consumer, consumer.pendingEnd, queues);
       if (this.#removeIfDone(consumer)) onEnded(consumer);
     }
@@ -233,7 +160,7 @@ export class QueueSubscriptions {
 
   /**
    * Lists the consumers for an attachment: those with a client or with settlements in flight. Others are removed and
-   * passed to `forgotten`. Call it after the turn's settlements were gathered.
+   * passed to `forgotten`. Call it after the turn's settlements were proposed.
    */
   listForAttachment(
     queues: QueueLookup,
@@ -251,10 +178,15 @@ export class QueueSubscriptions {
       }
       consumer.isEndConfirmed = false;
       consumer.voidUnwritten();
-      const held = this.#listHeld(consumer, queues);
+      const list = queues.queues.get(destination)?.list;
+      const held = consumer.listHeld(list);
+      for (const { positions, counts } of consumer.outstanding)
+        for (const [i, position] of positions.entries())
+          if (consumer.holds(list, position, counts[i])) held.push(position);
+      const heldInMemory = [...consumer.ledger.keys()].filter((position) => position < 0);
       const [messages, window] = hasLeft ? [0, 0] : [prefetchMessages, consumer.window];
       const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
-      listed.push({ consumer: key, ...request, held, heldInMemory: [...consumer.heldInMemory] });
+      listed.push({ consumer: key, ...request, held, heldInMemory });
       if (hasLeft) this.#ended.push(consumer);
     }
     return listed;
@@ -304,16 +236,15 @@ export class QueueSubscriptions {
     }
   }
 
-  /** Delivers a message that only the master's memory holds, if the subscription is open. */
+  /** Delivers a message from a master of an earlier version, if the subscription is open. */
   deliverFromMemory(message: Extract<MasterMessage, { type: 'deliverFromMemory' }>, effects: BrokerEffect[]): void {
     const { consumer: key, position, counts, epoch, number } = message;
     const consumer = this.#byKey.get(key);
     // The master returns the message to the queue when it learns that the subscription has ended.
     if (consumer === undefined || !consumer.isOpen) return;
-    consumer.holdInMemory(position);
     const { session, subscription, parent } = consumer;
     const tag = parent === null ? position : parent.nextTag();
-    parent?.recordWritten(tag, consumer, position);
+    consumer.recordWritten(tag, position, unpackDelivery(counts).deliveryCount);
     effects.push({
       type: 'deliver',
       session: session.id,
@@ -332,28 +263,11 @@ export class QueueSubscriptions {
       if (isClientDestination(destination) || isOwnerRecord(destination)) continue;
       const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
       const about = { session: session.id, destination, subscription, consumer: key };
-      yield { ...about, unsettled: consumer.unacknowledged.length, ...waiting };
+      yield { ...about, unsettled: consumer.unacknowledged, ...waiting };
     }
   }
 
-  #listHeld(consumer: QueueSubscription, { queues }: QueueLookup): number[] {
-    const list = queues.get(consumer.destination)?.list;
-    if (list === undefined) return [];
-    const isHeld = (position: number): boolean => list.find(position) && consumer.isStillOwn(position, list.count);
-    const held = consumer.unacknowledged.filter(isHeld);
-    for (const { positions, late } of consumer.outstanding) {
-      for (const position of positions) if (isHeld(position) && !late.has(position)) held.push(position);
-    }
-    return held;
-  }
-
-  #markWithSettlements(consumer: QueueSubscription): void {
-    if (consumer.hasGatheredSettlements) return;
-    consumer.hasGatheredSettlements = true;
-    this.#withSettlements.push(consumer);
-  }
-
-  #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding, hasGatheredSettlements }: QueueSubscription): boolean {
-    return hasLeft && isEndConfirmed && outstanding.length === 0 && !hasGatheredSettlements && this.#byKey.delete(key);
+  #removeIfDone({ key, hasLeft, isEndConfirmed, outstanding }: QueueSubscription): boolean {
+    return hasLeft && isEndConfirmed && outstanding.length === 0 && this.#byKey.delete(key);
   }
 }

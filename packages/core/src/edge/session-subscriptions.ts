@@ -15,13 +15,12 @@ import { BrowsedQueues } from './browsed-queues.ts';
 import { isDestination, isTopic } from './destination-kind.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
-import type { QueueSubscription } from './queue-subscription.ts';
+import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
 import type { QueueSubscriptions, QueueLookup } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscription, SessionSubscribeRequest } from './edge-session.ts';
-import { settleUnacknowledged } from './settle-unacknowledged.ts';
-import type { SettledMessages } from './settle-unacknowledged.ts';
 import type { PendingTopicRequest, PendingTopicRequests } from './pending-topic-requests.ts';
 import { RetainedReplay, findRetainedQueues } from './retained-replay.ts';
+import type { SettlementBatch } from './settlement-batch.ts';
 import { firstLiveTag } from './topic-subscription.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
@@ -35,6 +34,7 @@ const ownSubscription = 0;
 
 export interface SessionSubscriptionsParts {
   readonly names: DestinationNames;
+  readonly settlements: SettlementBatch;
   readonly consumers: QueueSubscriptions;
   readonly multiQueue: MultiQueueSubscriptions;
   readonly topics: TopicFanOut;
@@ -206,26 +206,35 @@ export class SessionSubscriptions {
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
     const subscription = session.subscriptions.get(settlement.subscription);
-    if (subscription?.kind === 'queue') {
-      this.#parts.consumers.settleFromMemory(subscription, settlement);
-      return this.#parts.consumers.settle(subscription, settlement) > 0;
-    }
+    const { settlements } = this.#parts;
+    if (subscription?.kind === 'queue') return settlements.add(subscription, settlement, settlement.tags);
     if (subscription !== undefined) this.#settleCopies(subscription, settlement);
-    return subscription?.kind === 'multi-queue' && this.#parts.multiQueue.settle(subscription, settlement) > 0;
+    let isLogged = false;
+    for (const [consumer, positions] of subscription?.kind === 'multi-queue' ? subscription.take(settlement.tags) : [])
+      isLogged = settlements.add(consumer, settlement, positions) || isLogged;
+    return isLogged;
   }
 
   /**
-   * Removes all messages that a transaction settles from their clients' unacknowledged lists; null: one of them is not
-   * held, and nothing has changed.
+   * Removes all messages that a transaction settles from their ledgers, and returns what the log has to settle. Null:
+   * one of them is not in its ledger, and nothing has changed.
    */
-  settleInTransaction(session: EdgeSession, settlements: readonly Settlement[]): SettledMessages | null {
-    const held = settleUnacknowledged(session, settlements, this.#parts.consumers);
-    if (held === null) return null;
+  settleInTransaction(session: EdgeSession, settlements: readonly Settlement[]): readonly PendingSettlements[] | null {
+    const { subscriptions } = session;
+    if (!areUnsettled(subscriptions, settlements)) return null;
+    const groups: PendingSettlements[] = [];
+    const take = (consumer: QueueSubscription, settlement: Settlement, positions: readonly number[]): void => {
+      const group = this.#parts.settlements.takeForTransaction(consumer, settlement, positions);
+      if (group !== null) groups.push(group);
+    };
     for (const settlement of settlements) {
-      const subscription = session.subscriptions.get(settlement.subscription);
-      if (subscription !== undefined && subscription.kind !== 'queue') this.#settleCopies(subscription, settlement);
+      const subscription = subscriptions.get(settlement.subscription);
+      if (subscription?.kind === 'queue') take(subscription, settlement, settlement.tags);
+      else if (subscription !== undefined) this.#settleCopies(subscription, settlement);
+      if (subscription?.kind !== 'multi-queue') continue;
+      for (const [consumer, positions] of subscription.take(settlement.tags)) take(consumer, settlement, positions);
     }
-    return held;
+    return groups;
   }
 
   /** Ends all subscriptions of the session. */
@@ -357,4 +366,25 @@ export class SessionSubscriptions {
     for (const tag of tags) if (!isKept(tag)) consumer.settle(tag, comesBack, this.#parts.policyOf);
     if (consumer.hasWork) this.#parts.topics.wake(consumer);
   }
+}
+
+/** True if the client has yet to settle each queue message that the settlements name, and none is named twice. */
+function areUnsettled(
+  subscriptions: ReadonlyMap<number, SessionSubscription>,
+  settlements: readonly Settlement[],
+): boolean {
+  const namedBy = new Map<number, Set<number>>();
+  return settlements.every(({ subscription: number, tags }) => {
+    const subscription = subscriptions.get(number);
+    if (subscription === undefined) return tags.length === 0;
+    if (subscription.kind !== 'queue' && subscription.kind !== 'multi-queue') return true;
+    const named = namedBy.get(number) ?? new Set();
+    namedBy.set(number, named);
+    for (const tag of tags) {
+      if (subscription.kind === 'multi-queue' && tag > 0) continue;
+      if (named.has(tag) || !subscription.isUnsettled(tag)) return false;
+      named.add(tag);
+    }
+    return true;
+  });
 }

@@ -70,8 +70,6 @@ export interface RemoteDemandSource {
   choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
   /** Uses credit for a message that will be sent by the link. */
   reserve(taken: ChosenLinkCredit, bytes: number): void;
-  /** Sends a non-stored message at once. Its credit is already used. */
-  sendUnstored(taken: ChosenLinkCredit, message: ForwardedMessage): void;
   /** Returns the credit of a message that could not be sent. */
   returnCredit(taken: ChosenLinkCredit): void;
 }
@@ -185,8 +183,13 @@ export interface LinkPort {
   read(copies: readonly BoundCopy[]): void;
   /** Returns the non-stored topic messages for other brokers since the last call. */
   takeUnstored(): readonly ForwardedMessage[];
-  /** Delivers a received non-stored message to a local queue or a topic's subscribers. */
+  /** Delivers a received non-stored message to a topic's subscribers. */
   deliverUnstored(message: ForwardedMessage): void;
+  /**
+   * Stores a queue message that came outside a series, as brokers up to version 0.2.0 send non-persistent ones. It is
+   * dropped if the store is full. False: the log accepts nothing at the moment.
+   */
+  enqueueUnnumbered(message: ForwardedMessage): boolean;
   /** Disconnects the links from the dispatcher. */
   close(): void;
 }

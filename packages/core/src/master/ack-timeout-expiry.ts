@@ -3,9 +3,7 @@ import { writeSettleHead } from '../model/commands/encoder.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { Proposer } from './proposer.ts';
-import { isInMemory } from '../state/queue-position.ts';
 import type { SettlementGroup } from '../stream/messages.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
 
 /**
@@ -14,13 +12,11 @@ import type { SettlementWriter } from './settlement-writer.ts';
  */
 export class AckTimeoutExpiry {
   readonly #dispatcher: Dispatcher;
-  readonly #memory: MemoryMessages;
   readonly #settlements: SettlementWriter;
   readonly #proposer: Proposer;
 
-  constructor(dispatcher: Dispatcher, memory: MemoryMessages, settlements: SettlementWriter, proposer: Proposer) {
+  constructor(dispatcher: Dispatcher, settlements: SettlementWriter, proposer: Proposer) {
     this.#dispatcher = dispatcher;
-    this.#memory = memory;
     this.#settlements = settlements;
     this.#proposer = proposer;
   }
@@ -29,12 +25,10 @@ export class AckTimeoutExpiry {
     if (consumer.isGone) return;
     const { queue } = consumer.queue;
     const positions = consumer.findOverdue(queue.list);
-    const [stored, inMemory]: [number[], number[]] = [[], []];
-    for (const position of positions) (isInMemory(position) ? inMemory : stored).push(position);
-    const group = { consumer: consumer.key, destination: queue.name, outcome: 'requeue' } as const;
-    if (inMemory.length > 0) this.#memory.settle(consumer, { ...group, positions: inMemory });
-    if (stored.length > 0) this.#settle(consumer, { ...group, positions: stored });
-    if (positions.length > 0) consumer.queue.serveLast(consumer);
+    if (positions.length > 0) {
+      this.#settle(consumer, { consumer: consumer.key, destination: queue.name, outcome: 'requeue', positions });
+      consumer.queue.serveLast(consumer);
+    }
     consumer.ackTimeout?.restartTimer();
   }
 

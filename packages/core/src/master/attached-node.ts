@@ -1,10 +1,8 @@
 import type { Steps } from '@lockstep/kernel';
 import type { DispatchConsumer, ConsumerNode } from './dispatch/dispatch-consumer.ts';
-import { isInMemory } from '../state/queue-position.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { RefusedSessions } from '../stream/refused-sessions.ts';
 import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../stream/messages.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import { TopicPublisher } from './topic-publisher.ts';
 
 /**
@@ -31,13 +29,9 @@ export class AttachedNode implements ConsumerNode {
   #positions: number[] = [];
   #sizes: number[] = [];
   #counts: number[] = [];
-  readonly #memory: MemoryMessages;
-  /** Deliveries that precede those in the columns. Only used when messages from the master's memory are among them. */
-  #earlierDeliveries: MasterMessage[] = [];
 
   /** `stream`: all proposed commands of the stream must be applied. */
-  constructor({ node, epoch, number, refused }: ProposalStreamView, memory: MemoryMessages) {
-    this.#memory = memory;
+  constructor({ node, epoch, number, refused }: ProposalStreamView) {
     this.node = node;
     this.epoch = epoch;
     this.number = number;
@@ -61,7 +55,6 @@ export class AttachedNode implements ConsumerNode {
   }
 
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void {
-    if (isInMemory(position)) return this.#deliverFromMemory(consumer, position, counts);
     this.#consumers.push(consumer);
     this.#positions.push(position);
     this.#sizes.push(size);
@@ -70,12 +63,12 @@ export class AttachedNode implements ConsumerNode {
 
   /** Ends the turn: appends the collected deliveries to `messages`. */
   collectMessages(applied: number, messages: MasterMessage[]): void {
-    if (this.#earlierDeliveries.length > 0) {
-      for (const message of this.#earlierDeliveries)
-        messages.push(message.type === 'deliver' ? { ...message, applied } : message);
-      this.#earlierDeliveries = [];
+    if (this.#positions.length > 0) {
+      const consumers = this.#consumers;
+      const positions = this.#positions;
+      messages.push({ type: 'deliver', applied, consumers, positions, sizes: this.#sizes, counts: this.#counts });
+      this.#clear();
     }
-    this.#collectStored(applied, messages);
     this.publisher.collectResults(messages);
   }
 
@@ -87,23 +80,7 @@ export class AttachedNode implements ConsumerNode {
     this.isAttached = false;
     this.publisher.detach();
     this.#clear();
-    this.#earlierDeliveries = [];
     for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, false);
-  }
-
-  #collectStored(applied: number, messages: MasterMessage[]): void {
-    if (this.#positions.length === 0) return;
-    const consumers = this.#consumers;
-    const positions = this.#positions;
-    messages.push({ type: 'deliver', applied, consumers, positions, sizes: this.#sizes, counts: this.#counts });
-    this.#clear();
-  }
-
-  #deliverFromMemory(consumer: ConsumerKey, position: number, counts: number): void {
-    const message = this.#memory.get(position);
-    if (message === undefined) return;
-    this.#collectStored(0, this.#earlierDeliveries);
-    this.#earlierDeliveries.push({ type: 'deliverFromMemory', consumer, position, counts, ...message });
   }
 
   #clear(): void {

@@ -2,13 +2,11 @@ import { TurnBudget } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
-import { isInMemory } from '../state/queue-position.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
 
@@ -33,7 +31,6 @@ export class Attachments {
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
-  readonly #memory: MemoryMessages;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
    * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
@@ -43,14 +40,7 @@ export class Attachments {
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
 
-  constructor(
-    state: ReplicatedState,
-    dispatcher: Dispatcher,
-    marks: ConsumerMarks,
-    memory: MemoryMessages,
-    servingNodes: readonly string[],
-  ) {
-    this.#memory = memory;
+  constructor(state: ReplicatedState, dispatcher: Dispatcher, marks: ConsumerMarks, servingNodes: readonly string[]) {
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
@@ -90,7 +80,7 @@ export class Attachments {
     isReady: (request: AttachedConsumer) => boolean,
   ): AttachResult | null {
     if (this.#followUps.has(stream.node)) return null;
-    const attachedNode = this.#attachedNodes.get(stream.epoch) ?? new AttachedNode(stream, this.#memory);
+    const attachedNode = this.#attachedNodes.get(stream.epoch) ?? new AttachedNode(stream);
     this.#attachedNodes.set(stream.epoch, attachedNode);
     const leaseExpired = stream.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
@@ -226,26 +216,12 @@ export class Attachments {
 
   /** Restores the consumer with the messages that its node reports. It receives nothing yet. */
   #resume(attachedNode: AttachedNode, request: AttachedConsumer, leaseExpired: boolean): DispatchConsumer {
-    const { held, heldInMemory } = request;
     const existing = attachedNode.consumers.get(request.consumer);
-    if (existing !== undefined && !leaseExpired) this.#settleUnreported(existing, heldInMemory);
     const consumer = existing ?? this.#addConsumer(attachedNode, request);
-    const positions = leaseExpired ? [] : held.concat(heldInMemory);
+    const positions = leaseExpired ? [] : request.held;
     if (existing !== undefined || positions.length > 0) consumer.queue.replaceUnacknowledged(consumer, positions);
     consumer.isClosing = request.prefetchMessages === 0;
     return consumer;
-  }
-
-  /**
-   * Settles messages in memory that the client no longer holds. The connection to the node was interrupted, and
-   * settlements in flight were lost. Only the client knows whether it has settled such a message. Messages in memory
-   * are delivered at most once, so it is not delivered again.
-   */
-  #settleUnreported(consumer: DispatchConsumer, heldInMemory: readonly number[]): void {
-    const reported = new Set(heldInMemory);
-    const held = [...consumer.unacknowledged(consumer.queue.queue.list)];
-    const positions = held.filter((position) => isInMemory(position) && !reported.has(position));
-    if (positions.length > 0) this.#memory.settle(consumer, { outcome: 'ack', positions });
   }
 
   #addConsumer(attachedNode: AttachedNode, request: ConsumerRequest): DispatchConsumer {

@@ -95,6 +95,6 @@ export class DeclaredQueues {
   }
 
   #isFree(queue: string): boolean {
-    return (this.#ports.state.queues.get(queue)?.list.total ?? 0) === 0 && !this.#ports.isUsed(queue);
+    return (this.#ports.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#ports.isUsed(queue);
   }
 }

@@ -91,7 +91,8 @@ export class Expiry {
     const dropped: number[] = [];
     const dead: number[] = [];
     for (const position of positions) {
-      const wantsDeadLetter = expired === 'dead-letter' || (list.find(position) && list.found.isPersistent);
+      list.find(position);
+      const wantsDeadLetter = expired === 'dead-letter' ? !list.found.isNonPersistent : list.found.isPersistent;
       (wantsDeadLetter && expired !== 'discard' && to !== null && to !== name ? dead : dropped).push(position);
     }
     const gone = settlements.propose(name, dropped, null);

@@ -98,7 +98,7 @@ export class LocalDemandTracker {
   ): Omit<LocalCapacity, 'arriving' | 'queueSpace'> {
     if (!hasWildcard(destination)) {
       const found = this.#state.queues.get(destination);
-      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.total ?? 0];
+      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
       for (const consumer of this.#consumersOf(destination)) {
         const { window, isServed, queue } = consumer;
         waiting -= window.messages;
@@ -114,7 +114,7 @@ export class LocalDemandTracker {
     const queues = this.#filledQueues.get(destination)?.queues;
     let freeCapacity = totalCapacity;
     for (const queue of queues ?? []) {
-      const total = this.#state.queues.get(queue)?.list.total ?? 0;
+      const total = this.#state.queues.get(queue)?.list.length ?? 0;
       if (total === 0 && !isArriving(queue)) queues!.delete(queue);
       freeCapacity -= total;
       if (freeCapacity <= 0) break;

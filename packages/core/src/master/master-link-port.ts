@@ -1,4 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
+import { enqueueCommand } from '../model/commands/encoder.ts';
 import { linkCommand, receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -30,13 +31,11 @@ import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
-import { isInMemory } from '../state/queue-position.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { Advisories } from './advisories.ts';
 import { IncomingLinkMessages } from './incoming-link-messages.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
@@ -61,7 +60,6 @@ export interface MasterLinkPortParts {
   readonly connections: () => Iterable<EdgeConnection>;
   /** Nodes that may have consumers and have yet to attach. */
   readonly awaited: () => readonly string[];
-  readonly memory: MemoryMessages;
   readonly advisories: Advisories;
   readonly startPosition: number;
   /**
@@ -202,7 +200,6 @@ export class MasterLinkPort implements LinkPort {
       filterOf: options.filterOf,
       timers,
       isExclusive: (queue) => bindings.exclusive.size > 0 && isLockedFor('', bindings.get(queue)),
-      originInMemory: (position) => this.#parts.memory.get(position)?.way,
     });
     dispatcher.changedQueues = this.#outdated;
     this.#searches.push(this.#search(() => true));
@@ -325,20 +322,25 @@ export class MasterLinkPort implements LinkPort {
     return passing;
   }
 
-  deliverUnstored({ destination, timestampMs, path, ...message }: ForwardedMessage): void {
-    const { advisories, memory, topicDispatcher, distribution } = this.#parts;
+  deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
+    const { advisories, topicDispatcher, distribution } = this.#parts;
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
-    if (isTopic(destination)) {
-      const publication = { type: 'publish', ...received } as const;
-      // A node of an earlier version drops a message that an advisory has overtaken.
-      return distribution.isConfirmed ? distribution.add(publication) : topicDispatcher.publish(publication, false);
-    }
-    if (this.#isAbandoned(destination)) return undefined;
-    const added = { ...received, way: { path, arrivedMs: this.now() } };
-    memory.add(added, message);
+    const publication = { type: 'publish', ...received } as const;
+    // A node of an earlier version drops a message that an advisory has overtaken.
+    if (distribution.isConfirmed) distribution.add(publication);
+    else topicDispatcher.publish(publication, false);
+  }
+
+  enqueueUnnumbered(message: ForwardedMessage): boolean {
+    const { destination, timestampMs, headerBlock, body } = message;
+    const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
+    // The sender has no copy to which a refusal could return the message. Its credit limits what a full queue gets.
+    if (limit !== null && limit.code !== 'queue-full') return true;
+    const position = this.#parts.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
+    if (position === null) return false;
+    this.#incoming.add(destination, position);
     this.#localDemand.recordArrival(destination);
-    topicDispatcher.announceMemoryMessage(destination);
-    return undefined;
+    return true;
   }
 
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
@@ -360,10 +362,6 @@ export class MasterLinkPort implements LinkPort {
     if (assigned.length === 0) return;
     const byLink = new Map<string, ForwardedQueueMessage[]>();
     for (const message of assigned) {
-      if (isInMemory(message.position)) {
-        this.#sendFromMemory(message);
-        continue;
-      }
       const sameLink = byLink.get(message.link);
       if (sameLink === undefined) byLink.set(message.link, [message]);
       else sameLink.push(message);
@@ -404,31 +402,6 @@ export class MasterLinkPort implements LinkPort {
     this.#unstored.push({ destination, timestampMs, ...copyMessage(message), ...way });
   }
 
-  /** Sends a queue message from the master's memory to a link. */
-  #sendFromMemory(assigned: ForwardedQueueMessage): void {
-    const { memory } = this.#parts;
-    const { consumer, position, queue: destination } = assigned;
-    const found = memory.get(position);
-    const { list } = consumer.queue.queue;
-    if (found === undefined || consumer.isGone || !list.find(position))
-      return this.#remoteDemand?.returnCredit(assigned);
-    const { count: deliveries, wasDelivered: redelivered } = list.found;
-    const path = [...(found.way?.path ?? []), this.#state.links.self.broker].slice(-pathBrokersMax);
-    const { timestampMs, message } = found;
-    memory.settle(consumer, { outcome: 'ack', positions: [position] });
-    this.#remoteDemand?.sendUnstored(assigned, {
-      destination,
-      timestampMs,
-      ...message,
-      path,
-      origin: '',
-      to: [],
-      deliveries,
-      redelivered,
-    });
-    return undefined;
-  }
-
   /** Updates the links' consumers for some of the outdated queues. */
   #updateDemand(): void {
     for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++)
@@ -457,8 +430,10 @@ export class MasterLinkPort implements LinkPort {
   /** Handles a message that no other broker could accept, like one that clients returned `count` times. */
   #handleRefused(queue: string, position: number, count: number): void {
     const { maxDeliveries, deadLetterQueue } = this.#parts.options.policyOf(queue);
-    if (count < maxDeliveries) return;
-    const dead = deadLetterQueue === null ? null : { to: deadLetterQueue, reason: 'max-deliveries' };
+    const list = this.#state.queues.get(queue)?.list;
+    if (count < maxDeliveries || list?.find(position) !== true) return;
+    const dead =
+      deadLetterQueue === null || list.found.isNonPersistent ? null : { to: deadLetterQueue, reason: 'max-deliveries' };
     this.#parts.settlements.propose(queue, [position], dead, 'expire');
   }
 

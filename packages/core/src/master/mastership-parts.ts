@@ -19,7 +19,6 @@ import { MasterLinkPort } from './master-link-port.ts';
 import { MasterSettlements } from './master-settlements.ts';
 import { Timekeeping } from './timekeeping.ts';
 import { MastershipStarts } from './mastership-starts.ts';
-import { MemoryMessages } from './memory-messages.ts';
 import type { NodeMessageHandlerParts } from './node-message-handler.ts';
 import { ProposalPosition } from './proposal-position.ts';
 import type { Proposer } from './proposer.ts';
@@ -71,19 +70,14 @@ export function createMastershipParts(
   const toNodes = createNodeOutput(state, options, starts, { proposer, now, timers });
   const { byNode, connections, connectionOf, topicDispatcher, distribution, advisories } = toNodes;
   const canDispatch = (queue: string): boolean => attachments.canDispatch(queue);
-  const dispatchLimits = {
-    canDispatch,
-    readFromMemory: (position: number) => memory.readMessage(position),
-  };
   const onAckTimeout = (consumer: DispatchConsumer): void => timekeeping.returnOverdue(consumer);
-  const dispatcher = new Dispatcher(state, dispatchLimits, { ...options, now, timers, advisories, onAckTimeout });
+  const dispatcher = new Dispatcher(state, { ...options, canDispatch, now, timers, advisories, onAckTimeout });
   const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
-  const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer);
-  const attachments = new Attachments(state, dispatcher, marks, memory, options.servingNodes());
+  const attachments = new Attachments(state, dispatcher, marks, options.servingNodes());
   const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const shared = {
-    ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
+    ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits },
     ...{ topicDispatcher, distribution, connections, advisories },
   };
   const leaseExpiry = new LeaseExpiry(state, proposer);
@@ -100,7 +94,7 @@ export function createMastershipParts(
   const timed = { node, records, policyOf, expired, duplicateAgeMs, canDispatch, starts, writer, router, gap };
   const timekeeping = new Timekeeping({ ...shared, ...timed });
   return {
-    ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
+    ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, marks, attachments },
     ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping },
     proposals: new StreamProposals(proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
@@ -113,7 +107,7 @@ export function createMastershipParts(
     sendLimits: new SendLimits(options, connections),
     copier: new RecordCopier(state, proposer, options),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
-    queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, memory, topicBacklogs.changes, starts),
+    queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, topicBacklogs.changes, starts),
     createLinks: (startPosition) =>
       new MasterLinkPort({
         ...{ ...shared, router, startPosition },

@@ -36,10 +36,9 @@ export class Mastership {
     this.#proposeStart();
   }
 
-  /** Ends the mastership: stops listening to the state and removes the messages that only the master had. */
+  /** Ends the mastership: stops listening to the state. */
   close(): void {
     this.#links?.close();
-    this.#parts.memory.close();
     this.#parts.dispatcher.close();
     this.#parts.overflow.close();
   }
@@ -161,7 +160,6 @@ export class Mastership {
     this.#parts.marks.flush();
     this.#parts.timekeeping.runPeriodic();
     this.#parts.overflow.flush();
-    this.#parts.sendLimits.updateMemory(this.#parts.memory.bytes);
     if (!dispatch) return;
     this.#parts.dispatcher.recordTime(this.#parts.now());
     this.#parts.timekeeping.beforeDispatch();

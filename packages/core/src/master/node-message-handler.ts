@@ -12,7 +12,6 @@ import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { Timekeeping } from './timekeeping.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import type { Proposer } from './proposer.ts';
 import type { SendLimits } from './send-limits.ts';
 import type { ProposalAcceptance, StreamProposals } from './stream-proposals.ts';
@@ -33,7 +32,6 @@ export interface NodeMessageHandlerParts {
   readonly distribution: TopicDistribution;
   readonly advisories: Advisories;
   readonly clientIds: ClientIds;
-  readonly memory: MemoryMessages;
   readonly leaseExpiry: LeaseExpiry;
   readonly sendLimits: SendLimits;
   readonly timekeeping: Timekeeping;
@@ -84,7 +82,7 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'interest':
         if (isTopic(message.topic)) this.#parts.advisories.updateInterest(connection, message);
-        else this.#parts.topicDispatcher.updatePatternInterest(connection, message, this.#parts.memory.queues);
+        else this.#parts.topicDispatcher.updateInterest(connection, message);
         connection.send({ type: 'interested', topic: message.topic });
         return 'accepted';
       case 'publish':
@@ -104,11 +102,9 @@ export class NodeMessageHandler {
       case 'skip':
         this.#parts.topicBacklogs.receiver.skip(attachedNode, message.number);
         return 'accepted';
-      case 'settleInMemory': {
-        const consumer = attachedNode.consumers.get(message.consumer);
-        if (consumer !== undefined) this.#parts.memory.settle(consumer, message);
+      case 'settleInMemory':
+        // The messages are gone with the master of an earlier version that delivered them.
         return 'accepted';
-      }
       case 'fact':
         this.#parts.advisories.handleNodeEvent(connection.node, message.fact);
         return 'accepted';
@@ -139,13 +135,9 @@ export class NodeMessageHandler {
   }
 
   #unsubscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumer: ConsumerKey): ProposalAcceptance {
-    const queue = attachedNode.consumers.get(consumer)?.queue.queue;
     this.#parts.topicBacklogs.consumers.unsubscribe(attachedNode, consumer);
     this.#parts.attachments.unsubscribe(attachedNode, consumer);
     connection.send({ type: 'unsubscribed', consumer });
-    // A node ends the consumers of a pattern whose queues look empty to it.
-    if (queue !== undefined && this.#parts.memory.queues.has(queue))
-      this.#parts.topicDispatcher.announceMemoryMessage(queue.name);
     return 'accepted';
   }
 
@@ -177,10 +169,7 @@ export class NodeMessageHandler {
     const timeMs = this.#parts.timekeeping.addNode(connection);
     connection.send({ type: 'attached', applied, number: stream.number, windowBytes, leaseExpired, timeMs });
     this.#parts.sendLimits.sendTo(connection);
-    for (const interest of topics) {
-      if (isTopic(interest.topic)) this.#parts.topicDispatcher.updateInterest(connection, interest);
-      else this.#parts.topicDispatcher.updatePatternInterest(connection, interest, this.#parts.memory.queues);
-    }
+    for (const interest of topics) this.#parts.topicDispatcher.updateInterest(connection, interest);
     this.#parts.topicDispatcher.handleAttached(connection);
     this.#parts.distribution.handleAttached(connection);
     this.#parts.advisories.handleAttached(connection);

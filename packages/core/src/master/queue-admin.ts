@@ -1,5 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/commands/queue-admin.ts';
+import type { HolderDetails } from '../model/status.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
@@ -11,11 +12,9 @@ import type { MessageReference } from '../model/effects.ts';
 import type { ProposalPosition } from './proposal-position.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import { JobRemoval } from './job-removal.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import { MessageImport } from './message-import.ts';
 import type { MastershipStarts } from './mastership-starts.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { MessageTotals, HolderDetails } from '../model/status.ts';
 
 /** Selects messages, in the order in which they were sent. */
 export interface MessageSearch {
@@ -65,19 +64,16 @@ export class QueueAdmin {
   readonly #proposer: ProposalPosition;
   readonly #bindings: Pick<BindingChanges, 'bind' | 'unbind'>;
   readonly #starts: MastershipStarts;
-  readonly #memory: Pick<MemoryMessages, 'purge' | 'totals'>;
 
   constructor(
     state: ReplicatedState,
     dispatcher: Dispatcher,
     names: DestinationNames,
     proposer: ProposalPosition,
-    memory: Pick<MemoryMessages, 'purge' | 'totals'>,
     bindings: Pick<BindingChanges, 'bind' | 'unbind'>,
     starts: MastershipStarts,
   ) {
     this.#starts = starts;
-    this.#memory = memory;
     this.#bindings = bindings;
     this.#state = state;
     this.#dispatcher = dispatcher;
@@ -123,19 +119,6 @@ export class QueueAdmin {
   /** True if messages wait for a copy of their record. No operation finds them until then. */
   get isCopying(): boolean {
     return this.#state.copies.size > 0;
-  }
-
-  /** The messages in this master's memory, for all queues. */
-  get inMemory(): MessageTotals {
-    return this.#memory.totals;
-  }
-
-  /**
-   * Removes the queue's messages without a holder from this master's memory, and returns their number. The other
-   * operations do not cover messages in memory.
-   */
-  dropInMemory(queue: string): number {
-    return this.#memory.purge(queue);
   }
 
   /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */

@@ -57,7 +57,7 @@ export class QueueLimits {
     if (!keepsOut(policy)) return Infinity;
     const found = this.#state.queues.get(queue);
     if ((found?.bytes ?? 0) >= policy.bytesMax) return 0;
-    return Math.max(0, policy.messagesMax - (found?.list.total ?? 0));
+    return Math.max(0, policy.messagesMax - (found?.list.length ?? 0));
   }
 
   /**
@@ -70,7 +70,7 @@ export class QueueLimits {
     if (!keepsOut(policy)) return true;
     const { messagesMax, bytesMax } = policy;
     const found = this.#state.queues.get(queue);
-    return found === undefined || (found.list.total < messagesMax && found.bytes < bytesMax);
+    return found === undefined || (found.list.length < messagesMax && found.bytes < bytesMax);
   }
 
   recordProposed({ destination, size }: StreamedMessage): void {
@@ -100,7 +100,7 @@ export class QueueLimits {
     const queue = this.#state.queues.get(destination);
     const inFlight = this.#inFlight.get(destination);
     const sameBatch = before.get(destination);
-    const messages = (queue?.list.total ?? 0) + (inFlight?.messages ?? 0) + (sameBatch?.messages ?? 0) + 1;
+    const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0) + (sameBatch?.messages ?? 0) + 1;
     const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0) + (sameBatch?.bytes ?? 0) + size;
     if (messages > messagesMax) return queueFull(destination, `${messagesMax} messages are allowed (maxMessages)`);
     if (bytes > bytesMax) return queueFull(destination, `${bytesMax} bytes are allowed (maxBytes)`);

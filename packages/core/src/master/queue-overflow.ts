@@ -115,7 +115,8 @@ export class QueueOverflow {
       if (holder !== 0) continue;
       count++;
       bytes -= size;
-      const becomesDeadLetter = deadLetterQueue !== null && deadLetterQueue !== name && deadLetter === null;
+      const mayMove = deadLetter === null && !list.found.isNonPersistent;
+      const becomesDeadLetter = mayMove && deadLetterQueue !== null && deadLetterQueue !== name;
       (becomesDeadLetter ? oldest.dead : oldest.dropped).push(position);
     }
     return oldest;

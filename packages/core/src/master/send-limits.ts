@@ -1,20 +1,16 @@
 import type { BrokerOptions } from '../model/options.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 
-/**
- * Tells the nodes how much their clients may send: the window of unconfirmed SENDs, and whether the memory for queue
- * messages is full.
- */
+/** Tells the nodes how much their clients may send: the window of unconfirmed SENDs. */
 export class SendLimits {
-  readonly #options: Pick<BrokerOptions, 'memoryBytesMax'>;
+  readonly #options: Pick<BrokerOptions, 'featureLevel'>;
   readonly #connections: () => Iterable<EdgeConnection>;
   #windowBytes = 0;
   /** The reason for the current window, for people. */
   #reason = '';
-  #isMemoryFull = false;
 
   /** `connections`: those of all nodes. */
-  constructor(options: Pick<BrokerOptions, 'memoryBytesMax'>, connections: () => Iterable<EdgeConnection>) {
+  constructor(options: Pick<BrokerOptions, 'featureLevel'>, connections: () => Iterable<EdgeConnection>) {
     this.#options = options;
     this.#connections = connections;
   }
@@ -34,21 +30,10 @@ export class SendLimits {
     }
   }
 
-  /** `bytes`: the current use of the memory for queue messages. */
-  updateMemory(bytes: number): void {
-    const { memoryBytesMax } = this.#options;
-    // Two thresholds, so that the state does not change with every message.
-    const isFull = bytes >= (this.#isMemoryFull ? memoryBytesMax / 2 : memoryBytesMax);
-    if (isFull === this.#isMemoryFull) return;
-    this.#isMemoryFull = isFull;
-    for (const connection of this.#connections()) {
-      if (connection.attachedNode !== null) connection.send({ type: 'memory', isFull });
-    }
-  }
-
   /** Sends a node the limits that its `attached` message does not contain. */
   sendTo(connection: EdgeConnection): void {
     if (this.#reason !== '') connection.send({ type: 'window', bytes: this.#windowBytes, reason: this.#reason });
-    if (this.#isMemoryFull) connection.send({ type: 'memory', isFull: true });
+    // A node of an earlier version then sends non-persistent queue messages through the log, too.
+    if (this.#options.featureLevel() < 4) connection.send({ type: 'memory', isFull: true });
   }
 }

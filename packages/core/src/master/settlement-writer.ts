@@ -86,7 +86,7 @@ export class SettlementWriter {
     const { deadLetterQueue } = terms.policy;
     const stays = list.deadLetter !== null || destination === deadLetterQueue;
     if (!stays && list.count + 1 >= terms.maxDeliveries) {
-      (deadLetterQueue === null ? decisions.discarded : decisions.dead).push(position);
+      (deadLetterQueue === null || list.found.isNonPersistent ? decisions.discarded : decisions.dead).push(position);
       return;
     }
     const delayMs = redeliveryDelayOf(terms, list.count);

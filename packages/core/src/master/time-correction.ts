@@ -100,7 +100,7 @@ export class TimeCorrection {
       const waiting = new Map<number, number[]>();
       const from = next;
       next = Infinity;
-      for (let seen = 0, at = from; list.findFromOf(priority, at); at = list.positionAfter(list.position)) {
+      for (let seen = 0, at = from; list.findFromOf(priority, at); at = list.position + 1) {
         const { notBeforeMs, position } = list;
         if (position > step.through) break;
         if (seen++ === messagesPerStep) {
@@ -120,28 +120,17 @@ export class TimeCorrection {
 
   /** False: the log does not accept commands at present, and nothing has changed. */
   #delay(queue: string, waiting: ReadonlyMap<number, readonly number[]>): boolean {
-    const { names, proposer, dispatcher, state } = this.#ports;
+    const { names, proposer, dispatcher } = this.#ports;
     const begun: number[] = [];
     const out = new ByteWriter(0);
     writeSettleHead(out);
     for (const [untilMs, positions] of waiting) {
-      const stored: number[] = [];
-      for (const position of positions) {
-        if (!dispatcher.startSettlement(null, queue, position)) continue;
-        if (Number.isInteger(position)) stored.push(position);
-        else this.#delayInMemory(state.messages.queue(queue), position, untilMs);
-      }
-      begun.push(...stored);
-      writeDelays(out, names.bytesOf(queue), untilMs, stored);
+      const settling = positions.filter((position) => dispatcher.startSettlement(null, queue, position));
+      begun.push(...settling);
+      writeDelays(out, names.bytesOf(queue), untilMs, settling);
     }
     if (begun.length === 0 || proposer.propose([out.view(0, out.length)]) !== null) return true;
     for (const position of begun) dispatcher.cancelSettlement(queue, position);
     return false;
-  }
-
-  #delayInMemory(queue: Queue, position: number, untilMs: number): void {
-    if (!queue.list.find(position)) return;
-    queue.list.setNotBefore(untilMs);
-    queue.listener?.onRequeued();
   }
 }

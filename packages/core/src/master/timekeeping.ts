@@ -5,7 +5,6 @@ import type { Timers } from '../time/timers.ts';
 import { Expiry } from './expiry.ts';
 import type { ExpiryPorts } from './expiry.ts';
 import { JobCorrection } from './job-correction.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import { AckTimeoutExpiry } from './ack-timeout-expiry.ts';
 import { Schedules } from './schedules.ts';
 import type { SchedulesPorts } from './schedules.ts';
@@ -27,7 +26,6 @@ export interface TimekeepingPorts extends ExpiryPorts, SchedulesPorts, TimeBroad
   readonly gap: MastershipGap;
   /** See `BrokerOptions`. */
   readonly duplicateAgeMs: number;
-  readonly memory: MemoryMessages;
   readonly writer: SettlementWriter;
 }
 
@@ -54,7 +52,7 @@ export class Timekeeping {
 
   constructor(ports: TimekeepingPorts) {
     this.#expiry = new Expiry(ports);
-    this.#overdue = new AckTimeoutExpiry(ports.dispatcher, ports.memory, ports.writer, ports.proposer);
+    this.#overdue = new AckTimeoutExpiry(ports.dispatcher, ports.writer, ports.proposer);
     this.#schedules = new Schedules(ports);
     this.#broadcast = new TimeBroadcast(ports);
     this.#starts = ports.starts;

@@ -12,7 +12,6 @@ import { BoundConsumers } from './bound-consumers.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 import { IdleBindingExpiry } from './idle-binding-expiry.ts';
 import { JobRemoval } from './job-removal.ts';
-import type { MemoryMessages } from './memory-messages.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
@@ -36,7 +35,6 @@ export interface TopicBacklogsParts {
   readonly limits: StoreLimits;
   readonly topicDispatcher: TopicDispatcher;
   readonly distribution: TopicDistribution;
-  readonly memory: MemoryMessages;
   /** Nodes that may have consumers of the queue and have yet to attach. */
   readonly awaitedFor: (queue: string) => readonly string[];
   readonly isAttached: (node: string) => boolean;

@@ -1,7 +1,5 @@
 import { matchesAdvisories } from '../model/advisories/fact.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
-import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
-import type { Queue } from '../state/queue.ts';
 import type { Publication, TopicInterest } from '../stream/messages.ts';
 import type { EarlyPublications } from './early-publications.ts';
 import type { EdgeConnection } from './edge-connection.ts';
@@ -36,23 +34,6 @@ export class TopicDispatcher {
     if (consumers > 0) this.#connections.add(topic, connection);
     else this.#connections.delete(topic, connection);
     if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;
-  }
-
-  /**
-   * Updates the node's subscribers of a queue pattern. The node is told about matching queues with messages in the
-   * master's memory, which its own state does not show.
-   */
-  updatePatternInterest(connection: EdgeConnection, interest: TopicInterest, queues: Iterable<Queue>): void {
-    this.updateInterest(connection, interest);
-    const pattern = interest.consumers === 0 ? undefined : DestinationPattern.parse(interest.topic);
-    if (pattern === undefined) return;
-    for (const { name, list } of queues)
-      if (list.total > list.length && pattern.covers(name)) tellFilled(connection, name);
-  }
-
-  /** Tells nodes with matching patterns that the queue has a message in the master's memory. */
-  announceMemoryMessage(queue: string): void {
-    for (const connection of this.#connections.find(queue)) tellFilled(connection, queue);
   }
 
   /** Handles a node that has attached with all its subscriptions. */
@@ -91,9 +72,4 @@ export class TopicDispatcher {
     for (const connection of this.#connections.find(publication.destination)) connection.send(publication);
     if (keep && this.#early.isKeeping) this.#early.keep(publication);
   }
-}
-
-/** A node with a consumer of the queue needs no notice. */
-function tellFilled(connection: EdgeConnection, queue: string): void {
-  if (connection.lastAttachedNode?.queues.has(queue) === false) connection.send({ type: 'filled', queue });
 }

@@ -1,4 +1,5 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { enqueueCommand } from '../model/commands/encoder.ts';
 import { writePublished } from '../model/commands/topics.ts';
 import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
@@ -10,7 +11,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeMessage, Publication } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { JobRemoval } from './job-removal.ts';
-import type { MemoryMessages } from './memory-messages.ts';
+import type { Proposer } from './proposer.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { StoreLimits } from './store-limits.ts';
@@ -27,16 +28,15 @@ export interface TopicReceiverParts {
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
   readonly distribution: TopicDistribution;
-  readonly memory: MemoryMessages;
+  readonly proposer: Proposer;
   readonly retention: TopicRetention;
   readonly isAttached: (node: string) => boolean;
   readonly removeJobs: (message: Publish['message']) => JobRemoval | null;
 }
 
 /**
- * Receives the messages that are not part of the nodes' streams: topic messages, and queue messages that stay in the
- * master's memory. It decides which topic messages are stored, passes them on in each node's order, and tells the node
- * when they are complete.
+ * Receives topic messages, which are not part of the nodes' streams. It decides which are stored, passes them on in each
+ * node's order, and tells the node when they are complete.
  */
 export class TopicReceiver {
   readonly #parts: TopicReceiverParts;
@@ -51,29 +51,19 @@ export class TopicReceiver {
     this.#parts = parts;
   }
 
-  /**
-   * Accepts a message; one that was accepted before is ignored. `later`: the master's memory has no place for it yet.
-   */
-  receive(attachedNode: AttachedNode, message: Publish): 'accepted' | 'later' {
-    if (!isTopic(message.destination) && !this.#parts.memory.ensurePlace()) return 'later';
-    const { publisher } = attachedNode;
-    if (message.number > publisher.lastReceived) this.#acceptNew(attachedNode, message);
-    else publisher.repeatResult();
-    return 'accepted';
-  }
-
-  #acceptNew(attachedNode: AttachedNode, received: Publish): void {
-    const { memory, topicDispatcher, retention } = this.#parts;
-    const { number, stored, destination, timestampMs } = received;
-    const message = copyMessage(received.message);
-    if (isTopic(destination)) {
-      retention.applyPolicy(destination);
-      return this.#add(attachedNode, number, { ...received, message });
+  /** Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present. */
+  receive(attachedNode: AttachedNode, received: Publish): 'accepted' | 'later' {
+    const { number, destination, timestampMs, message } = received;
+    if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
+    else if (isTopic(destination)) {
+      this.#parts.retention.applyPolicy(destination);
+      this.#add(attachedNode, number, { ...received, message: copyMessage(message) });
+    } else {
+      // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
+      if (this.#parts.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
+      this.#add(attachedNode, number, null);
     }
-    // Its place in the queue is fixed here, regardless of waiting topic messages.
-    memory.add({ epoch: attachedNode.epoch, number, stored, destination, timestampMs, message });
-    topicDispatcher.announceMemoryMessage(destination);
-    this.#add(attachedNode, number, null);
+    return 'accepted';
   }
 
   /** Handles a number that no message uses. */

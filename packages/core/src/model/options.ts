@@ -59,11 +59,6 @@ export interface BrokerOptions {
    */
   readonly indexBytesMax: number;
   /**
-   * Maximum memory of the master for non-persistent queue messages (`persistent:false`). Further ones go through the
-   * log.
-   */
-  readonly memoryBytesMax: number;
-  /**
    * Returns the reason why messages can't be stored, with the name of the exceeded limit; null: they can. Called on the
    * master for each message.
    */
@@ -108,7 +103,6 @@ export const defaultBrokerOptions: BrokerOptions = {
   duplicateAgeMs: 600_000,
   storeBytesMax: 1024 * 1024 * 1024,
   indexBytesMax: 1024 * 1024 * 1024,
-  memoryBytesMax: 64 * 1024 * 1024,
   sendsRefused: () => null,
   servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,

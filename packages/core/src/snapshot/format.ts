@@ -29,7 +29,7 @@ export const recordType = {
   copies: 45,
 } as const;
 
-/** The lowest bits of a number that also contains the counted deliveries times `countScale`. */
+/** The lowest bits of a number that also contains the counted deliveries and `nonPersistentFlag`, times `countScale`. */
 export const messageFlag = {
   dead: 1,
   /**

@@ -5,7 +5,14 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { chunkLength } from '../state/duplicate-ids.ts';
 import type { CapturedDuplicateIds } from '../state/duplicate-ids.ts';
-import { deliveriesIn, persistentFlag, removedSlot, returnedFlag, sharedFlag } from '../state/message-chunk.ts';
+import {
+  deliveriesMax,
+  nonPersistentFlag,
+  persistentFlag,
+  removedSlot,
+  returnedFlag,
+  sharedFlag,
+} from '../state/message-chunk.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
@@ -273,7 +280,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
 
 /** Converts `MessageChunk.counts` to the format of a record. */
 function flagsOf(counts: number): number {
-  let flags = deliveriesIn(counts) * countScale;
+  let flags = (counts & (deliveriesMax | nonPersistentFlag)) * countScale;
   if ((counts & returnedFlag) !== 0) flags += messageFlag.returned;
   if ((counts & sharedFlag) !== 0) flags += messageFlag.shared;
   if ((counts & persistentFlag) !== 0) flags += messageFlag.persistent;

@@ -11,7 +11,7 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
   return message.headerBlock.length + message.body.length + memoryOverheadBytes;
 }
 
-/** 14 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
+/** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
 const queueIndexBytes = 1536;
 

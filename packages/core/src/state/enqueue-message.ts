@@ -4,7 +4,7 @@ import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { selectRoutedQueues, isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Binding } from './bindings.ts';
 import type { PendingForward } from './replicated-link-state.ts';
-import { sharedFlag } from './message-chunk.ts';
+import { nonPersistentFlag, sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -37,7 +37,9 @@ export function enqueueMessage(
     return enqueueInto(state, queues, forward, priority, position, size, counts, traits);
   }
   const forward = forwardOf(state, readRouteTopic(destination), position, size);
-  return enqueueInto(state, boundQueues(state, destination), forward, priority, position, size, counts, traits);
+  // The queues of a topic treat all its messages alike.
+  const flags = counts & ~nonPersistentFlag;
+  return enqueueInto(state, boundQueues(state, destination), forward, priority, position, size, flags, traits);
 }
 
 /** Like `enqueueMessage`, for the named queues and (not null) other brokers. */

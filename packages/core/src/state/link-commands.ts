@@ -15,7 +15,15 @@ import type { TransferRefusal } from '../links/received-series.ts';
 import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, PendingForward, ReplicatedLinkState } from './replicated-link-state.ts';
-import { deliveriesIn, deliveriesMax, flagsOf, returnedFlag, sharedFlag, withDeliveries } from './message-chunk.ts';
+import {
+  deliveriesIn,
+  deliveriesMax,
+  flagsOf,
+  nonPersistentFlag,
+  returnedFlag,
+  sharedFlag,
+  withDeliveries,
+} from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
 import type { TransactionPart } from './transaction-parts.ts';
 import { addForward, boundQueues, enqueueInto } from './enqueue-message.ts';
@@ -120,13 +128,13 @@ export class LinkCommands {
    * legitimately return.
    */
   #store(
-    { position, size, timestampMs, attributes }: TransactionPart,
+    { destination, position, size, timestampMs, attributes }: TransactionPart,
     queues: readonly string[],
     forward: PendingForward | null,
     history: Required<DeliveryHistory> | null,
   ): void {
     const priority = attributes?.priority ?? defaultPriority;
-    let counts = flagsOf(attributes);
+    let counts = flagsOf(attributes) & ~(isTopic(destination) ? nonPersistentFlag : 0);
     let traits = traitsOf(attributes, timestampMs);
     if (history !== null) {
       const { deliveries, redelivered, deadLetter } = history;

@@ -1,7 +1,6 @@
 import type { MessageAttributes } from '../model/attributes.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { MessageTraits } from './message-traits.ts';
-import { isInMemory } from './queue-position.ts';
 import { TraitColumns } from './trait-columns.ts';
 
 /** Size of an empty slot, whose message was removed. */
@@ -19,8 +18,14 @@ export const sharedFlag = 0x4000;
 /** Flag in `counts`: the sender has explicitly asked for persistence (`persistent:true`). */
 export const persistentFlag = 0x2000;
 
+/**
+ * Flag in `counts`: the message was sent to a queue with `persistent:false`, and never becomes a dead letter. Versions up
+ * to 0.2.0 keep 16 bits of `counts`, so they ignore it in a snapshot.
+ */
+export const nonPersistentFlag = 0x1_0000;
+
 /** Bytes per slot: position, size, count. */
-const slotBytes = 14;
+const slotBytes = 16;
 
 /** The dispatcher's notes on the messages of a chunk, valid for one mastership. */
 class DeliveryNotes {
@@ -48,7 +53,7 @@ export class MessageChunk {
   /** Header block and body together, in bytes; or `removedSlot`. */
   readonly sizes: Uint32Array;
   /** Number of counted deliveries, and the flags. */
-  readonly counts: Uint16Array;
+  readonly counts: Uint32Array;
   /** Used slots, including those of removed messages. */
   used = 0;
   live = 0;
@@ -66,7 +71,7 @@ export class MessageChunk {
     this.#bytes = new Uint8Array(memory);
     this.positions = new Float64Array(memory, 0, capacity);
     this.sizes = new Uint32Array(memory, capacity * 8, capacity);
-    this.counts = new Uint16Array(memory, capacity * 12, capacity);
+    this.counts = new Uint32Array(memory, capacity * 12, capacity);
   }
 
   /** Returns a copy that may be changed. The notes move to it. */
@@ -148,17 +153,10 @@ export class MessageChunk {
 
   /** Returns the first slot at or after the position, or `used`. */
   lowerBound(position: number): number {
-    if (isInMemory(position)) return this.#searchBelow(this.used, position);
     // Log positions are integers with at most one slot each, so the distance usually gives the slot.
-    const high = Math.min(this.used, position - this.positions[0]! + 1);
+    let high = Math.min(this.used, position - this.positions[0]! + 1);
     if (high > 0 && this.positions[high - 1] === position) return high - 1;
-    return high < 0 ? 0 : this.#searchBelow(high, position);
-  }
-
-  /** Like `lowerBound`, for results up to `end`. */
-  #searchBelow(end: number, position: number): number {
     let low = 0;
-    let high = end;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.positions[middle]! < position) low = middle + 1;
@@ -272,5 +270,6 @@ export function withDeliveries(counts: number, deliveries: number): number {
 
 /** Returns the initial `counts` of a new message. */
 export function flagsOf(attributes: MessageAttributes | null): number {
-  return attributes?.persistence === 'yes' ? persistentFlag : 0;
+  if (attributes === null || attributes.persistence === 'unsaid') return 0;
+  return attributes.persistence === 'yes' ? persistentFlag : nonPersistentFlag;
 }

@@ -5,6 +5,7 @@ import {
   deliveriesIn,
   deliveriesMax,
   MessageChunk,
+  nonPersistentFlag,
   persistentFlag,
   removedSlot,
   returnedFlag,
@@ -118,6 +119,11 @@ export class MessageList {
   /** True if the sender has explicitly asked for persistence. */
   get isPersistent(): boolean {
     return (this.#chunk.counts[this.#slot]! & persistentFlag) !== 0;
+  }
+
+  /** True if the message is dropped where others become dead letters. */
+  get isNonPersistent(): boolean {
+    return (this.#chunk.counts[this.#slot]! & nonPersistentFlag) !== 0;
   }
 
   /** Counted deliveries with the flags, for moving the message. */

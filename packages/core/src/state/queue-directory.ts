@@ -47,7 +47,7 @@ export class QueueDirectory {
   }
 
   #dropIfIdle({ name, list, listener, paused }: Queue): boolean {
-    return list.total === 0 && listener === null && !paused && this.#byName.delete(name);
+    return list.length === 0 && listener === null && !paused && this.#byName.delete(name);
   }
 
   #dropIdle(): void {

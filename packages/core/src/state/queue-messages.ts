@@ -4,15 +4,12 @@ import type { DeadLetter } from '../model/effects.ts';
 import type { Epochs } from './epochs.ts';
 import { MessageList } from './message-list.ts';
 import type { MessageTraits } from './message-traits.ts';
-import { comesBefore, precedingLogPosition, isInMemory, memoryPosition, nextInMemory } from './queue-position.ts';
 
 const onlyDefault: readonly number[] = [defaultPriority];
 
 /**
  * A queue's live messages, with one list per priority; usually there is only one list. The getters below describe the
- * message that the last search has found, until the messages change. The master may keep further messages in memory
- * alone (see `memoryPosition`). Only `find` and `findFromOf` return these, and they are not part of the replicated
- * state.
+ * message that the last search has found, until the messages change.
  */
 export class QueueMessages {
   readonly #epochs: Epochs;
@@ -22,7 +19,6 @@ export class QueueMessages {
   #found: MessageList;
   #foundPriority = defaultPriority;
   #length = 0;
-  #memory: QueueMessages | null = null;
 
   constructor(epochs: Epochs) {
     this.#epochs = epochs;
@@ -30,24 +26,13 @@ export class QueueMessages {
     this.#found = this.#defaultList;
   }
 
-  /** Number of messages without those in the master's memory. */
   get length(): number {
     return this.#length;
   }
 
-  /** Number of messages including those in the master's memory. */
-  get total(): number {
-    return this.#memory === null ? this.#length : this.#length + this.#memory.#length;
-  }
-
   /** True if there are messages of that priority. For the default priority it may be true without any. */
   has(priority: number): boolean {
-    return this.list(priority) !== null || this.#memory?.has(priority) === true;
-  }
-
-  /** True if all messages, including those in the master's memory, have the default priority. */
-  get isPlain(): boolean {
-    return this.#lists === null && (this.#memory === null || this.#memory.#lists === null);
+    return this.list(priority) !== null;
   }
 
   /** True if there are, or were until recently, messages with other priorities. */
@@ -74,20 +59,7 @@ export class QueueMessages {
     list.insert(position, size, counts, traits);
   }
 
-  /** Like `insert`, into the master's memory. `position`: a `memoryPosition`. */
-  insertInMemory(priority: number, position: number, size: number, traits: MessageTraits | null): void {
-    this.#memory ??= new QueueMessages(this.#epochs);
-    this.#memory.insert(priority, position, size, 0, traits);
-  }
-
-  /** Removes all messages in the master's memory. */
-  dropMemory(): void {
-    this.#memory = null;
-    this.#selectDefaultList();
-  }
-
   find(position: number): boolean {
-    if (this.#memory !== null && isInMemory(position)) return this.#selectMemory(this.#memory.find(position));
     if (this.#lists === null) return this.#defaultList.find(position) && this.#selectDefaultList();
     for (let priority = priorityMax; priority >= 0; priority--) {
       if (this.#lists[priority]?.find(position) === true) return this.#selectList(priority);
@@ -109,34 +81,11 @@ export class QueueMessages {
     return first !== -1 && this.#selectList(first);
   }
 
-  /** Finds the first message of that priority at or after the position, including those in the master's memory. */
+  /** Finds the first message of that priority at or after the position. */
   findFromOf(priority: number, position: number): boolean {
-    if (this.#memory === null && !isInMemory(position)) return this.findStoredFromOf(priority, position);
-    return this.#findFromOfAll(priority, position);
-  }
-
-  /** A function of its own, which keeps the path for stored messages short. */
-  #findFromOfAll(priority: number, position: number): boolean {
-    const isBehindMemory = isInMemory(position);
-    const isStored = this.findStoredFromOf(priority, isBehindMemory ? precedingLogPosition(position) + 1 : position);
-    const memory = this.#memory;
-    if (memory === null) return isStored;
-    const storedAt = this.#found.position;
-    if (!memory.findStoredFromOf(priority, isBehindMemory ? position : memoryPosition(position, 0))) return isStored;
-    return isStored && comesBefore(storedAt, memory.position) ? isStored : this.#selectMemory(true);
-  }
-
-  /** Like `findFromOf`, without the messages in the master's memory. */
-  findStoredFromOf(priority: number, position: number): boolean {
     if (this.#lists === null)
       return priority === defaultPriority && this.#defaultList.findFrom(position) && this.#selectDefaultList();
     return this.#lists[priority]?.findFrom(position) === true && this.#selectList(priority);
-  }
-
-  /** Returns the position at which to search for the message after this one. */
-  positionAfter(position: number): number {
-    if (this.#memory === null && !isInMemory(position)) return position + 1;
-    return isInMemory(position) ? nextInMemory(position) : memoryPosition(position, 0);
   }
 
   /** The list that contains the found message. It has the same getters and is slightly faster. */
@@ -218,11 +167,6 @@ export class QueueMessages {
 
   /** Removes the message that the last search has found. */
   removeFound(): void {
-    if (this.#memory !== null && this.#found === this.#memory.#found) {
-      this.#memory.removeFound();
-      if (this.#memory.#length === 0) this.dropMemory();
-      return;
-    }
     this.#length--;
     this.#found.removeFound();
     if (this.#lists !== null && this.#found.length === 0) this.#dropFoundList(this.#lists);
@@ -231,13 +175,6 @@ export class QueueMessages {
   #selectDefaultList(): true {
     this.#foundPriority = defaultPriority;
     this.#found = this.#defaultList;
-    return true;
-  }
-
-  #selectMemory(isFound: boolean): boolean {
-    if (!isFound) return false;
-    this.#foundPriority = this.#memory!.#foundPriority;
-    this.#found = this.#memory!.#found;
     return true;
   }
 

@@ -5,7 +5,6 @@ import type { Epochs } from './epochs.ts';
 import { returnedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
-import { comesBefore } from './queue-position.ts';
 import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
 
@@ -65,7 +64,7 @@ export class Queue {
   /** True if the message that `list` has just found may have been delivered before. */
   get foundWasDelivered(): boolean {
     const { found } = this.list;
-    return found.wasDelivered || comesBefore(found.position, this.suspectBelow);
+    return found.wasDelivered || found.position < this.suspectBelow;
   }
 
   /**
@@ -82,20 +81,6 @@ export class Queue {
     this.traffic.countAdded();
     this.#bytes += size;
     this.listener?.onAdded(priority, position);
-  }
-
-  /** Like `add`, into the master's memory: see `QueueMessages`. */
-  addInMemory(priority: number, position: number, size: number, traits: MessageTraits | null): void {
-    this.list.insertInMemory(priority, position, size, traits);
-    this.traffic.countAdded();
-    this.#bytes += size;
-    this.listener?.onAdded(priority, position);
-  }
-
-  /** Removes all messages in the master's memory, whose total size is `bytes`. */
-  dropMemory(bytes: number): void {
-    this.list.dropMemory();
-    this.#bytes -= bytes;
   }
 
   /** Removes the message that `list` has just found. */

@@ -24,12 +24,9 @@ export interface SettlementGroup {
   readonly destination: string;
   readonly outcome: 'ack' | NackAction | 'return';
   /** The delay in milliseconds; only for `delay`. */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
   readonly positions: readonly number[];
 }
-
-/** Like `SettlementGroup`, for messages in the master's memory. */
-export type MemoryGroup = Omit<SettlementGroup, 'destination'>;
 
 /** A request to consume from a queue. */
 export interface ConsumerRequest {
@@ -52,7 +49,7 @@ export interface ConsumerRequest {
  */
 export interface AttachedConsumer extends ConsumerRequest {
   readonly held: readonly number[];
-  /** Like `held`, for messages in the master's memory. */
+  /** Like `held`, for messages from `deliverFromMemory`. */
   readonly heldInMemory: readonly number[];
 }
 
@@ -140,8 +137,8 @@ export type NodeMessage =
    */
   | { readonly type: 'release'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
   /**
-   * A message for a topic's subscribers and the queues bound to the topic, or for a queue that keeps it only in the
-   * master's memory. `from`: the session that sent it. `sender`: its client-id; empty: none.
+   * A message for a topic's subscribers and the queues bound to the topic; from earlier versions also a non-persistent
+   * one for a queue. `from`: the session that sent it. `sender`: its client-id; empty: none.
    */
   | ({ readonly type: 'publish'; readonly from: SessionKey; readonly sender: string } & PublishedMessage)
   /**
@@ -155,10 +152,10 @@ export type NodeMessage =
   | { readonly type: 'confirmed'; readonly number: number }
   /** Answers `confirmRefusals`. */
   | { readonly type: 'refusalsConfirmed'; readonly number: number }
-  /** Replaces a `publish` to a queue that an earlier master may have received: the message is not sent twice. */
+  /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
   | { readonly type: 'skip'; readonly number: number }
-  /** Settles messages in the master's memory. It takes effect at once and has no reply. */
-  | ({ readonly type: 'settleInMemory' } & MemoryGroup)
+  /** Settles messages from `deliverFromMemory`. It takes effect at once and has no reply. */
+  | ({ readonly type: 'settleInMemory' } & Omit<SettlementGroup, 'destination'>)
   /**
    * An event for subscribers to advisories. Sent once and only while the master asks for it (`advised`); lost if the
    * connection to the master breaks.
@@ -206,10 +203,7 @@ export type MasterMessage =
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
-  /**
-   * A queue that matches one of the node's patterns has messages in the master's memory, which the node's state does
-   * not show.
-   */
+  /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */
   | { readonly type: 'filled'; readonly queue: string }
   /**
    * The node handles it once it has applied the log up to `applied`. It then knows everything that was acknowledged
@@ -229,8 +223,8 @@ export type MasterMessage =
       readonly counts: readonly number[];
     }
   /**
-   * Delivers a message from the master's memory to one consumer. `position`: a number of the master, not a log
-   * position. `epoch`: identifies the stream of the node that received the message. `counts`: as in `deliver`.
+   * From earlier versions, which keep non-persistent queue messages in the master's memory: delivers one of them.
+   * `position` is negative. `epoch`: identifies the stream of the node that received the message. `counts`: as in `deliver`.
    */
   | ({
       readonly type: 'deliverFromMemory';
@@ -259,9 +253,7 @@ export type MasterMessage =
   | { readonly type: 'advised'; readonly on: boolean }
   /** The bytes that the node's unconfirmed SENDs may have at most; 0: none at present. `reason`: for people. */
   | { readonly type: 'window'; readonly bytes: number; readonly reason: string }
-  /**
-   * Whether the master's memory for queue messages is full. While it is, such messages go through the log like others.
-   */
+  /** For earlier versions: while `isFull`, they send non-persistent queue messages through the log. */
   | { readonly type: 'memory'; readonly isFull: boolean };
 
 /** The messages that concern the sessions of the node. */

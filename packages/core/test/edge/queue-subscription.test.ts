@@ -1,86 +1,53 @@
-import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
-import { outcomeCode } from '../../src/model/commands/format.ts';
-import { QueueSubscription } from '../../src/edge/queue-subscription.ts';
-import { EdgeSession } from '../../src/edge/edge-session.ts';
+import type { Request } from '../../src/index.ts';
+import { Bench, deliveries, end, replies, send, session, settle, subscribe, tags } from '../support/test-bench.ts';
+import type { UnsentRequest } from '../support/test-bench.ts';
 
-const { ack, requeue } = outcomeCode;
+const queue = '/queue/q';
 
-function consumer(...written: number[]): QueueSubscription {
-  const windows = { prefetchMessages: 10, prefetchBytes: 1000, window: 0 };
-  const request = { destination: '/queue/q', ...windows, attributes: null, binding: null };
-  const subscription = new QueueSubscription(1, new EdgeSession('s' as SessionId, 1), 1, request);
-  for (const position of written) subscription.recordWritten(4, position);
-  return subscription;
+/** Returns the tags of that many messages, which the client `c` holds. */
+function hold(bench: Bench, count: number): readonly number[] {
+  const sends = Array.from({ length: count }, (_, i) => send('p', queue, `${i}`));
+  return tags(bench.do(subscribe('c', 1, queue, count), ...sends));
 }
 
-t.test('a subscription settles each unacknowledged message once, in any order', (t) => {
-  const one = consumer(...Array.from({ length: 300 }, (_, i) => i + 1));
-  let settled = 0;
-  for (let i = 0; i < 300; i++) if (one.settle(((i * 7) % 300) + 1, ack)) settled++;
-  t.equal(settled, 300);
-  t.same(one.unacknowledged, []);
-  one.recordWritten(4, 5);
-  for (const tag of [4, 0, -5, 5.5, NaN]) t.notOk(one.settle(tag, ack), `${tag}`);
-  t.ok(one.settle(5, ack));
-  t.notOk(one.settle(5, ack));
-  t.end();
+function commit(acknowledged: readonly number[]): UnsentRequest {
+  const settlements = [{ subscription: 1, outcome: 'ack', tags: acknowledged }] as const;
+  return { type: 'commit', session: session('c'), sends: [], settlements };
+}
+
+/** Returns the outcomes and sizes of the groups in each `settle` message for the requests. */
+function proposedFor({ broker: { edge } }: Bench, ...requests: UnsentRequest[]): string[][] {
+  for (const [token, request] of requests.entries()) edge.handle({ token, ...request } as Request, []);
+  edge.flush([]);
+  return edge
+    .takeMessages()
+    .flatMap((one) => (one.type === 'settle' ? [one.groups.map((g) => `${g.outcome} ${g.positions.length}`)] : []));
+}
+
+t.test('the settlements of a turn form one command, which names each unacknowledged message once', async (t) => {
+  const bench = new Bench();
+  const [a, b, c] = hold(bench, 3) as [number, number, number];
+  const requests = [
+    settle('c', 1, 'ack', [c, c, 0, -5, NaN]),
+    settle('c', 1, 'requeue', [b, c]),
+    settle('c', 1, 'ack', [a]),
+  ];
+  t.same(proposedFor(bench, ...requests), [['ack 2', 'requeue 1']]);
 });
 
-t.test('a subscription lists unacknowledged messages in the order of their deliveries', (t) => {
-  const one = consumer(9, 4, 7, 2, 8);
-  one.settle(7, ack);
-  one.settle(9, ack);
-  t.same(one.unacknowledged, [4, 2, 8]);
-  t.same(one.drain(), [4, 2, 8]);
-  t.same(one.unacknowledged, []);
-  t.end();
+t.test('a command settles at most 4,000 messages', async (t) => {
+  const bench = new Bench();
+  const held = [...hold(bench, 4100)];
+  while (held.length < 4100) held.push(...tags(bench.rest()));
+  const requests = [settle('c', 1, 'requeue', held.slice(0, 10)), settle('c', 1, 'ack', held.slice(10))];
+  t.same(proposedFor(bench, ...requests), [['requeue 10'], ['ack 4000'], ['ack 90']]);
 });
 
-t.test('a transaction removes all its messages or none, and returns them when it is refused', (t) => {
-  const one = consumer(1, 2, 3);
-  t.equal(one.removeAll([1, 9]), null);
-  t.same(
-    [...one.unacknowledged].sort((a, b) => a - b),
-    [1, 2, 3],
-  );
-  t.same(one.removeAll([1, 3]), new Set());
-  t.same(one.unacknowledged, [2]);
-  one.restore([1, 3], new Set());
-  t.same(one.unacknowledged, [2, 1, 3]);
-  t.end();
-});
-
-t.test('settlements that are gathered or in flight when the lease expires are marked as late', (t) => {
-  const one = consumer(1, 2, 3);
-  one.settle(1, ack);
-  const inFlight = one.takeGathered(ack, 'ack', 10)!;
-  one.settle(2, requeue);
-  one.expireLease();
-  t.same(inFlight.late, new Set([1]));
-  t.same(one.unacknowledged, []);
-  t.ok(one.settle(3, ack), 'the client can still settle its messages');
-  t.same(one.takeGathered(requeue, 'requeue', 10)!.late, new Set([2]));
-  t.same(one.takeGathered(ack, 'ack', 10)!.late, new Set([3]));
-  t.end();
-});
-
-t.test('takeGathered returns at most the requested number of messages', (t) => {
-  const one = consumer(1, 2, 3);
-  for (const position of [1, 2, 3]) one.settle(position, ack);
-  t.same(one.takeGathered(ack, 'ack', 2)!.positions, [1, 2]);
-  t.same(one.takeGathered(ack, 'ack', 2)!.positions, [3]);
-  t.equal(one.takeGathered(ack, 'ack', 2), null);
-  t.equal(one.outstanding.length, 2);
-  t.end();
-});
-
-t.test('a transaction that names a message twice leaves the unacknowledged messages in order', (t) => {
-  const one = consumer(1, 2, 3, 4);
-  one.settle(2, ack);
-  t.equal(one.removeAll([1, 3, 1]), null);
-  t.same(one.unacknowledged, [1, 3, 4]);
-  t.same(one.removeAll([3]), new Set());
-  t.same(one.unacknowledged, [1, 4]);
-  t.end();
+t.test('a transaction that names an unknown message settles none, and keeps their order', async (t) => {
+  const bench = new Bench();
+  const held = hold(bench, 3);
+  t.same(replies(bench.do(commit([held[0]!, 4711]))), ['c no-such-message']);
+  bench.do(end('c', 'lost'));
+  t.same(deliveries(bench.do(subscribe('d', 1, queue))), ['d/1 0 again #2', 'd/1 1 again', 'd/1 2 again']);
 });

@@ -631,15 +631,15 @@ t.test('below feature level 3, a topic message goes once to each node with subsc
   b.sendToMaster({ type: 'interest', topic: '/topic/t', consumers: 0 });
   publish(2);
   const second = bench.turn();
-  t.same(types(second.get('c')), ['attached', 'publish']);
+  t.same(types(second.get('c')), ['attached', 'memory', 'publish']);
   t.same(types(second.get('b')), ['interested']);
   bench.mastership.handleDetached('c');
   publish(3);
   t.notOk(bench.turn().has('c'));
   c.attach([], 0, ['/topic/t']);
   const third = bench.turn().get('c');
-  t.same(types(third), ['attached', 'publish'], 'its subscribers miss nothing while the connection is lost');
-  t.match(third, [{}, { number: 3 }]);
+  t.same(types(third), ['attached', 'memory', 'publish'], 'its subscribers miss nothing while the connection is lost');
+  t.match(third, [{}, {}, { number: 3 }]);
 });
 
 t.test('attached nodes get each change of the window, and others get it when they attach', async (t) => {

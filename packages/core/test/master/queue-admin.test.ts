@@ -207,15 +207,6 @@ t.test('a search continues where it stopped, and browse returns the states of me
   t.same(bench.broker.master.queueAdmin!.browse('/queue/none', 0, 2), []);
 });
 
-t.test('dropInMemory purges only the messages in the master’s memory', async (t) => {
-  const bench = new Bench();
-  bench.do(send('p', '/queue/q', '1'), send('o', '/queue/q', '2', { persistence: 'no' }));
-  t.equal(bench.broker.status.describeQueue('/queue/q').depth, 2);
-  t.equal(found(bench, '/queue/q').length, 1);
-  t.equal(bench.broker.master.queueAdmin!.dropInMemory('/queue/q'), 1);
-  t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 1']);
-});
-
 t.test('a durable subscription is listed without messages, and is deleted with its queue', async (t) => {
   const bench = new Bench();
   const options = { browser: false, noLocal: false, retroactive: false, durableName: 'c.news' };

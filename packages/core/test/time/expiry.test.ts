@@ -93,7 +93,7 @@ t.test('an expired message becomes a dead letter if its sender or the policy say
   ];
   for (const [expired, expected] of [
     ['asked', ['yes']],
-    ['dead-letter', ['no', 'unsaid', 'yes']],
+    ['dead-letter', ['unsaid', 'yes']],
     ['discard', []],
   ] as const) {
     const bench = new Bench(everywhere({ expired }));

@@ -30,7 +30,7 @@ t.test('delayed messages keep their remaining delays when the time is set back',
     const delivered = bench.do(
       subscribe('c', 1, q),
       send('p', q, 'a'),
-      send('p', q, 'in memory', { persistence: 'no' }),
+      send('p', q, 'transient', { persistence: 'no' }),
     );
     bench.do(
       delay('c', 1, 5000, tags(delivered)),
@@ -44,7 +44,7 @@ t.test('delayed messages keep their remaining delays when the time is set back',
     t.same(deliveries(bench.do(subscribe('d', 1, q))), []);
     t.same(deliveries(bench.pass(4900)), []);
     const redelivered = deliveries(bench.pass(200));
-    t.match(redelivered, how === 'set' ? [/^d.1 a again/, /^d.1 in memory again/] : [/^d.1 a again/]);
+    t.match(redelivered, how === 'set' ? [/^d.1 a again/, /^d.1 transient again/] : [/^d.1 a again/]);
     t.match(deliveries(bench.pass(3000)), [/^d.1 later/]);
   }
 });

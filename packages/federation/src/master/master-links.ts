@@ -192,7 +192,6 @@ export class MasterLinks implements BrokerLinks {
       links: this.#links,
       prefersLocal: (link) => this.#linkOptions.get(link)!.preferLocal,
       now: () => port.now(),
-      pass: (link, account, message) => this.#sendTransient(link, account, message),
     });
     const creditWatch = new CreditWatch(port, demand, router, remoteDemand);
     const interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
@@ -353,17 +352,12 @@ export class MasterLinks implements BrokerLinks {
     }
   }
 
-  /** Sends a transient message over a link that has reserved capacity for it. */
-  #sendTransient(name: string, account: string | null, message: ForwardedMessage): void {
-    const actions: LinkAction<ForwardedMessage>[] = [];
-    this.#links.get(name)?.sendTransient(message, account, actions);
-    for (const action of actions) this.#perform(name, action);
-  }
-
   #forwardTransient(message: ForwardedMessage): void {
     const { broker } = this.#options;
-    if (!isAddressed(message.destination) || message.to.some(([name]) => name === broker))
-      this.#port.deliverUnstored(message);
+    if (!isAddressed(message.destination) || message.to.some(([name]) => name === broker)) {
+      if (isTopicDemand(message.destination)) this.#port.deliverUnstored(message);
+      else this.#propose(() => this.#port.enqueueUnnumbered(message));
+    }
     const to = message.to.filter(([name]) => name !== broker);
     if (to.length > 0) this.#sendTransientTopic({ ...message, to }, [...message.path, broker]);
   }
@@ -380,7 +374,10 @@ export class MasterLinks implements BrokerLinks {
     const brokers = to.map(([name]) => name);
     for (const [link, reached] of this.#started!.router.routeTopicMessage(routed, brokers, nowMs).byLink) {
       this.#links.get(link)!.reserve(null, bytes, nowMs);
-      this.#sendTransient(link, null, { ...message, path, to: to.filter(([name]) => reached.includes(name)) });
+      const actions: LinkAction<ForwardedMessage>[] = [];
+      const copy = { ...message, path, to: to.filter(([name]) => reached.includes(name)) };
+      this.#links.get(link)!.sendTransient(copy, null, actions);
+      for (const action of actions) this.#perform(link, action);
     }
   }
 

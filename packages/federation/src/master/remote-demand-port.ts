@@ -29,8 +29,6 @@ export interface RemoteDemandParts {
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
   readonly now: () => number;
-  /** Sends a transient message. */
-  readonly pass: (link: string, account: string | null, message: ForwardedMessage) => void;
 }
 
 /** Tells the dispatcher about other brokers' demand for this broker's messages, and when links have credit again. */
@@ -132,11 +130,6 @@ export class RemoteDemandPort implements RemoteDemandSource {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
     link.reserve(account, bytes, nowMs);
     link.window.reserve(bytes, nowMs);
-  }
-
-  sendUnstored({ link, account }: ChosenLinkCredit, message: ForwardedMessage): void {
-    this.#parts.links.get(link)?.window.cancelReservation();
-    this.#parts.pass(link, account, message);
   }
 
   returnCredit({ link: name, account }: ChosenLinkCredit): void {

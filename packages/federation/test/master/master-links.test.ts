@@ -218,27 +218,38 @@ t.test('a reply reaches its client around a broken link, and is dropped if the c
   assertEmpty(t, net);
 });
 
-t.test('non-persistent messages use the same routes as others, and are not written to any log', async (t) => {
+t.test('non-persistent topic messages use the same routes as others, and are not written to any log', async (t) => {
   const names = ['a', 'b', 'c'];
   const net = new Net(...names);
   net.link('a', 'b');
   net.link('b', 'c');
   net.link('c', 'a');
   for (const name of names) net.at(name).subscribe(name, '/topic/t');
-  net.at('c').subscribe('q', '/queue/q');
   net.run();
   const before = [...net.sites.values()].map(({ log }) => log.commands.length);
-  for (const body of bodies) {
-    net.at('a').publish('/topic/t', body, { persistence: 'no' });
-    net.at('a').publish('/queue/q', body, { persistence: 'no' });
-  }
+  for (const body of bodies) net.at('a').publish('/topic/t', body, { persistence: 'no' });
   net.run();
   t.same(
     deliveriesOf(net),
-    [...names, 'q'].flatMap((name) => bodies.map((body) => `${name} ${body}`)),
+    names.flatMap((name) => bodies.map((body) => `${name} ${body}`)),
   );
   const grown = [...net.sites.values()].map(({ log }, i) => log.commands.length - before[i]!);
   t.ok(Math.max(...grown) <= 2, `entries: ${grown.join()}`);
+});
+
+t.test('a group of persistent and non-persistent messages keeps its order over a link', async (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  for (const [i, body] of bodies.entries()) {
+    net.at('a').publish('/queue/q', body, { group: 'g', persistence: i % 2 === 0 ? 'yes' : 'no' });
+    net.run();
+  }
+  net.at('b').subscribe('q', '/queue/q');
+  net.run();
+  t.same(
+    net.at('b').given,
+    bodies.map((body) => `q ${body}`),
+  );
 });
 
 t.test('a slave that skips topic messages by a snapshot ends the sessions of their subscribers', async (t) => {

@@ -109,9 +109,7 @@ export class QueueWork {
       through: broker.replica.applied,
       left: order.type === 'move' ? order.count : null,
     };
-    const isDropping = order.type === 'purge' || order.type === 'delete';
-    const inMemory = cursor === null && isDropping ? (broker.master.queueAdmin?.dropInMemory(order.queue) ?? 0) : 0;
-    let messages = inMemory;
+    let messages = 0;
     let withoutOrigin = 0;
     const progress = (next: QueueAdminCursor | null): QueueAdminStep => ({
       done: true,

@@ -168,7 +168,7 @@ export class RemoteConnection {
     sendRelayedMessage(client, message, {
       destination: this.#addressOf(message.destination),
       receipt,
-      persistent: action.isPersistent,
+      persistent: action.isPersistent && action.message.attributes?.persistence !== 'no',
       headers,
       nowMs: clock.wallMs(),
       rabbitReplyTo: rabbit && ((replyTo) => rabbit.remoteReplyTo(replyTo)),

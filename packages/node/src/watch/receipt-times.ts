@@ -43,7 +43,7 @@ export class ReceiptTimes {
   /** The session has received the reply to one of its requests. */
   recordReply({ watched }: WatchedSession, token: number, isRefusal: boolean): void {
     if (watched.length === 0 || token < watched[0]!.token) return;
-    // The reply to a non-persistent message may overtake earlier ones.
+    // The reply to a topic message may overtake earlier ones.
     const at = watched.findIndex((one) => one.token === token);
     if (at === -1) return;
     const [send] = watched.splice(at, 1);

@@ -43,7 +43,14 @@ export function versionOf(envelope: number): StompVersion {
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /** The last result of `deliveryLines`, and the values in it. */
-let last = { redelivered: false, count: -1, timestampMs: 0, isStored: false, priority: 0, lines: new Uint8Array(0) };
+let last = {
+  redelivered: false,
+  count: -1,
+  timestampMs: 0,
+  isPersistent: false,
+  priority: 0,
+  lines: new Uint8Array(0),
+};
 
 /**
  * Encodes the headers that are the same for all subscribers of a topic and for all messages of a burst, and so are mostly
@@ -51,13 +58,14 @@ let last = { redelivered: false, count: -1, timestampMs: 0, isStored: false, pri
  */
 function deliveryLines({ message, redelivered, deliveryCount: count }: Delivery): Uint8Array {
   const timestampMs = hasOwnTimestamp(message.envelope) ? -1 : message.timestampMs;
-  const isStored = message.volatileId === null;
+  const isPersistent = message.volatileId === null && message.attributes?.persistence !== 'no';
   const priority = message.attributes?.priority ?? defaultPriority;
-  const isSameMessage = timestampMs === last.timestampMs && isStored === last.isStored && priority === last.priority;
+  const isSameMessage =
+    timestampMs === last.timestampMs && isPersistent === last.isPersistent && priority === last.priority;
   if (isSameMessage && redelivered === last.redelivered && count === last.count) return last.lines;
-  const optional = `${timestampMs === -1 ? '' : `timestamp:${timestampMs}\n`}${isStored ? 'persistent:true\n' : ''}`;
+  const optional = `${timestampMs === -1 ? '' : `timestamp:${timestampMs}\n`}${isPersistent ? 'persistent:true\n' : ''}`;
   const text = `redelivered:${redelivered}\ndelivery-count:${count}\n${optional}priority:${priority}\n`;
-  last = { redelivered, count, timestampMs, isStored, priority, lines: Buffer.from(text, 'latin1') };
+  last = { redelivered, count, timestampMs, isPersistent, priority, lines: Buffer.from(text, 'latin1') };
   return last.lines;
 }
 

@@ -1,5 +1,4 @@
 import { TurnBudget } from '@lockstep/kernel';
-import type { Message } from '../../model/effects.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { isTemporaryQueue } from '../../model/destinations/temporary.ts';
 import type { Advisories } from '../advisories.ts';
@@ -27,18 +26,13 @@ import { SharedPrefetchWindows } from './shared-prefetch-windows.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { DispatchBudget } from './dispatch-budget.ts';
 
-/** Rules of the mastership that the dispatcher depends on. */
-export interface DispatchLimits {
-  canDispatch(queue: string): boolean;
-  /** Reads a message from the master's memory; null: it was removed. */
-  readFromMemory(position: number): Message | null;
-}
-
 /** Messages that a master delivers in one turn of the event loop, to the clients of all nodes. */
 const deliveriesPerTurn = 500;
 
 export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'monotonicMs' | 'records'> {
   readonly timers: Timers;
+  /** See `Attachments.canDispatch`. */
+  readonly canDispatch: (queue: string) => boolean;
   /** The consumer may have held a message for longer than its `ack-timeout`. */
   readonly onAckTimeout: (consumer: DispatchConsumer) => void;
   /** The logical broker's time, milliseconds since the epoch. */
@@ -51,7 +45,7 @@ export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'mon
  */
 export class Dispatcher implements DispatchContext {
   readonly #state: ReplicatedState;
-  readonly #limits: DispatchLimits;
+  readonly canDispatch: (queue: string) => boolean;
   readonly #options: DispatcherOptions;
   readonly now: () => number;
   readonly timers: Timers;
@@ -73,9 +67,9 @@ export class Dispatcher implements DispatchContext {
   readonly #deliveryTimes = new DeliveryTimes();
   readonly #windows = new SharedPrefetchWindows();
 
-  constructor(state: ReplicatedState, limits: DispatchLimits, options: DispatcherOptions) {
+  constructor(state: ReplicatedState, options: DispatcherOptions) {
     this.#state = state;
-    this.#limits = limits;
+    this.canDispatch = options.canDispatch;
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
@@ -85,7 +79,6 @@ export class Dispatcher implements DispatchContext {
     const wake = (queue: QueueDispatch): void => this.wake(queue);
     this.inspection = new SelectorScan(
       options.records,
-      (position) => limits.readFromMemory(position),
       new DispatchBudget(options.timers, options.monotonicMs, wake),
       wake,
     );
@@ -271,10 +264,6 @@ export class Dispatcher implements DispatchContext {
     return selector.startsWith(linkSelectorPrefix)
       ? this.#linkConsumers!.filterOf(selector.slice(linkSelectorPrefix.length))
       : this.#options.filterOf(selector);
-  }
-
-  canDispatch(queue: string): boolean {
-    return this.#limits.canDispatch(queue);
   }
 
   wake(queue: QueueDispatch): void {

@@ -4,7 +4,6 @@ import type { Message } from '../../model/effects.ts';
 import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readOriginInQueue } from '../../model/read-message.ts';
-import type { MessageOrigin } from '../../model/read-message.ts';
 import type { Queue } from '../../state/queue.ts';
 import type { ConsumerKey } from '../../stream/messages.ts';
 import type { Timers } from '../../time/timers.ts';
@@ -39,8 +38,6 @@ export interface LinkConsumersPorts {
   readonly isExclusive: (queue: string) => boolean;
   readonly filterOf: (selector: string) => MessageFilter;
   readonly timers: Timers;
-  /** The origin of a message in the master's memory that arrived by a link; otherwise undefined. */
-  readonly originInMemory: (position: number) => MessageOrigin | undefined;
 }
 
 /** A window whose capacity is that of the links. */
@@ -232,7 +229,7 @@ export class LinkConsumers implements ConsumerNode {
     const { consumer, remote } = known;
     const { name, list } = consumer.queue.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
-    const { path, arrivedMs } = this.#ports.originInMemory(list.position) ?? readOriginInQueue(message);
+    const { path, arrivedMs } = readOriginInQueue(message);
     // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);

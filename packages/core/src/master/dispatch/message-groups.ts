@@ -1,5 +1,4 @@
 import type { QueueMessages } from '../../state/queue-messages.ts';
-import { comesBefore } from '../../state/queue-position.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
 import type { QueuePlaces } from './queue-places.ts';
@@ -100,7 +99,7 @@ export class MessageGroups {
     const group = this.#groups.get(key) ?? this.#add(key);
     group.inFlight++;
     group.isUsed = true;
-    if (consumer === null || comesBefore(position, group.latest)) return;
+    if (consumer === null || position < group.latest) return;
     group.latest = position;
     // A message behind the closing one starts a new group.
     if (group.owner !== consumer || group.isClosed) this.#assign(group, consumer);

@@ -1,7 +1,6 @@
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { MessageList } from '../../state/message-list.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
-import { comesBefore } from '../../state/queue-position.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
 import { MessageGroups } from './message-groups.ts';
 import type { DispatchConsumer } from './dispatch-consumer.ts';
@@ -172,9 +171,7 @@ export class MessagePicker<T extends InspectionClient> {
   };
 
   #isBehindFirst(priority: number, position: number): boolean {
-    return (
-      priority < this.#firstPriority || (priority === this.#firstPriority && comesBefore(this.#firstPosition, position))
-    );
+    return priority < this.#firstPriority || (priority === this.#firstPriority && this.#firstPosition < position);
   }
 
   #select(view: SelectorView): 1 | 2 | 3 {

@@ -1,5 +1,3 @@
-import { comesBefore } from '../../state/queue-position.ts';
-
 /** A heap of queue positions in the queue's order. */
 export class PositionHeap {
   readonly #items: number[] = [];
@@ -24,7 +22,7 @@ export class PositionHeap {
 
   /** Removes duplicates and the positions that `keep` rejects. */
   retain(keep: (position: number) => boolean): void {
-    const kept = [...new Set(this.#items)].filter(keep).sort((a, b) => (comesBefore(a, b) ? -1 : 1));
+    const kept = [...new Set(this.#items)].filter(keep).sort((a, b) => a - b);
     this.#items.length = 0;
     for (const position of kept) this.#items.push(position);
   }
@@ -35,7 +33,7 @@ export class PositionHeap {
     items.push(position);
     while (index > 0) {
       const parent = (index - 1) >>> 1;
-      if (!comesBefore(position, items[parent]!)) break;
+      if (position >= items[parent]!) break;
       items[index] = items[parent]!;
       index = parent;
     }
@@ -52,8 +50,8 @@ export class PositionHeap {
     for (;;) {
       let child = index * 2 + 1;
       if (child >= length) break;
-      if (child + 1 < length && comesBefore(items[child + 1]!, items[child]!)) child++;
-      if (!comesBefore(items[child]!, last)) break;
+      if (child + 1 < length && items[child + 1]! < items[child]!) child++;
+      if (items[child]! >= last) break;
       items[index] = items[child]!;
       index = child;
     }

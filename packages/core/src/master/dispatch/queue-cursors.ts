@@ -1,6 +1,5 @@
 import { defaultPriority, priorityMax } from '../../model/attributes.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
-import { comesBefore } from '../../state/queue-position.ts';
 import { PositionHeap } from './position-heap.ts';
 
 /**
@@ -38,7 +37,7 @@ export class QueueCursors {
   /** `take`: the list has found the message, and the cursor has moved past it. */
   find(examine: ExamineMessage): 0 | 1 | 3 | 4 {
     const list = this.#list;
-    if (list.isPlain) return this.#defaultCursor.find(list, defaultPriority, examine);
+    if (!list.hasPriorities) return this.#defaultCursor.find(list, defaultPriority, examine);
     for (let priority = priorityMax; priority >= 0; priority--) {
       if (!list.has(priority)) continue;
       const found = this.#cursor(priority).find(list, priority, examine);
@@ -69,7 +68,7 @@ class Cursor {
 
   ready(position: number): void {
     // Positions above `next` are found in turn.
-    if (!comesBefore(position, this.#next)) return;
+    if (position >= this.#next) return;
     this.#returned.push(position);
     if (this.#returned.size <= returnedMax) return;
     this.#next = this.#returned.first;
@@ -83,11 +82,11 @@ class Cursor {
     }
     while (list.findFromOf(priority, this.#next)) {
       const { position } = list;
-      this.#next = list.positionAfter(position);
+      this.#next = position + 1;
       if (list.holder !== 0) continue;
       const found = examine(list);
       const isUndecided = found === cursorDecision.wait || found === cursorDecision.stop;
-      if (isUndecided && comesBefore(position, this.#next)) this.#next = position;
+      if (isUndecided && position < this.#next) this.#next = position;
       if (found !== cursorDecision.pass) return found;
     }
     return cursorDecision.none;

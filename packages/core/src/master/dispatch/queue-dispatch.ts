@@ -4,7 +4,6 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { packDelivery } from '../../model/packed-delivery.ts';
 import type { MessageList } from '../../state/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queue.ts';
-import { isInMemory } from '../../state/queue-position.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
@@ -77,7 +76,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   get hasWork(): boolean {
-    return this.queue.list.total > this.#inFlight && !this.#readyConsumers.isEmpty;
+    return this.queue.list.length > this.#inFlight && !this.#readyConsumers.isEmpty;
   }
 
   /** Consumers that are clients of this broker. */
@@ -177,12 +176,7 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     consumer.isGone = true;
     this.consumers.delete(consumer);
-    for (const position of consumer.unacknowledged(list)) {
-      if (!list.find(position)) continue;
-      // For stored messages, the consumer's node reports the return.
-      if (isInMemory(position)) list.setReturned();
-      this.#makeReady();
-    }
+    for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.#makeReady();
     this.#exclusive.remove(consumer);
     this.#picker.removeConsumer(consumer);
     // Consumers on standby are not listed as ready.

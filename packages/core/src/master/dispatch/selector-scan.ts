@@ -5,7 +5,6 @@ import { readMessage } from '../../model/read-message.ts';
 import { RecordCache } from '../record-cache.ts';
 import type { RecordPort } from '../../model/record-port.ts';
 import type { Queue } from '../../state/queue.ts';
-import { isInMemory } from '../../state/queue-position.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { DispatchBudget } from './dispatch-budget.ts';
 
@@ -62,7 +61,6 @@ export interface InspectionClient {
  */
 export class SelectorScan<T extends InspectionClient> {
   readonly #port: RecordPort;
-  readonly #inMemory: (position: number) => Message | null;
   readonly #workShare: DispatchBudget<T>;
   readonly #wake: (waiting: T) => void;
   /** Sizes of the records being read, by position. */
@@ -73,15 +71,8 @@ export class SelectorScan<T extends InspectionClient> {
   readonly #keyValues = new SelectorKeyCache();
   #exclusions = 0;
 
-  /** `inMemory`: reads a message that the log does not have; null: it was removed. */
-  constructor(
-    port: RecordPort,
-    inMemory: (position: number) => Message | null,
-    share: DispatchBudget<T>,
-    wake: (waiting: T) => void,
-  ) {
+  constructor(port: RecordPort, share: DispatchBudget<T>, wake: (waiting: T) => void) {
     this.#port = port;
-    this.#inMemory = inMemory;
     this.#workShare = share;
     this.#wake = wake;
   }
@@ -95,14 +86,13 @@ export class SelectorScan<T extends InspectionClient> {
     const { queue } = requester;
     const { list, name: destination } = queue;
     const { position, deadLetter, count } = list;
-    const isStored = !isInMemory(position);
-    const key = isStored ? filter.key : undefined;
+    const { key } = filter;
     if (key !== undefined && this.#keyValues.excludes(position, key)) {
       return ++this.#exclusions % exclusionsPerStep !== 0 || this.mayStep(requester)
         ? cursorDecision.pass
         : cursorDecision.wait;
     }
-    const record = isStored ? (this.#port.payload(position) ?? this.#cache.get(position)) : null;
+    const record = this.#port.payload(position) ?? this.#cache.get(position);
     if (record === undefined) {
       this.#waiting.add(requester);
       this.#request(queue, position);
@@ -110,11 +100,10 @@ export class SelectorScan<T extends InspectionClient> {
       return cursorDecision.wait;
     }
     if (!this.mayStep(requester)) return cursorDecision.wait;
-    if (isStored && record === null) return cursorDecision.pass;
-    const message =
-      record === null ? this.#inMemory(position) : readMessage(record, { position, destination, deadLetter });
-    if (key !== undefined && message !== null && !this.#keyValues.matches(message, key)) return cursorDecision.pass;
-    const isSelected = message !== null && filter.matches(message, queue.foundWasDelivered, count + 1);
+    if (record === null) return cursorDecision.pass;
+    const message = readMessage(record, { position, destination, deadLetter });
+    if (key !== undefined && !this.#keyValues.matches(message, key)) return cursorDecision.pass;
+    const isSelected = filter.matches(message, queue.foundWasDelivered, count + 1);
     return isSelected ? cursorDecision.take : cursorDecision.pass;
   }
 
@@ -146,11 +135,7 @@ export class SelectorScan<T extends InspectionClient> {
     const positions: LogPosition[] = [];
     let bytes = 0;
     let next: number = first;
-    for (
-      let seen = 0;
-      seen < batchMessagesMax && bytes < batchBytesMax && list.findStoredFromOf(priority, next);
-      seen++
-    ) {
+    for (let seen = 0; seen < batchMessagesMax && bytes < batchBytesMax && list.findFromOf(priority, next); seen++) {
       const { position, size, holder } = list;
       next = position + 1;
       if (holder !== 0 || this.#requested.has(position) || this.#cache.has(position)) continue;

@@ -3,7 +3,7 @@ import type { MessageAttributes } from '../attributes.ts';
 import type { NewMessage } from '../requests.ts';
 import type { DuplicateLimits } from '../../state/duplicate-ids.ts';
 import { writeAttributes } from './attributes.ts';
-import type { ByteWriter } from './byte-writer.ts';
+import { ByteWriter } from './byte-writer.ts';
 import { commandType, commandVersion } from './format.ts';
 import { outcomeCode } from './format.ts';
 
@@ -30,6 +30,13 @@ export function writeEnqueue(
   out.byte(commandVersion);
   out.byte(type);
   writeStoredMessage(out, destination, timestampMs, message, message.attributes);
+}
+
+/** Returns a command that adds the message to its queue, outside the nodes' streams. */
+export function enqueueCommand(queue: string, timestampMs: number, message: NewMessage): Uint8Array {
+  const out = new ByteWriter(0);
+  writeEnqueue(out, commandType.enqueue, encodeText(queue), timestampMs, message);
+  return out.view(0, out.length);
 }
 
 /**

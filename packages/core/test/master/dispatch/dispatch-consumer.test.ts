@@ -11,9 +11,15 @@ t.test('a cancelled settlement leaves the message with its consumer', async (t) 
   const state = new ReplicatedState();
   for (const position of [1, 2, 3]) state.messages.add(state.messages.queue(queue), 4, position, 100, 0, null);
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
-  const ports = { timers: new Timers(() => 0), now: () => 0, onAckTimeout: () => {}, advisories };
+  const ports = {
+    timers: new Timers(() => 0),
+    canDispatch: () => true,
+    now: () => 0,
+    onAckTimeout: () => {},
+    advisories,
+  };
   const options = { ...defaultBrokerOptions, ...ports };
-  const dispatcher = new Dispatcher(state, { canDispatch: () => true, readFromMemory: () => null }, options);
+  const dispatcher = new Dispatcher(state, options);
   const delivered: number[] = [];
   const request = {
     consumer: 7,

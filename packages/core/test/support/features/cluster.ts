@@ -171,7 +171,6 @@ export class Cluster {
     });
   }
 
-  /** Includes messages in the master's memory. */
   depth(queue: string): number {
     return this.master.status.describeQueue(queue).depth;
   }

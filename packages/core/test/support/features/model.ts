@@ -17,7 +17,7 @@ export interface Copy {
   /** Its sender asked for a dead letter when it expires. */
   readonly asked: boolean;
   /** It is lost with the master. */
-  readonly inMemory: boolean;
+  readonly isNonPersistent: boolean;
   count: number;
   /** It has been delivered. */
   had: boolean;
@@ -108,8 +108,6 @@ export interface Sent {
   readonly ttlMs: number;
   readonly delayMs: number;
   readonly persistence: 'yes' | 'no' | 'unsaid';
-  /** In a queue, it is only in the master's memory. */
-  readonly inMemory: boolean;
 }
 
 export type Outcome = 'ack' | 'discard' | 'requeue' | 'delay' | 'dead-letter' | 'return';
@@ -158,10 +156,12 @@ export class Model {
         if (isWanted && !isOwn && selects(one.selector, body))
           one.waiting.push({ body, expiresAt, isSure: !this.isCut, count: 0 });
       }
+      // The queues of a topic make dead letters of non-persistent messages, too.
+      const persistence = sent.persistence === 'no' ? 'unsaid' : sent.persistence;
       for (const { queue, topic, selector, notFrom } of this.bindings) {
         const isOwn = notFrom !== '' && notFrom === from.client;
         if (isMatch(topic, part) && selects(selector, body) && !isOwn)
-          this.#put(queue, own, body, { ...sent, isShared: true });
+          this.#put(queue, own, body, { ...sent, persistence, isShared: true });
       }
     }
   }
@@ -178,7 +178,7 @@ export class Model {
     const copy: Copy = {
       ...{ body, queue, order, isShared, priority, group, closes, notBefore, asked: sent.persistence === 'yes' },
       expiresAt: sent.ttlMs === 0 ? Infinity : notBefore + sent.ttlMs,
-      inMemory: sent.inMemory,
+      isNonPersistent: sent.persistence === 'no',
       ...{ count: 0, had: false, isDead: false, holder: null, heldSince: 0, ownership: null },
     };
     this.copies.push(copy);
@@ -228,7 +228,7 @@ export class Model {
   }
 
   #moveToDeadLetters(copy: Copy): void {
-    if (policyOf(copy.queue).deadLetterQueue === null || copy.inMemory) return this.#remove(copy);
+    if (policyOf(copy.queue).deadLetterQueue === null || copy.isNonPersistent) return this.#remove(copy);
     Object.assign(copy, { queue: dead, isDead: true, expiresAt: Infinity, notBefore: 0 });
   }
 
@@ -259,13 +259,13 @@ export class Model {
 
   /** A subscription's queues share one prefetch window, and its topics another. */
   hasRoom({ held, prefetch }: Subscription, isForTopic: boolean): boolean {
-    // Messages from the memory of an earlier master take no room.
+    // Messages of a deleted queue take no room.
     const taken = held.filter(({ copy }) => (copy === null ? isForTopic : !isForTopic && this.copies.includes(copy)));
     return taken.length < prefetch;
   }
 
   leave(one: Subscription, isLost: boolean): void {
-    const oldest = one.held.find(({ copy }) => copy !== null && !copy.inMemory && this.copies.includes(copy));
+    const oldest = one.held.find(({ copy }) => copy !== null && this.copies.includes(copy));
     for (const held of one.held) this.settle(held, isLost && held === oldest ? 'requeue' : 'return', 0);
     this.subscriptions = this.subscriptions.filter((other) => other !== one);
   }
@@ -275,9 +275,8 @@ export class Model {
     this.copies = this.copies.filter((copy) => copy.queue !== queue);
   }
 
-  /** Messages in the master's memory are lost. Groups keep their owners only while these have messages of them. */
+  /** Groups keep their owners only while these have messages of them. */
   masterChanged(): void {
-    this.copies = this.copies.filter(({ inMemory }) => !inMemory);
     for (const copy of this.copies) copy.heldSince = this.now;
     for (const one of this.subscriptions) one.isLast = false;
     for (const [key, ownership] of this.ownerships) {

@@ -134,17 +134,13 @@ export class Scenario {
       (_, owner) => `/remote-temp-queue/1.${this.#client(Number(owner))}`,
     );
     const isLimited = destination === '/queue/short' || destination === '/queue/last';
-    // Only single queues without a size limit get non-persistent messages.
-    const persistence =
-      sent.persistence === 'no' && (isLimited || destination.includes(',')) ? 'yes' : sent.persistence;
+    const { persistence } = sent;
     const { priority, group, closes, ttlMs, delayMs } = { ...sent, ...(isLimited ? { ttlMs: 0 } : {}) };
     const body = `${++this.#bodies}${kind}`;
     const schedule = delayMs === 0 ? null : { delayMs, periodMs: 0, repeat: 0, cron: '' };
-    // Messages with a delay, and those to other destinations than ordinary queues, go through the log.
-    const inMemory = persistence === 'no' && schedule === null && /^\/queue\/[^,]*$/.test(destination);
     const groupSequence = closes ? -1 : 0;
     const message = newMessage(body, { priority, group, groupSequence, ttlMs, schedule, persistence });
-    const model = { priority, group, closes, ttlMs, delayMs: schedule?.delayMs ?? 0, persistence, inMemory };
+    const model = { priority, group, closes, ttlMs, delayMs: schedule?.delayMs ?? 0, persistence };
     return { body, destination, message, model, by };
   }
 
@@ -249,7 +245,7 @@ export class Scenario {
     const session = this.#client(by);
     const one = this.#subscriptionOf(by, which);
     const held = one?.held.slice(first, first + count) ?? [];
-    const messages = sends.map((each) => this.#message({ ...each, by, persistence: 'yes' }));
+    const messages = sends.map((each) => this.#message({ ...each, by }));
     // Topic messages are not stored, so a transaction with an unknown one is not refused.
     const isStale = stale && one !== undefined && (one.durableName !== null || !one.parts.some(isTopic));
     // A subscription to several queues has negative tags.
@@ -302,11 +298,9 @@ export class Scenario {
     this.#ask(by, { type: 'subscribe', session, subscription, destination: queue, ...windows, options: browser });
     this.#cluster.rest();
     const { now } = this.#model;
-    const there = this.#model.in(queue).filter((copy) => !copy.inMemory && !this.#model.isExpired(copy));
+    const there = this.#model.in(queue).filter((copy) => !this.#model.isExpired(copy));
     const expected = there.filter(({ notBefore, expiresAt }) => notBefore <= now && expiresAt > now);
-    const seen = this.#browsed.filter(
-      (body) => !this.#model.copies.some((copy) => copy.inMemory && copy.body === body),
-    );
+    const seen = this.#browsed;
     this.#browsed = null;
     require(seen.join() ===
       [...expected.map(({ body }) => body), 'end'].join(), `browsing ${queue} returned ${seen.join()}`);
@@ -362,8 +356,7 @@ export class Scenario {
     const isThere = (copy: Copy): boolean =>
       stored.some(({ queue, body }) => queue === copy.queue && body === copy.body);
     const { copies } = this.#model;
-    for (const copy of copies)
-      if (this.#model.isExpired(copy) && !copy.inMemory && !isThere(copy)) this.#model.expire(copy);
+    for (const copy of copies) if (this.#model.isExpired(copy) && !isThere(copy)) this.#model.expire(copy);
     const dropped = this.#model.in('/queue/last').filter((copy) => !isThere(copy));
     for (const copy of dropped) {
       const left = this.#model.in('/queue/last').filter((one) => !dropped.includes(one));
@@ -375,8 +368,9 @@ export class Scenario {
       this.#model.settle(held, 'discard', 0);
     }
     const found = stored.map(({ queue, body, count }) => `${queue} ${body} #${queue === dead ? 0 : count}`).sort();
-    const kept = this.#model.copies.filter(({ inMemory }) => !inMemory);
-    const expected = kept.map(({ queue, body, count }) => `${queue} ${body} #${queue === dead ? 0 : count}`).sort();
+    const expected = this.#model.copies
+      .map(({ queue, body, count }) => `${queue} ${body} #${queue === dead ? 0 : count}`)
+      .sort();
     require(found.join() === expected.join(), `the queues contain ${found.join()}, not ${expected.join()}`);
     this.#deliveryChecker.checkWaiting();
   }

@@ -1,0 +1,139 @@
+import type { EdgeSession } from './edge-session.ts';
+import type { NodeOutbox } from './node-outbox.ts';
+import type { ProposalStream } from './proposal-stream.ts';
+import type { PendingSettlements, QueueSubscription, SettlementAction } from './queue-subscription.ts';
+
+/**
+ * Maximum positions per settle command. The command is applied in one turn and stays far below 1 MiB, however scattered
+ * the positions are.
+ */
+const positionsMax = 4000;
+
+/** The settlements of one turn, which leave their ledgers and are proposed together, and the requests that wait for them. */
+export class SettlementBatch {
+  readonly #stream: ProposalStream;
+  readonly #outbox: NodeOutbox;
+  readonly #isLimited: (queue: string) => boolean;
+  #groups: PendingSettlements[] = [];
+  readonly #sessions: EdgeSession[] = [];
+  /** The requests' tokens, in the order of `#sessions`. */
+  readonly #tokens: number[] = [];
+  /** True if a client waits for the outcome of at least one of them. */
+  #hasWaitingClient = false;
+
+  constructor(stream: ProposalStream, outbox: NodeOutbox, isLimited: (queue: string) => boolean) {
+    this.#stream = stream;
+    this.#outbox = outbox;
+    this.#isLimited = isLimited;
+  }
+
+  get requests(): number {
+    return this.#tokens.length;
+  }
+
+  /** Settles those of the messages that are in the consumer's ledger. True: some of them go through the log. */
+  add(consumer: QueueSubscription, action: SettlementAction, positions: readonly number[]): boolean {
+    let group: PendingSettlements | null = null;
+    for (const position of positions) {
+      const count = this.#take(consumer, action, position);
+      if (count === undefined) continue;
+      if (group === null || group.positions.length === positionsMax) group = this.#openGroup(consumer, action);
+      group.positions.push(position);
+      group.counts.push(count);
+    }
+    return group !== null;
+  }
+
+  /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
+  takeForTransaction(
+    consumer: QueueSubscription,
+    action: SettlementAction,
+    positions: readonly number[],
+  ): PendingSettlements | null {
+    let group: PendingSettlements | null = null;
+    for (const position of positions) {
+      const count = this.#take(consumer, action, position);
+      if (count === undefined) continue;
+      group ??= consumer.addGroup(action, 'in-transaction');
+      group.positions.push(position);
+      group.counts.push(count);
+    }
+    return group;
+  }
+
+  /** Adds a request that is answered when the settlements so far are applied. */
+  addRequest(session: EdgeSession, token: number, canWait: boolean): void {
+    session.issued++;
+    session.hasBatchedSettlements = true;
+    if (!canWait) this.#hasWaitingClient = true;
+    this.#sessions.push(session);
+    this.#tokens.push(token);
+  }
+
+  /** A client waits for the outcome now, although its requests could wait. */
+  hurry(): void {
+    this.#hasWaitingClient = true;
+  }
+
+  /**
+   * Proposes the settlements. It runs at the end of the turn, and before the next durable request of a session with
+   * settlements in the batch, which keeps their order.
+   */
+  propose(): void {
+    const groups = this.#groups;
+    if (groups.length === 0) return;
+    // Senders may be waiting for room in a queue with a limit.
+    const makesRoom = groups.some(({ destination }) => this.#isLimited(destination));
+    const canWait = this.#tokens.length > 0 && !this.#hasWaitingClient && !makesRoom;
+    let first = 0;
+    let positions = 0;
+    for (const [index, group] of groups.entries()) {
+      group.state = 'proposed';
+      positions += group.positions.length;
+      if (positions <= positionsMax) continue;
+      this.#stream.settle(groups.slice(first, index), canWait);
+      first = index;
+      positions = group.positions.length;
+    }
+    this.#stream.settle(first === 0 ? groups : groups.slice(first), canWait);
+    for (const [index, session] of this.#sessions.entries()) {
+      session.hasBatchedSettlements = false;
+      this.#stream.addRequest(session, this.#tokens[index]!);
+    }
+    this.clear();
+  }
+
+  clear(): void {
+    this.#groups = [];
+    this.#sessions.length = 0;
+    this.#tokens.length = 0;
+    this.#hasWaitingClient = false;
+  }
+
+  /** Removes the message from the ledger, and returns its entry; undefined: there is nothing to log. */
+  #take(
+    { ledger, key }: QueueSubscription,
+    { outcome, delayMs }: SettlementAction,
+    position: number,
+  ): number | undefined {
+    const count = ledger.get(position);
+    if (count === undefined) return undefined;
+    ledger.delete(position);
+    if (position > 0) return count;
+    // A master of an earlier version has the message in its memory alone.
+    this.#outbox.send({ type: 'settleInMemory', consumer: key, outcome, delayMs, positions: [position] });
+    return undefined;
+  }
+
+  #openGroup(consumer: QueueSubscription, action: SettlementAction): PendingSettlements {
+    const { outcome, delayMs } = action;
+    const { outstanding } = consumer;
+    for (let at = outstanding.length - 1; at >= 0 && outstanding[at]!.state === 'open'; at--) {
+      const group = outstanding[at]!;
+      if (group.outcome === outcome && group.delayMs === delayMs && group.positions.length < positionsMax) return group;
+    }
+    const group = consumer.addGroup(action, 'open');
+    this.#groups.push(group);
+    return group;
+  }
+}
