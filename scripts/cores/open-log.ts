@@ -2,7 +2,7 @@ import { NodeClock, NodeDisk, NodeNetwork, NodeRandom } from '@lockstep/broker';
 import { Broker, defaultBrokerOptions, storedFormats, StreamRules } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { createHostLog, SessionHost } from '@lockstep/node';
+import { SessionHost } from '@lockstep/node';
 import { ReplicatedLog } from '@lockstep/raft-log';
 import { InputScheduler } from '@lockstep/stomp-server';
 
@@ -29,10 +29,7 @@ export async function openLog(directory: string): Promise<SessionHost> {
     channelLimits: { frameBytesMax: mebibyte, unsentBytesMax: mebibyte },
     ...{ leaseMs: longMs, masterWaitMs: longMs },
     isLeaseExpired: (silentMs, leaseMs) => rules.isLeaseExpired(silentMs, leaseMs),
-    log: createHostLog(
-      () => log,
-      () => log!,
-    ),
+    log: () => log!,
     turns: new InputScheduler(clock),
   });
   log = await ReplicatedLog.open({

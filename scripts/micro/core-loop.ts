@@ -1,4 +1,4 @@
-import type { Broker, BrokerEffect, LiveRecords, Proposer } from '@lockstep/core';
+import type { Broker, BrokerEffect, LiveRecords, CommandLog } from '@lockstep/core';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 
 import type { Packages } from './packages.ts';
@@ -16,7 +16,7 @@ const consumer = 'consumer' as SessionId;
 const records: LiveRecords = { retain: () => {}, release: () => {} };
 
 /** Copies commands into one buffer for each turn, as the journal does. */
-class BenchLog implements Proposer {
+class BenchLog implements CommandLog {
   next = 1;
   /** All proposed commands, if they are kept. */
   readonly kept: Uint8Array[] | null;
@@ -80,8 +80,8 @@ class Setup {
     this.#node = core.defaultBrokerOptions.node;
     this.log = new BenchLog(keeps);
     this.#queues = Array.from({ length: queues }, (_, i) => `/queue/orders.${i}`);
-    this.broker.master.startMastership(this.log);
-    this.broker.master.setWindow(Infinity, '');
+    this.broker.startMastership(this.log);
+    this.broker.master!.setWindow(Infinity, '');
     this.broker.edge.attach(this.#effects);
     for (let i = 0; i < 3; i++) this.#endTurn(false);
     for (let i = 0; i < backlog; i += messagesPerTurn) this.#send();
@@ -117,8 +117,8 @@ class Setup {
       broker.beginTurn();
       broker.flush(this.#effects, dispatch);
       const asked = broker.edge.takeMessages();
-      for (const message of asked) broker.master.handleNodeMessage(this.#node, message);
-      const told = broker.master.takeMessages().get(this.#node) ?? [];
+      for (const message of asked) broker.master!.handleNodeMessage(this.#node, message);
+      const told = broker.master!.takeMessages().get(this.#node) ?? [];
       for (const message of told) broker.edge.handleMasterMessage(message, this.#effects);
       quiet = asked.length + told.length === 0;
     }

@@ -24,13 +24,13 @@ export function drawLogStart(random: SimRandom, seed: number): number {
 function emptyState(position: number): Iterable<Uint8Array> {
   const broker = new Broker({ ...defaultBrokerOptions, wallMs: () => 0 });
   let opening: Uint8Array | null = null;
-  broker.master.startMastership({
+  broker.startMastership({
     propose: ([command]) => {
       opening = command!.slice();
       return position as LogPosition;
     },
   });
-  broker.master.resign();
+  broker.resign();
   broker.apply(position as LogPosition, opening!, { retain: () => {}, release: () => {} }, []);
   return broker.replica.snapshot();
 }

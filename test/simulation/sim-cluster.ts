@@ -285,6 +285,7 @@ export class SimCluster {
     const mutated = this.#mutation.options?.(plain) ?? plain;
     const make = mutated.makeRaftNode ?? ((raft: RaftOptions): RaftNode => new RaftNode(raft));
     const options: BrokerNodeOptions = {
+      checksTurnLists: true,
       ...mutated,
       network: this.sessions.network(watched, mutated.network, stompPort),
       streamRules: this.sessions.rules(mutated.streamRules ?? new StreamRules(), () => this.leader === member),

@@ -2,7 +2,7 @@
 // CPU time of the process, so that it can be told on a machine with other work; the collector's threads are in it.
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import { Broker, defaultBrokerOptions } from '@lockstep/core';
-import type { BrokerEffect, LiveRecords, Proposer } from '@lockstep/core';
+import type { BrokerEffect, LiveRecords, CommandLog } from '@lockstep/core';
 
 const messages = Number(process.argv[2] ?? 1_000_000);
 const queues = Number(process.argv[3] ?? 1);
@@ -10,7 +10,7 @@ const options = { ...defaultBrokerOptions, storeBytesMax: Infinity, indexBytesMa
 const records: LiveRecords = { retain: () => {}, release: () => {} };
 
 /** Copies commands into slabs, as the journal does. */
-class BenchLog implements Proposer {
+class BenchLog implements CommandLog {
   next = 1;
   commands: Uint8Array[] = [];
   #slab = new Uint8Array(0);
@@ -84,8 +84,8 @@ function endTurn(): void {
   for (let isQuiet = false; !isQuiet;) {
     broker.flush(effects, true);
     const asked = broker.edge.takeMessages();
-    for (const one of asked) broker.master.handleNodeMessage(options.node, one);
-    const told = broker.master.takeMessages().get(options.node) ?? [];
+    for (const one of asked) broker.master!.handleNodeMessage(options.node, one);
+    const told = broker.master!.takeMessages().get(options.node) ?? [];
     for (const one of told) broker.edge.handleMasterMessage(one, effects);
     isQuiet = asked.length + told.length === 0;
   }
@@ -100,8 +100,8 @@ function turn(step: string): void {
 }
 
 function lead(): void {
-  broker.master.startMastership(log);
-  broker.master.setWindow(Number.MAX_SAFE_INTEGER, '');
+  broker.startMastership(log);
+  broker.master!.setWindow(Number.MAX_SAFE_INTEGER, '');
   broker.edge.attach(effects);
 }
 
@@ -114,7 +114,7 @@ for (let i = 0; i < messages; i++) {
 turn('4,096 sends applied');
 effects.length = 0;
 
-timed('resign', () => broker.master.resign());
+timed('resign', () => broker.resign());
 timed('becomeMaster', lead);
 for (let i = 0; i < 3; i++) turn('opening');
 const prefetch = { prefetchMessages: 1000, prefetchBytes: 1e9, attributes: null, options: null };
@@ -146,7 +146,7 @@ let live = 0;
 const restore = new Broker(options).restore(() => live++);
 for (const chunk of chunks) timed('a chunk restored', () => restore.write(chunk));
 timed('restore: finish', () => restore.finish([]));
-timed('resign with messages out', () => broker.master.resign());
+timed('resign with messages out', () => broker.resign());
 timed('becomeMaster after it', lead);
 globalThis.gc?.();
 const { rss, heapUsed, arrayBuffers } = process.memoryUsage();

@@ -1,6 +1,10 @@
+import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { Edge } from './edge/edge.ts';
-import { Master } from './master/master.ts';
+import { ExpiredCounts } from './master/expired-counts.ts';
+import { Mastership } from './master/mastership.ts';
+import type { MastershipPorts } from './master/mastership-parts.ts';
+import type { CommandLog } from './master/proposer.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
@@ -14,6 +18,7 @@ import { StatusReader } from './status-reader.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
 import { StreamRules } from './stream/stream-rules.ts';
 import { BrokerTime } from './time/broker-time.ts';
+import { Timers } from './time/timers.ts';
 
 /** Commands whose topic messages each node delivers to its own subscribers. */
 const typesForSubscribers: ReadonlySet<number> = new Set([
@@ -40,11 +45,15 @@ export interface BrokerRestore {
 export class Broker {
   readonly replica: Omit<Replica, 'apply' | 'restore'>;
   readonly edge: Edge;
-  readonly master: Master;
   readonly status: StatusReader;
   /** The logical broker's time, for timestamps. A slave follows the master's messages. */
   readonly time: Pick<BrokerTime, 'now' | 'aheadMs'>;
   readonly #replica: Replica;
+  readonly #time: BrokerTime;
+  /** What all masterships of this process have in common. */
+  readonly #masterPorts: Omit<MastershipPorts, 'state' | 'log' | 'gap'>;
+  #master: Mastership | null = null;
+  #masterships = 0;
   /** Effects collected by the current `apply` call. */
   #effects: BrokerEffect[] = [];
 
@@ -63,14 +72,74 @@ export class Broker {
     this.#replica = replica;
     this.replica = replica;
     this.time = time;
+    this.#time = time;
     this.edge = new Edge(replica.state, names, {
       ...shared,
       rules,
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
-    this.master = new Master({ state, names, rules, time, options: shared });
-    const isUpToDate = (): boolean => this.master.isActive || this.edge.isAccepting;
-    this.status = new StatusReader({ state, master: this.master, records, monotonicMs, isUpToDate });
+    const timers = new Timers(monotonicMs);
+    this.#masterPorts = { options: shared, names, rules, timers, expired: new ExpiredCounts() };
+    const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;
+    this.status = new StatusReader({ state, master: () => this.#master, records, monotonicMs, isUpToDate });
+  }
+
+  /** The node's part as the master; null on a slave. Each mastership has its own. */
+  get master(): Mastership | null {
+    return this.#master;
+  }
+
+  /** True if this node is the master, as far as it knows. */
+  get isMaster(): boolean {
+    return this.#master !== null;
+  }
+
+  /** Number of this mastership within the process; 0: this node is not the master. */
+  get mastershipNumber(): number {
+    return this.#master === null ? 0 : this.#masterships;
+  }
+
+  /** Expired messages that this node has removed as the master. */
+  get expiredMessages(): number {
+    return this.#masterPorts.expired.total;
+  }
+
+  /**
+   * Starts a mastership. All commands of earlier masters must be applied. Queues whose messages another node may hold
+   * are dispatched once that node has attached or its lease has expired (`Mastership.awaitedNodes`).
+   */
+  startMastership(log: CommandLog): Mastership {
+    assert(this.#master === null, 'the node is already master');
+    const { state } = this.#replica;
+    const gap = this.#time.startMastership(state.mastershipStart.wallMs, state.loggedMs);
+    this.#masterships++;
+    this.#master = new Mastership({ ...this.#masterPorts, state, log, gap });
+    return this.#master;
+  }
+
+  /**
+   * Ends the mastership and drops its nodes, consumers and work in flight. Has no effect on a slave, and none on the
+   * edge.
+   */
+  resign(): void {
+    if (this.#master === null) return;
+    this.#master.close();
+    this.#master = null;
+    this.#masterPorts.timers.clear();
+    this.#time.endMastership();
+  }
+
+  /**
+   * Sets the logical broker's time to this node's wall clock at once. False: refused, because this node is not the
+   * master, has just become it, or has set the time a moment ago.
+   */
+  setTime(): boolean {
+    const timekeeping = this.#master?.timekeeping;
+    if (timekeeping === undefined || timekeeping.isSettling) return false;
+    const fromMs = this.#time.now();
+    this.#time.setToWallClock();
+    timekeeping.handleTimeSet(fromMs);
+    return true;
   }
 
   /**
@@ -81,7 +150,8 @@ export class Broker {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
     if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
-    this.master.handleApplied(command);
+    if (this.#master?.isOver() === true) this.resign();
+    this.#master?.handleApplied(command);
   }
 
   readonly #listener: StreamListener = {
@@ -89,8 +159,8 @@ export class Broker {
     completed: (epoch, number, accepted, parts) =>
       this.edge.completeNumber(epoch, number, accepted, parts, this.#effects),
     refused: (epoch, _number, through, refusal) => this.edge.refuseNumbers(epoch, through, refusal, this.#effects),
-    marked: (epoch, queues) => this.master.handleMarked(epoch, queues),
-    leaseExpired: (epoch) => this.master.handleLeaseExpiry(epoch),
+    marked: (epoch, queues) => this.#master?.handleMarked(epoch, queues),
+    leaseExpired: (epoch) => this.#master?.handleLeaseExpiry(epoch),
   };
 
   /** Replaces the whole replicated state: see `Replica.restore`. Ends a mastership. */
@@ -100,7 +170,7 @@ export class Broker {
       write: (chunk) => restore.write(chunk),
       finish: (effects) => {
         restore.finish();
-        this.master.resign();
+        this.resign();
         this.edge.handleRestored(this.#replica.state, effects);
       },
     };
@@ -109,7 +179,7 @@ export class Broker {
   /** Starts another turn of the event loop, which renews the work limits of `flush`. */
   beginTurn(): void {
     this.edge.beginTurn();
-    this.master.beginTurn();
+    for (const budget of this.#master?.turnBudgets ?? []) budget.renew();
   }
 
   /**
@@ -117,7 +187,12 @@ export class Broker {
    * `flush`.
    */
   get needsTurn(): boolean {
-    return this.edge.needsTurn || this.master.needsTurn;
+    return this.edge.needsTurn || this.#master?.turnBudgets.some(({ isLow }) => isLow) === true;
+  }
+
+  /** Milliseconds until the next necessary `flush`; Infinity: none is necessary. */
+  get nextTimerMs(): number {
+    return this.#masterPorts.timers.nextInMs;
   }
 
   /**
@@ -125,10 +200,10 @@ export class Broker {
    * answered recently, so the master may dispatch.
    */
   flush(effects: BrokerEffect[], dispatch: boolean): void {
-    this.master.runTimers();
+    this.#masterPorts.timers.run();
     this.status.updateTime();
     this.edge.flush(effects);
-    this.master.flush(dispatch);
+    this.#master?.flush(dispatch);
   }
 }
 

@@ -20,7 +20,7 @@ export type { MessageAttributes, MessageSchedule } from './model/attributes.ts';
 export type { LiveRecords } from './model/live-records.ts';
 export { readMessage, toDelivery, readMessageOrigin } from './model/read-message.ts';
 export type { MessageOrigin } from './model/read-message.ts';
-export type { Proposer } from './master/proposer.ts';
+export type { CommandLog } from './master/proposer.ts';
 export type {
   AckMode,
   NackAction,
@@ -53,7 +53,7 @@ export { inspectCommand } from './model/commands/inspect.ts';
 export type { CommandSummary } from './model/commands/inspect.ts';
 export type { BrokerRestore } from './broker.ts';
 export type { Edge } from './edge/edge.ts';
-export type { Master } from './master/master.ts';
+export type { Mastership } from './master/mastership.ts';
 export { Replica } from './replica.ts';
 export type { StatusReader } from './status-reader.ts';
 export type { ReplicaRestore, ScheduledJob } from './replica.ts';

@@ -1,4 +1,4 @@
-import type { Master } from './master/master.ts';
+import type { Mastership } from './master/mastership.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
 import { isOwnerRecord } from './model/destinations/durable-owner.ts';
 import { readMessage } from './model/read-message.ts';
@@ -18,7 +18,7 @@ import type { ReplicatedState } from './state/replicated-state.ts';
 
 export interface StatusReaderPorts {
   readonly state: () => ReplicatedState;
-  readonly master: Pick<Master, 'dispatcher' | 'queueAdmin' | 'describeQueue'>;
+  readonly master: () => Mastership | null;
   readonly records: RecordPort;
   readonly monotonicMs: () => number;
   /** Whether this node has applied the log up to the present. */
@@ -104,7 +104,7 @@ export class StatusReader {
   describeQueue(name: string): QueueDetails {
     this.updateTime();
     const { queues, links } = this.#ports.state();
-    const dispatch = this.#ports.master.describeQueue(name, queues.get(name)?.list.total ?? 0);
+    const dispatch = this.#ports.master()?.describeQueue(name, queues.get(name)?.list.total ?? 0) ?? null;
     return { ...this.#describe(name, links.describeBound()), dispatch };
   }
 
@@ -120,7 +120,7 @@ export class StatusReader {
       const record = list.group === 0 ? null : this.#ports.records.payload(position);
       const group =
         record === null ? null : (readMessage(record, { position, destination, deadLetter }).attributes?.group ?? null);
-      const holder = this.#ports.master.dispatcher?.describeHolder(destination, list) ?? null;
+      const holder = this.#ports.master()?.dispatcher.describeHolder(destination, list) ?? null;
       return { position, destination, size, count, deadLetter, notBeforeMs, group, holder, bound: null };
     }
     for (const { copy, link, broker } of links.boundCopies()) {
@@ -134,7 +134,7 @@ export class StatusReader {
   /** Totals over all queues. Only the master knows messages that are not in the log. */
   get messageTotals(): MessageTotals {
     const { messages, messageBytes } = this.#ports.state().messages.counts;
-    const inMemory = this.#ports.master.queueAdmin?.inMemory ?? { messages: 0, bytes: 0 };
+    const inMemory = this.#ports.master()?.queueAdmin?.inMemory ?? { messages: 0, bytes: 0 };
     return { messages: messages + inMemory.messages, bytes: messageBytes + inMemory.bytes };
   }
 
@@ -166,7 +166,7 @@ export class StatusReader {
   }
 
   #consumersOf(name: string): { readonly consumers: number; readonly inFlight: number } {
-    return this.#ports.master.dispatcher?.countConsumers(name) ?? noConsumers;
+    return this.#ports.master()?.dispatcher.countConsumers(name) ?? noConsumers;
   }
 
   #describe(name: string, all: BoundByQueue): Omit<QueueDetails, 'dispatch'> {

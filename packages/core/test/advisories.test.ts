@@ -86,9 +86,9 @@ t.test('advisories report created and deleted queues and topics, but not advisor
     advisories(topic).filter((line) => line.startsWith('Topic')),
     ['Topic: created', 'Topic: destroyed'],
   );
-  bench.broker.master.queueAdmin!.drop('/queue/q', [...bench.records.positions], true);
+  bench.broker.master!.queueAdmin!.drop('/queue/q', [...bench.records.positions], true);
   bench.rest();
-  bench.broker.master.queueAdmin!.forget('/queue/q');
+  bench.broker.master!.queueAdmin!.forget('/queue/q');
   t.same(advisories(bench.rest()), ['Queue: destroyed']);
 });
 
@@ -110,7 +110,7 @@ t.test('advisory subscriptions survive a change of master, which is announced', 
   const changed = [...bench.changeMaster(), ...bench.rest()];
   t.same(advisories(changed), ['MasterBroker: started local'], 'consumers that stay are not reported again');
   bench.broker.edge.detach([]);
-  bench.broker.master.handleNodeDetached('local');
+  bench.broker.master!.handleNodeDetached('local');
   bench.broker.edge.attach([]);
   t.same(advisories(bench.do()), [], 'the node reattaches to the same master');
   const next = bench.do(subscribe('c', 2, '/queue/q'));
@@ -138,7 +138,7 @@ t.test('a full queue is reported once each time it fills up', async (t) => {
   const fill = (): string[] => advisories(bench.do(send('p', '/queue/q', '1'), send('p', '/queue/q', '2')));
   t.same(fill(), ['FULL.Queue.q: messages 2 2 drop-oldest']);
   t.same(fill(), [], 'the queue was full already');
-  bench.broker.master.queueAdmin!.drop('/queue/q', [...bench.records.positions], true);
+  bench.broker.master!.queueAdmin!.drop('/queue/q', [...bench.records.positions], true);
   bench.rest();
   bench.do(send('p', '/queue/q', '1'));
   t.same(advisories(bench.do(send('p', '/queue/q', '2'))), ['FULL.Queue.q: messages 2 2 drop-oldest']);

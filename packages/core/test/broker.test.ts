@@ -189,8 +189,8 @@ t.test('a master steps down without a reply when it applies the start of another
   const log = new TestLog();
   const other = new Broker({ ...bench.options, wallMs: () => 5_000 });
   log.next = bench.log.next;
-  other.master.startMastership(log);
-  other.master.handleNodeMessage('other', { type: 'open', run: 'x' });
+  other.startMastership(log);
+  other.master!.handleNodeMessage('other', { type: 'open', run: 'x' });
   bench.ask(send('p', '/queue/q', 'ours'));
   const effects: BrokerEffect[] = [];
   // They are at the positions that this master expects for its own commands.
@@ -198,7 +198,7 @@ t.test('a master steps down without a reply when it applies the start of another
     bench.broker.apply(position as LogPosition, bytes, noRecords, effects);
   t.equal(bench.broker.replica.applied, log.next - 1);
   t.same(effects, []);
-  t.notOk(bench.broker.master.isActive);
+  t.notOk(bench.broker.isMaster);
 });
 
 t.test('no message stays unacknowledged after the last consumer has left', async (t) => {
@@ -352,7 +352,7 @@ t.test('requests that the log does not accept are proposed later, in order', asy
 
 t.test('a SEND without a master waits for the next master', async (t) => {
   const bench = new Bench();
-  bench.broker.master.resign();
+  bench.broker.resign();
   bench.broker.edge.detach([]);
   t.same(bench.do(send('p', '/queue/q', '1')), []);
   bench.changeMaster();

@@ -55,7 +55,7 @@ t.test('browsing continues without a master, but starts only with one', async (t
   const bench = new Bench();
   bench.do(...['1', '2', '3'].map((body) => send('p', '/queue/q', body)));
   const first = bench.do(browse('b', 1, '/queue/q', 1));
-  bench.broker.master.resign();
+  bench.broker.resign();
   bench.broker.edge.detach([]);
   const waiting = bench.ask(settle('b', 1, 'ack', tags(first)), browse('b', 2, '/queue/q'));
   t.same(browsed(waiting), ['b/1 2']);

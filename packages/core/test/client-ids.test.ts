@@ -94,7 +94,7 @@ t.test('a new master decides about a client-id after its earlier node has attach
     const answers = (): unknown[] => (bench.rest().get('b') ?? []).filter(({ type }) => type === 'subscribed');
     b.subscribe(7, clientDestination('ann'));
     t.same(answers(), []);
-    t.same(bench.mastership.awaited, ['a']);
+    t.same(bench.mastership.awaitedNodes, ['a']);
     if (comes) {
       a.attach([attachedConsumer(1, clientDestination('ann'))]);
       t.same(answers(), [], 'the client at node a may still be alive');

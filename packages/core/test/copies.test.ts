@@ -25,11 +25,11 @@ function rejected(options: Partial<BrokerOptions> = {}): Bench {
 }
 
 const deadLetters = (bench: Bench): readonly number[] =>
-  bench.broker.master.queueAdmin!.browse(dead, 0, 9).map(({ position }) => position);
+  bench.broker.master!.queueAdmin!.browse(dead, 0, 9).map(({ position }) => position);
 
 /** Returns the dead letters to their subscriptions, which acknowledge them. */
 function retry(bench: Bench): string[] {
-  bench.broker.master.queueAdmin!.move(dead, deadLetters(bench), null);
+  bench.broker.master!.queueAdmin!.move(dead, deadLetters(bench), null);
   const effects = bench.rest().filter((effect) => effect.type === 'deliver');
   for (const { session, tag, message } of effects) {
     t.match(message, { destination: '/topic/t', attributes: { priority: 7 }, deadLetter: null });
@@ -71,7 +71,7 @@ t.test('the record is read from the disk, and kept although the first dead lette
   const reader = (): UnsentRequest => subscribe('reader', 1, dead);
   bench.do(settle('reader', 1, 'ack', tags(bench.do(reader()))));
   t.equal(asked.length, 1);
-  bench.broker.master.recordsRead(asked, [bench.log.record(asked[0]!)!]);
+  bench.broker.master!.recordsRead(asked, [bench.log.record(asked[0]!)!]);
   t.same(deliveries(bench.rest()), ['reader/1 m again #2', 'reader/1 m again #2']);
 });
 
@@ -80,7 +80,7 @@ t.test('a full store gets copies only for an empty queue', async (t) => {
   const bench = new Bench({ sendsRefused: () => refusal });
   bench.do(send('p', '/queue/a,/queue/b', 'm'));
   refusal = 'the disk is full';
-  const admin = bench.broker.master.queueAdmin!;
+  const admin = bench.broker.master!.queueAdmin!;
   const [{ position } = { position: 0 }] = admin.browse('/queue/a', 0, 1);
   admin.move('/queue/a', [position], '/queue/b');
   bench.rest();

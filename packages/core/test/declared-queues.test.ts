@@ -175,8 +175,8 @@ t.test('a node declares its clients’ exclusive queues again after its lease ha
   bench.do(own('a'), declare('a', 1, '/queue/n', exclusive), own('b'), declare('b', 1, '/queue/m', exclusive));
   bench.do(send('p', '/queue/n', '1'));
   bench.broker.edge.detach([]);
-  bench.broker.master.handleNodeDetached('local');
-  bench.broker.master.expireLease('local', true);
+  bench.broker.master!.handleNodeDetached('local');
+  bench.broker.master!.expireLease('local', true);
   bench.rest();
   t.same(depths(bench), []);
   bench.broker.edge.attach([]);
@@ -192,7 +192,7 @@ t.test('a node declares its clients’ exclusive queues again after its lease ha
 t.test('an exclusive queue goes to a waiting consumer when the lease of its owner’s node expires', async (t) => {
   for (const isWanted of [true, false]) {
     const bench = new Bench();
-    const { master, edge } = bench.broker;
+    const [master, edge] = [bench.broker.master!, bench.broker.edge];
     bench.do(own('a'), declare('a', 1, '/queue/n', exclusive), send('p', '/queue/n', '1'));
     edge.detach([]);
     master.handleNodeDetached('local');

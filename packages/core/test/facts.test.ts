@@ -155,7 +155,7 @@ t.test('describeQueue reports the states of consumers and the nodes that the que
   t.match(bench.mastership.describeQueue(queue, 0).consumers, [{ node: 'a', state: 'served' }]);
   b.subscribe(1, queue);
   bench.rest();
-  bench.mastership.handleDetached('b');
+  bench.mastership.handleNodeDetached('b');
   t.match(bench.mastership.describeQueue(queue, 0).consumers, [
     { node: 'a', state: 'served' },
     { node: 'b', state: 'away' },

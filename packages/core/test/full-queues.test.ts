@@ -165,10 +165,10 @@ t.test('a full queue with the policy wait accepts messages, and reports that it 
 t.test('the send status gives the reason why the master has made its window smaller', async (t) => {
   const bench = new Bench();
   t.equal(bench.broker.edge.sendStatusOf('/queue/a'), null);
-  bench.broker.master.setWindow(1000, 'the disk is filling');
+  bench.broker.master!.setWindow(1000, 'the disk is filling');
   bench.ask();
   t.same(bench.broker.edge.sendStatusOf('/queue/a'), { isFull: false, reason: 'the disk is filling' });
-  bench.broker.master.setWindow(1000, '');
+  bench.broker.master!.setWindow(1000, '');
   bench.ask();
   t.equal(bench.broker.edge.sendStatusOf('/queue/a'), null);
 });

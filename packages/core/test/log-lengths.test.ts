@@ -49,7 +49,7 @@ for (const exponent of [31, 32, 33, 42, 52]) {
     );
     bench.pass(3000);
     t.equal(depth(bench), 2);
-    t.equal(bench.broker.master.queueAdmin!.dropInMemory(queue), 1);
+    t.equal(bench.broker.master!.queueAdmin!.dropInMemory(queue), 1);
     t.same(deliveries(bench.do(subscribe('c', 1, queue))), ['c/1 stored']);
   });
 }

@@ -97,7 +97,7 @@ t.test('a new master confirms a non-persistent message whose reply was lost', as
   const { broker } = bench;
   broker.edge.handle({ token: 99, ...sendTransient('p', 'm') } as Request, []);
   // The master accepts the message, and its reply is lost.
-  for (const message of broker.edge.takeMessages()) t.ok(broker.master.handleNodeMessage(bench.options.node, message));
+  for (const message of broker.edge.takeMessages()) t.ok(broker.master!.handleNodeMessage(bench.options.node, message));
   const effects = [...bench.changeMaster(), ...bench.rest()];
   t.same(replies(effects), ['p']);
   t.same(deliveries(effects), []);
@@ -199,7 +199,7 @@ t.test('messages in the master’s memory do not change the replicated state', a
   for (const { position, bytes } of bench.log.commands) other.apply(position as LogPosition, bytes, noRecords, []);
   t.equal(bench.broker.replica.digest(), other.replica.digest());
   t.equal(depth(bench), 3);
-  bench.broker.master.resign();
+  bench.broker.resign();
   t.equal(depth(bench), 0);
   t.equal(bench.broker.replica.digest(), other.replica.digest());
 });

@@ -136,8 +136,8 @@ t.test('a node registers its clients’ temporary queues again after its lease h
   const bench = new Bench();
   bench.do(own('asker'), subscribe('asker', 1, replyQueue), own('gone'), end('gone', 'clean'));
   bench.broker.edge.detach([]);
-  bench.broker.master.handleNodeDetached('local');
-  bench.broker.master.expireLease('local', true);
+  bench.broker.master!.handleNodeDetached('local');
+  bench.broker.master!.expireLease('local', true);
   bench.rest();
   bench.broker.edge.attach([]);
   bench.rest();
@@ -173,7 +173,7 @@ t.test('a composite SEND reaches those of its destinations that exist', async (t
 t.test('a message is not moved to a temporary queue whose owner is gone', async (t) => {
   const bench = new Bench();
   bench.do(send('p', '/queue/q', 'stays'));
-  const admin = bench.broker.master.queueAdmin!;
+  const admin = bench.broker.master!.queueAdmin!;
   const { positions } = admin.find({
     queue: '/queue/q',
     from: 0,

@@ -36,9 +36,9 @@ t.test('a message that its node repeats to a new master does not go to other bro
   const cluster = new Cluster();
   cluster.silence('c');
   cluster.send('b', '1', { duplicateId: 'x' });
-  cluster.nodes.a.broker.master.resign();
-  const { master } = cluster.nodes.b.broker;
+  cluster.nodes.a.broker.resign();
   cluster.lead('b', []);
+  const master = cluster.nodes.b.broker.master!;
   cluster.run();
   master.links!.identify('here');
   cluster.run();
@@ -56,12 +56,12 @@ t.test('a silent node gets its messages from the log, and delays producers only 
   cluster.silence('c');
   const first = cluster.send('b', '1');
   t.equal(cluster.answerTo(first), undefined);
-  t.ok(cluster.nodes.a.broker.master.nextTimerMs <= confirmWaitMs);
+  t.ok(cluster.nodes.a.broker.nextTimerMs <= confirmWaitMs);
   cluster.pass(confirmWaitMs);
   t.equal(cluster.answerTo(first), 'RECEIPT');
   t.equal(cluster.answerTo(cluster.send('b', '2')), 'RECEIPT');
-  cluster.nodes.a.broker.master.handleNodeDetached('c');
-  cluster.nodes.a.broker.master.expireLease('c', true);
+  cluster.nodes.a.broker.master!.handleNodeDetached('c');
+  cluster.nodes.a.broker.master!.expireLease('c', true);
   cluster.pass(60_000);
   t.equal(cluster.answerTo(cluster.send('a', '3')), 'RECEIPT');
   cluster.attach('c', 'a');
@@ -111,7 +111,7 @@ t.test('a master that was replaced confirms nothing, even if it knows no subscri
   cluster.pass(10 * confirmWaitMs);
   t.equal(cluster.answerTo(token), undefined);
   cluster.log.refusing = false;
-  cluster.nodes.a.broker.master.resign();
+  cluster.nodes.a.broker.resign();
   cluster.attach('a', 'b');
   t.equal(cluster.answerTo(token), 'RECEIPT');
   for (const session of ['a', 'late']) t.equal(cluster.received(session), '1');
@@ -150,7 +150,7 @@ t.test('a duplicate replaces a committed message whose node has failed before it
   cluster.commit('b', '1', { duplicateId: 'x' });
   while (cluster.exchange());
   cluster.silence('b');
-  cluster.nodes.a.broker.master.handleNodeDetached('b');
+  cluster.nodes.a.broker.master!.handleNodeDetached('b');
   cluster.run();
   for (let i = 0; i < 2; i++) t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' })), 'RECEIPT');
   t.equal(cluster.received('a'), '1');
@@ -158,7 +158,7 @@ t.test('a duplicate replaces a committed message whose node has failed before it
 
 t.test('a full store does not refuse messages that only pass through the log', async (t) => {
   const cluster = new Cluster({ storeBytesMax: 0 });
-  cluster.nodes.a.broker.master.handleNodeDetached('c');
+  cluster.nodes.a.broker.master!.handleNodeDetached('c');
   t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
 });
 
@@ -198,32 +198,32 @@ t.test('a snapshot ends the subscriptions with an ERROR', async (t) => {
 t.test('other brokers send for an absent node until its lease expires, which ends its subscriptions', async (t) => {
   const cluster = new Cluster();
   const { a, b } = cluster.nodes;
-  a.broker.master.links!.identify('here');
+  a.broker.master!.links!.identify('here');
   for (const session of ['a', 'b'] as const) cluster.ask(session, session, { type: 'unsubscribe', subscription: 1 });
   cluster.run();
   cluster.silence('c');
-  a.broker.master.handleNodeDetached('c');
-  t.not(a.broker.master.links!.demandFor(topic), null);
-  a.broker.master.resign();
+  a.broker.master!.handleNodeDetached('c');
+  t.not(a.broker.master!.links!.demandFor(topic), null);
+  a.broker.resign();
   cluster.lead('b', ['b', 'a']);
-  t.equal(b.broker.master.links!.isComplete, false, 'a new master does not know the topics of the node');
-  b.broker.master.expireLease('c', false);
+  t.equal(b.broker.master!.links!.isComplete, false, 'a new master does not know the topics of the node');
+  b.broker.master!.expireLease('c', false);
   cluster.run();
-  t.equal(b.broker.master.links!.isComplete, true);
+  t.equal(b.broker.master!.links!.isComplete, true);
   cluster.attach('c', 'b');
   t.match(cluster.received('c'), /^ERROR: .* may have missed messages: the lease of this node has expired/);
   cluster.subscribe('c', 'second');
-  b.broker.master.handleNodeDetached('c');
-  b.broker.master.expireLease('c', false);
+  b.broker.master!.handleNodeDetached('c');
+  b.broker.master!.expireLease('c', false);
   cluster.run();
-  t.equal(b.broker.master.links!.demandFor(topic), null);
+  t.equal(b.broker.master!.links!.demandFor(topic), null);
 });
 
 t.test('below feature level 3, messages are neither confirmed nor relayed through the log', async (t) => {
   let level = 2;
   const cluster = new Cluster({ featureLevel: () => level });
   cluster.silence('c');
-  cluster.nodes.a.broker.master.handleNodeDetached('c');
+  cluster.nodes.a.broker.master!.handleNodeDetached('c');
   const entries = cluster.log.commands.length;
   t.equal(cluster.answerTo(cluster.send('b', '1')), 'RECEIPT');
   cluster.send('b', '2', { duplicateId: 'x' });
@@ -254,7 +254,7 @@ for (const [kind, later] of [
 ] as const) {
   t.test(`a ${kind} message does not hide a refused one from the next master`, async (t) => {
     const { cluster, tokens } = refuseUnheard(later);
-    cluster.nodes.a.broker.master.resign();
+    cluster.nodes.a.broker.resign();
     cluster.lead('c', ['c', 'a', 'b']);
     for (const token of tokens) t.equal(cluster.answerTo(token), 'RECEIPT');
     for (const name of names) t.equal(cluster.received(name), '1 2');
@@ -262,8 +262,8 @@ for (const [kind, later] of [
 
   t.test(`a ${kind} message does not hide a refused one after the lease has expired`, async (t) => {
     const { cluster, tokens } = refuseUnheard(later);
-    cluster.nodes.a.broker.master.handleNodeDetached('b');
-    cluster.nodes.a.broker.master.expireLease('b', false);
+    cluster.nodes.a.broker.master!.handleNodeDetached('b');
+    cluster.nodes.a.broker.master!.expireLease('b', false);
     cluster.run();
     cluster.attach('b', 'a');
     for (const token of tokens) t.equal(cluster.answerTo(token), 'RECEIPT');

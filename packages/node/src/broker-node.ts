@@ -13,7 +13,6 @@ import { createNodeServices } from './node-services.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Explanation, MasterWait } from './explain/types.ts';
 import { listenerUris } from './failover-uri.ts';
-import { createHostLog } from './create-host-log.ts';
 import { createDestinationDirectory } from './create-destination-directory.ts';
 import { membershipChange } from './members-change.ts';
 import { nodeLimits } from './node-limits.ts';
@@ -72,7 +71,7 @@ export class BrokerNode implements RunningNode {
       leaseMs: options.cluster.leaseMs,
       isLeaseExpired: (silentMs, leaseMs) => rules.isLeaseExpired(silentMs, leaseMs),
       masterWaitMs: options.cluster.masterWaitMs,
-      log: createHostLog(openedLog, log),
+      log,
       onTurnEnd: (isMaster) => this.#services?.linking.links.processTurn(isMaster),
     });
     access?.useDirectory(createDestinationDirectory(this.#broker.replica));
@@ -182,9 +181,9 @@ export class BrokerNode implements RunningNode {
 
   measurements(): ReturnType<RunningNode['measurements']> {
     const { counts, times } = this.#host.traffic;
-    const { status, master } = this.#broker;
+    const { status, expiredMessages: expired } = this.#broker;
     const refused = { connections: this.#clients.connections.refused, halfSent: this.#clients.budget.refused };
-    return { counts, times, amounts: status.messageTotals, expired: master.expiredMessages, refused };
+    return { counts, times, amounts: status.messageTotals, expired, refused };
   }
 
   get history(): RunningNode['history'] {

@@ -31,6 +31,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     duplicateAgeMs: duplicates?.ageMs ?? defaultBrokerOptions.duplicateAgeMs,
     monotonicMs: () => clock.monotonicMs(),
     featureLevel: () => openedLog()?.level ?? 1,
+    checksTurnLists: options.checksTurnLists ?? false,
     filterOf: messageFilter,
     jobsEndedBy: jobsDeletedBy,
     advisoryOf: (advisory) => advisoryMessage(advisory, options.broker),

@@ -10,7 +10,7 @@ import type { Traffic } from './watch/traffic.ts';
 
 export interface EffectDeliveryParts {
   readonly broker: Broker;
-  readonly records: DeliveryRecordSource;
+  readonly records: () => DeliveryRecordSource;
   readonly log: Logger;
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;

@@ -18,7 +18,6 @@ export type {
 export { createRefusalCheck } from './alarms/refusal-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';
 export { BrokerNode } from './broker-node.ts';
-export { createHostLog } from './create-host-log.ts';
 export { noDirectory } from './destination-directory.ts';
 export type { DestinationDirectory } from './destination-directory.ts';
 export { DestinationPolicies } from './destination-policies.ts';

@@ -1,28 +1,18 @@
-import type { Broker, MasterMessage, NodeMessage, Proposer } from '@lockstep/core';
+import type { Broker, CommandLog, MasterMessage, Mastership, NodeMessage } from '@lockstep/core';
 import { alignedDelay } from '@lockstep/kernel';
-import type { Clock, Connection, LogPosition, Logger, NodeId, Timer } from '@lockstep/kernel';
-import type { ProposeRefusal } from '@lockstep/raft-log';
+import type { Clock, Connection, Logger, NodeId, Timer } from '@lockstep/kernel';
+import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import { ActiveNodes } from './active-nodes.ts';
 import type { ChannelLimits } from './channel/channel.ts';
 import { NodeChannels } from './channel/node-channels.ts';
 import { NodeLeases } from './node-leases.ts';
-import { InFlightProposals } from './in-flight-proposals.ts';
 
-/** The replicated log's interface for the master. */
-export interface MasterLog {
-  propose(commands: readonly Uint8Array[], canWait: boolean): LogPosition | ProposeRefusal;
-  /** Whether this node leads and has heard a majority recently. */
-  isLeading(): boolean;
-  /** The index up to which this node's own disk holds the log. */
-  persistedIndex(): number;
-  /** See `ReplicatedLog.dead`. */
-  isDead(node: NodeId): boolean;
-  isMember(node: NodeId): boolean;
-  /** See `ReplicatedLog.isSilent`. */
-  isSilent(node: NodeId): boolean;
-  /** See `ReplicatedLog.notifyCommits`. */
-  notifyCommits(nodes: ReadonlySet<NodeId>): void;
+/** What the master uses of the `ReplicatedLog`. */
+export interface MasterLog
+  extends CommandLog, Pick<ReplicatedLog, 'leading' | 'isMember' | 'isSilent' | 'notifyCommits'> {
+  readonly raft: { readonly persistedIndex: number } | null;
+  readonly dead: { has(node: NodeId): boolean };
 }
 
 /**
@@ -35,7 +25,8 @@ export interface MasterServiceOptions {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: Broker;
-  readonly log: MasterLog;
+  /** Called only while the log is open. */
+  readonly log: () => MasterLog;
   readonly logger: Logger;
   readonly limits: ChannelLimits;
   /**
@@ -47,16 +38,15 @@ export interface MasterServiceOptions {
   /** A node without a master disconnects its clients after this time. */
   readonly masterWaitMs: number;
   readonly isLeaseExpired: (silentMs: number, leaseMs: number) => boolean;
-  /** There is new input: call `beginTurn` and the other steps at the end of this turn. */
+  /** There is new input: a turn must follow. */
   readonly wake: () => void;
 }
 
 /** The master's service for the other nodes: their channels, their limits for SENDs in flight, and their leases. */
-export class MasterService implements Proposer {
+export class MasterService {
   readonly #options: MasterServiceOptions;
   readonly #channels: NodeChannels;
   readonly #leases: NodeLeases;
-  readonly #inFlight = new InFlightProposals();
   readonly #activeNodes: ActiveNodes;
   #windowBytes: number;
   /** Why the limit is reduced; empty if it is not. */
@@ -68,8 +58,6 @@ export class MasterService implements Proposer {
   #silentNodes: readonly NodeId[] = [];
   /** Nodes with clients that were no longer members at the last check. */
   #removedNodes: readonly NodeId[] = [];
-  /** The limit and reason last passed to the broker. The reason belongs to it because 0 has several reasons. */
-  #sentWindow = '';
 
   constructor(options: MasterServiceOptions) {
     this.#options = options;
@@ -86,20 +74,23 @@ export class MasterService implements Proposer {
           ? `the clients of node ${node} are gone: their temporary queues are deleted and their unacknowledged messages are redelivered`
           : `the lease of node ${node} has expired: the unacknowledged messages of its clients are redelivered`;
         logger.info(text, { silent: node });
-        broker.master.expireLease(node, gone);
+        broker.master?.expireLease(node, gone);
         options.wake();
       },
     });
-    this.#activeNodes = new ActiveNodes((nodes) => options.log.notifyCommits(nodes));
+    this.#activeNodes = new ActiveNodes((nodes) => options.log().notifyCommits(nodes));
     this.#channels = new NodeChannels({
       clock,
       logger,
       limits,
       onMessage: (node, message) => {
         this.#activeNodes.add(node);
+        options.wake();
         return this.handleNodeMessage(node, message);
       },
-      onChange: (node, isOpen) => this.#handleChannelChange(node, isOpen),
+      onChange: (node, isOpen) => {
+        if (!isOpen) this.handleNodeDetached(node);
+      },
     });
   }
 
@@ -108,11 +99,9 @@ export class MasterService implements Proposer {
    * those nodes attach or their leases expire.
    */
   lead(): void {
-    const { broker } = this.#options;
+    const { broker, log } = this.#options;
     this.#isLeading = true;
-    this.#sentWindow = '';
-    broker.master.startMastership(this);
-    for (const node of broker.master.awaitedNodes) this.#startLease(node);
+    for (const node of broker.startMastership(log()).awaitedNodes) this.#startLease(node);
     this.#scheduleCheck();
   }
 
@@ -124,35 +113,33 @@ export class MasterService implements Proposer {
     this.#checkTimer?.cancel();
     this.#channels.closeAll();
     this.#leases.clearAll();
-    this.#inFlight.clear();
     this.#activeNodes.clear();
-    broker.master.resign();
+    broker.resign();
   }
 
   /** The broker has learnt from the log that another node leads, before Raft reported it. */
   get isDeposed(): boolean {
-    return this.#isLeading && !this.#options.broker.master.isActive;
+    return this.#isLeading && !this.#options.broker.isMaster;
   }
 
   /** Accepts a channel that `from` has opened. Closes it if this node is not the master. */
   accept(connection: Connection, from: NodeId): void {
     const { broker, log } = this.#options;
-    if (broker.master.isActive && log.isMember(from)) this.#channels.accept(connection, from);
+    if (broker.isMaster && log().isMember(from)) this.#channels.accept(connection, from);
     else connection.destroy();
   }
 
-  /** Processes a message of a node. Returns false if it does not fit the earlier ones. */
+  /** Processes a message of a node. A turn must follow. Returns false if it does not fit the earlier ones. */
   handleNodeMessage(node: string, message: NodeMessage): boolean {
-    if (!this.#options.broker.master.handleNodeMessage(node, message)) return false;
+    if (this.#options.broker.master?.handleNodeMessage(node, message) !== true) return false;
     if (message.type === 'attach') this.#leases.clearLease(node);
-    this.#options.wake();
     return true;
   }
 
   /** The connection to the node is lost. */
   handleNodeDetached(node: string): void {
     const { broker } = this.#options;
-    if (!broker.master.isActive) return;
+    if (broker.master === null) return;
     broker.master.handleNodeDetached(node);
     this.#startLease(node);
     this.#options.wake();
@@ -164,7 +151,7 @@ export class MasterService implements Proposer {
   }
 
   handleNodeDeath(node: NodeId): void {
-    if (this.#options.broker.master.isActive && !this.#channels.nodes.has(node)) this.#leases.endLease(node);
+    if (this.#options.broker.isMaster && !this.#channels.nodes.has(node)) this.#leases.endLease(node);
   }
 
   send(node: string, messages: readonly MasterMessage[]): void {
@@ -192,37 +179,20 @@ export class MasterService implements Proposer {
     this.#options.wake();
   }
 
-  propose(commands: readonly Uint8Array[], canWait = false): LogPosition | null {
-    const result = this.#options.log.propose(commands, canWait);
-    if (typeof result !== 'number') return null;
-    let bytes = 0;
-    for (const command of commands) bytes += command.byteLength;
-    this.#inFlight.add(result + commands.length - 1, bytes);
-    return result;
-  }
-
   /**
    * Tells the nodes how much they may have in flight if that has changed. Returns true if the value must be checked
    * again even without new events.
    */
-  updateWindow(leading: boolean): boolean {
+  updateWindow(master: Mastership, leading: boolean): boolean {
     const { broker, log } = this.#options;
-    this.#inFlight.removeUpTo(Math.min(broker.replica.applied, log.persistedIndex()));
-    const blockedReason = this.#blockedReason(leading);
-    const bytes = blockedReason === '' ? this.#windowBytes : 0;
-    const reason = blockedReason === '' ? this.#windowReason : blockedReason;
-    const window = `${bytes} ${reason}`;
-    if (window !== this.#sentWindow) {
-      this.#sentWindow = window;
-      broker.master.setWindow(bytes, reason);
-    }
-    return !leading || bytes === 0;
-  }
-
-  #blockedReason(leading: boolean): string {
-    if (this.#areSendsPaused) return 'mastership is being handed over';
-    if (!leading) return 'no majority of the members has been heard';
-    return this.#inFlight.bytes < this.#windowBytes ? '' : 'what was sent before waits for the disk';
+    // A majority can commit without this node's disk, which may hang while its memory fills.
+    const done = Math.min(broker.replica.applied, log().raft?.persistedIndex ?? 0);
+    const isFull = master.proposer.bytesAfter(done) >= this.#windowBytes;
+    if (this.#areSendsPaused) master.setWindow(0, 'mastership is being handed over');
+    else if (!leading) master.setWindow(0, 'no majority of the members has been heard');
+    else if (isFull) master.setWindow(0, 'what was sent before waits for the disk');
+    else master.setWindow(this.#windowBytes, this.#windowReason);
+    return this.#areSendsPaused || !leading || isFull;
   }
 
   /**
@@ -232,7 +202,7 @@ export class MasterService implements Proposer {
   #checkNodes(): void {
     const { log } = this.#options;
     this.#activeNodes.expire();
-    const silent = [...this.#channels.nodes].filter((node) => log.isSilent(node));
+    const silent = [...this.#channels.nodes].filter((node) => log().isSilent(node));
     for (const node of silent)
       if (this.#silentNodes.includes(node)) this.#channels.drop(node, 'the node does not respond');
     this.#silentNodes = silent;
@@ -246,7 +216,7 @@ export class MasterService implements Proposer {
    */
   #checkRemovedNodes(): void {
     const { broker, log } = this.#options;
-    const removed = (broker.replica.nodesWithClients as readonly NodeId[]).filter((node) => !log.isMember(node));
+    const removed = (broker.replica.nodesWithClients as readonly NodeId[]).filter((node) => !log().isMember(node));
     for (const node of removed) {
       if (!this.#removedNodes.includes(node)) continue;
       this.#channels.drop(node, 'the node is no longer a member');
@@ -262,12 +232,8 @@ export class MasterService implements Proposer {
     this.#checkTimer = clock.setTimer(delayMs, () => this.#checkNodes());
   }
 
-  #handleChannelChange(node: NodeId, isOpen: boolean): void {
-    if (!isOpen) this.handleNodeDetached(node);
-  }
-
   #startLease(node: string): void {
     this.#leases.startLease(node);
-    if (this.#options.log.isDead(node as NodeId)) this.#leases.endLease(node);
+    if (this.#options.log().dead.has(node as NodeId)) this.#leases.endLease(node);
   }
 }

@@ -58,7 +58,7 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
   const handover = new DiskHandover({
     ...{ node: options.node, clock: options.clock, log: options.log, questions: parts.questions },
     members: () => log.status.members,
-    isMaster: () => node.broker.master.isActive,
+    isMaster: () => node.broker.isMaster,
     pressure: () => log.disk.state.pressure,
     transfer: node.transferMastership,
   });

@@ -1,17 +1,23 @@
 import type { AdvisoryEvent, Broker, BrokerEffect, DestinationSendStatus, Request } from '@lockstep/core';
 import type { Clock, Connection, LogPosition, Logger, NodeId, SessionId } from '@lockstep/kernel';
-import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
+import type {
+  CommittedCommand,
+  LeadershipState,
+  LivePositionSource,
+  PayloadRead,
+  ReplicatedLog,
+} from '@lockstep/raft-log';
 import type { BrokerPort, InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
 
 import type { ChannelLimits } from './channel/channel.ts';
 import { ClientSessions } from './client-sessions.ts';
-import type { HostLog } from './create-host-log.ts';
 import { EffectDelivery } from './effect-delivery.ts';
 import type { MasterWait } from './explain/types.ts';
 import { MasterService } from './master-service.ts';
+import type { MasterLog } from './master-service.ts';
 import { MasterOutage } from './master-outage.ts';
 import { MasterConnection } from './master-connection.ts';
-import type { StoredDeliveriesOptions } from './stored-deliveries.ts';
+import type { DeliveryRecordSource, StoredDeliveriesOptions } from './stored-deliveries.ts';
 import { StallDetector } from './stall-detector.ts';
 import { PausedReaders } from './paused-readers.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
@@ -29,7 +35,8 @@ export interface SessionHostOptions {
   readonly run: string;
   readonly clock: Clock;
   readonly broker: Broker;
-  readonly log: HostLog;
+  /** Returns the replicated log, which opens later. Called only while it is open. */
+  readonly log: () => MasterLog & DeliveryRecordSource & Pick<ReplicatedLog, 'dialChannel'>;
   /** Log for operators. */
   readonly logger: Logger;
   /** How many bytes of this node's SENDs may be in flight. Above that, the node stops reading from its clients. */
@@ -102,7 +109,7 @@ export class SessionHost implements BrokerPort {
     this.#masterConnection = new MasterConnection({
       ...options,
       limits: channelLimits,
-      dial: (master) => log.dialChannel(master),
+      dial: async (master) => log().dialChannel(master),
       onConnected: () => this.#handleMasterConnected(),
       onDisconnected: () => this.#handleMasterLost(),
       onMessage: (message) => {
@@ -234,7 +241,7 @@ export class SessionHost implements BrokerPort {
 
   /** Passes on records that the broker requested with `BrokerOptions.records`. */
   recordsRead(positions: readonly LogPosition[], read: readonly PayloadRead[]): void {
-    this.#broker.master.recordsRead(
+    this.#broker.master?.recordsRead(
       positions,
       read.map((record) => (typeof record === 'string' ? null : record)),
     );
@@ -250,7 +257,7 @@ export class SessionHost implements BrokerPort {
 
   leadershipChanged(leadership: Pick<LeadershipState, 'leading' | 'leader'>): void {
     if (!leadership.leading) this.#masterService.resign();
-    else if (!this.#broker.master.isActive) this.#masterService.lead();
+    else if (!this.#broker.isMaster) this.#masterService.lead();
     this.#masterConnection.leadershipChanged(leadership);
     this.wake();
   }
@@ -345,9 +352,11 @@ export class SessionHost implements BrokerPort {
     // An entry of another master has been applied, so this node is no longer the master, even if Raft has not reported
     // it yet.
     if (this.#masterService.isDeposed) this.leadershipChanged({ leading: false, leader: null });
-    const isMaster = this.#broker.master.isActive;
-    const leading = isMaster && this.#options.log.isLeading();
-    const needsRecheck = isMaster && this.#masterService.updateWindow(leading);
+    const { master } = this.#broker;
+    const leading = master !== null && this.#options.log().leading;
+    const needsRecheck = master !== null && this.#masterService.updateWindow(master, leading);
+    // The master gets this node's SENDs first, so that one flush usually suffices.
+    if (this.#masterConnection.isHere) this.#sendToMaster();
     // A session may make new requests when it receives effects, for example to settle what it has written. Repeat until
     // there are no more effects.
     do {
@@ -361,7 +370,7 @@ export class SessionHost implements BrokerPort {
     } while (this.#effects.length > 0);
     this.#delivery.flush();
     this.traffic.endTurn();
-    this.#options.onTurnEnd?.(this.#broker.master.isActive);
+    this.#options.onTurnEnd?.(this.#broker.isMaster);
     this.#masterConnection.flush();
     this.#masterService.flush();
     this.#stallDetector.startChecks();
@@ -369,7 +378,7 @@ export class SessionHost implements BrokerPort {
     if (this.#broker.edge.outstanding === 0) for (const callback of this.#idleCallbacks.splice(0)) callback();
     if (this.#broker.needsTurn) this.#scheduler.scheduleNext();
     if (needsRecheck) this.#scheduler.scheduleRecheck();
-    this.#scheduler.scheduleIn(this.#broker.master.nextTimerMs);
+    this.#scheduler.scheduleIn(this.#broker.nextTimerMs);
   }
 
   /**
@@ -378,18 +387,8 @@ export class SessionHost implements BrokerPort {
    */
   #exchangeMessages(): boolean {
     const { node } = this.#options;
-    let hasMoved = false;
-    const toMaster = this.#broker.edge.takeMessages();
-    if (!this.#masterConnection.isHere) this.#masterConnection.send(toMaster);
-    else {
-      for (const message of toMaster) {
-        hasMoved = true;
-        if (this.#masterService.handleNodeMessage(node, message)) continue;
-        this.#masterConnection.reset();
-        break;
-      }
-    }
-    for (const [to, messages] of this.#broker.master.takeMessages()) {
+    let hasMoved = this.#sendToMaster();
+    for (const [to, messages] of this.#broker.master?.takeMessages() ?? []) {
       if (to !== node) this.#masterService.send(to, messages);
       else if (this.#masterConnection.isHere) {
         hasMoved = true;
@@ -397,5 +396,18 @@ export class SessionHost implements BrokerPort {
       }
     }
     return hasMoved;
+  }
+
+  /** Returns true if the master is this node and has got messages. */
+  #sendToMaster(): boolean {
+    const messages = this.#broker.edge.takeMessages();
+    if (messages.length === 0) return false;
+    if (!this.#masterConnection.isHere) {
+      this.#masterConnection.send(messages);
+      return false;
+    }
+    if (!messages.every((message) => this.#masterService.handleNodeMessage(this.#options.node, message)))
+      this.#masterConnection.reset();
+    return true;
   }
 }

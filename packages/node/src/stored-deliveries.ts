@@ -12,7 +12,7 @@ export interface DeliveryRecordSource {
 }
 
 export interface StoredDeliveriesPorts {
-  readonly records: DeliveryRecordSource;
+  readonly records: () => DeliveryRecordSource;
   readonly log: Logger;
   /** See `Edge.confirmDelivery`. */
   readonly confirmDelivery: (delivery: StoredDelivery, record: Uint8Array) => boolean;
@@ -102,7 +102,7 @@ export class StoredDeliveries {
         this.#ports.onDelivered(outbox);
         return;
       }
-      const record = this.#hasCapacity(outbox) ? this.#ports.records.payload(effect.position) : null;
+      const record = this.#hasCapacity(outbox) ? this.#ports.records().payload(effect.position) : null;
       if (record !== null) {
         if (!this.#ports.confirmDelivery(effect, record)) return this.#ports.wake();
         this.#addHeldBytes(outbox, effect.size);
@@ -190,7 +190,7 @@ export class StoredDeliveries {
         }
         this.#addRequestedBytes(outbox, effect.size);
         this.#addHeldBytes(outbox, effect.size);
-        if (!isReading) next.record = this.#ports.records.payload(effect.position);
+        if (!isReading) next.record = this.#ports.records().payload(effect.position);
         if (next.record === null) {
           isReading = true;
           this.#addToBatch(outbox, next, effect);
@@ -214,7 +214,10 @@ export class StoredDeliveries {
     const batch = this.#batch;
     if (batch.positions.length === 0) return;
     this.#batch = new Batch();
-    void this.#ports.records.readPayloads(batch.positions).then((records) => this.#storeRecords(batch, records));
+    void this.#ports
+      .records()
+      .readPayloads(batch.positions)
+      .then((records) => this.#storeRecords(batch, records));
   }
 
   #storeRecords({ waiting, outboxes }: Batch, records: readonly PayloadRead[]): void {

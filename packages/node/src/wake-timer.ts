@@ -19,8 +19,9 @@ export class WakeTimer {
 
   /** `inMs`: milliseconds from now; Infinity requests no call. */
   schedule(inMs: number): void {
+    if (inMs === Infinity) return;
     const atMs = this.#clock.monotonicMs() + inMs;
-    if (inMs === Infinity || (this.#next !== null && this.#next.atMs <= atMs)) return;
+    if (this.#next !== null && this.#next.atMs <= atMs) return;
     this.cancel();
     const timer = this.#clock.setTimer(Math.min(inMs, timerMsMax), () => {
       this.#next = null;

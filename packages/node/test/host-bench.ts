@@ -101,18 +101,18 @@ export class HostBench {
       run: 'r',
       clock,
       broker: this.broker,
-      log: {
+      log: () => ({
         propose: (commands) => this.#propose(commands),
-        isLeading: () => this.leading,
-        persistedIndex: () => this.persistedIndex,
+        leading: this.leading,
+        raft: { persistedIndex: this.persistedIndex },
         payload: (position) => (this.inMemory(this.numberOf(position)) ? this.#record(position) : null),
         readPayloads: (positions) => this.readPayloads(positions),
         dialChannel: () => Promise.reject(new Error('there is no other node')),
-        isDead: () => false,
+        dead: new Set(),
         isSilent: () => false,
         isMember: (node) => this.isMember(node),
         notifyCommits() {},
-      },
+      }),
       logger: {
         ...silentLogger,
         error: (message, fields) => this.errors.push({ message, fields }),

@@ -23,7 +23,7 @@ export class BrokerBench {
   });
 
   constructor() {
-    this.#broker.master.startMastership({
+    this.#broker.startMastership({
       propose: (commands) => {
         const first = this.#log.length + 1;
         for (const command of commands) this.#log.push(command.slice());
@@ -39,7 +39,7 @@ export class BrokerBench {
 
   /** Imports everything or nothing, as a running broker does. Returns whether it was accepted. */
   import(items: readonly Imported[]): boolean {
-    const started = this.#broker.master.queueAdmin!.beginImport(commandBytesMax)!;
+    const started = this.#broker.master!.queueAdmin!.beginImport(commandBytesMax)!;
     this.#apply();
     for (const item of items) {
       if ('body' in item ? started.add(item) !== 'accepted' : !started.bind(item)) return false;
@@ -52,7 +52,7 @@ export class BrokerBench {
 
   /** Returns the dead letters in the queue to their original queues. */
   retry(queue: string): void {
-    const admin = this.#broker.master.queueAdmin!;
+    const admin = this.#broker.master!.queueAdmin!;
     const positions = admin.browse(queue, 0, Infinity).map(({ position }) => position);
     admin.move(queue, positions, null);
     this.#apply();

@@ -40,6 +40,7 @@ export interface EdgeState extends QueueLookup, QueueUsage {
 type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead' | 'featureLevel'>;
 
 export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscribersOptions, QueueCapacityOptions {
+  readonly checksTurnLists: boolean;
   /** The master has reported the logical broker's time. */
   readonly onMasterTime: (timeMs: number) => void;
   /** `StreamRules`. */

@@ -1,5 +1,6 @@
-import { TurnBudget } from '@lockstep/kernel';
+import { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
+import type { BrokerEffect } from '../model/effects.ts';
 import { AdvisoryEvents } from './advisory-events.ts';
 import { DurableUnsubscribes } from './durable-unsubscribes.ts';
 import type { EdgeOptions, EdgeState } from './edge-options.ts';
@@ -12,6 +13,7 @@ import { ProposalStream } from './proposal-stream.ts';
 import { QueueCapacity } from './queue-capacity.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
+import { SlowSubscribers } from './slow-subscribers.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
 
@@ -24,6 +26,7 @@ export interface EdgeParts {
   state: EdgeState;
   /** Messages that clients may still receive in this turn of the event loop. */
   readonly turnBudget: TurnBudget;
+  readonly turns: TurnList<BrokerEffect[]>;
   readonly outbox: NodeOutbox;
   readonly stream: ProposalStream;
   readonly capacity: QueueCapacity;
@@ -42,14 +45,23 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const { wallMs, rules, filterOf, policyOf, mayRead } = options;
   const state = (): EdgeState => parts.state;
   const outbox = new NodeOutbox();
-  const topics = new TopicFanOut(filterOf);
+  const turns = new TurnList<BrokerEffect[]>(options.checksTurnLists);
+  const turnBudget = new TurnBudget(deliveriesPerTurn);
+  const slowSubscribers = new SlowSubscribers(options);
+  const topics = new TopicFanOut(filterOf, {
+    ...{ turns, budget: turnBudget, now: wallMs },
+    onBehind: (behind, effects) => {
+      for (const consumer of slowSubscribers.applyPolicies(behind, effects)) sessions.closeSlow(consumer, effects);
+    },
+  });
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
   const consumers = new QueueSubscriptions(outbox, (settling) => rules.heldForAttach(settling));
   const topicRequests = new PendingTopicRequests(outbox);
-  const localCopies = new LocalCopySubscriptions(outbox);
+  const localCopies = new LocalCopySubscriptions(outbox, turns, turnBudget);
   const unbindings = new DurableUnsubscribes(outbox);
   const multiQueue = new MultiQueueSubscriptions({
+    turns,
     consumers,
     state,
     mayRead,
@@ -85,7 +97,8 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   );
   const parts: EdgeParts = {
     state: initial,
-    turnBudget: new TurnBudget(deliveriesPerTurn),
+    turnBudget,
+    turns,
     outbox,
     stream,
     capacity,

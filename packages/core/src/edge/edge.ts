@@ -15,7 +15,6 @@ import { createEdgeParts } from './edge-parts.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import { localAttachment } from './local-copy-subscription.ts';
 import { MasterAttachment } from './master-attachment.ts';
-import { SlowSubscribers } from './slow-subscribers.ts';
 
 /**
  * The edge of the broker, on every node: its sessions' requests, its proposal stream, and its consumers with their
@@ -27,13 +26,13 @@ export class Edge {
   readonly #options: EdgeOptions;
   readonly #parts: EdgeParts;
   readonly #attachment: MasterAttachment;
-  readonly #slowSubscribers: SlowSubscribers;
 
   constructor(state: EdgeState, names: DestinationNames, options: EdgeOptions) {
     this.#options = options;
     this.#parts = createEdgeParts(state, names, options);
     this.#attachment = new MasterAttachment(this.#parts, options);
-    this.#slowSubscribers = new SlowSubscribers(options);
+    const { turns, multiQueue, localCopies, topics } = this.#parts;
+    turns.setOrder([this.#attachment, multiQueue, localCopies, topics]);
   }
 
   /** Handles a session's request, whether attached or not. The caller may reuse its bytes afterwards. */
@@ -179,15 +178,10 @@ export class Edge {
     return this.#parts.turnBudget.isLow || this.#parts.multiQueue.turnBudget.isLow;
   }
 
-  /** Ends a turn: handles waiting messages, proposes the turn's settlements and delivers topic messages. */
+  /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */
   flush(effects: BrokerEffect[]): void {
-    const { multiQueue, localCopies, topics, sessions, consumers, turnBudget, stream, outbox } = this.#parts;
-    this.#attachment.handleWaitingMessages(effects);
-    multiQueue.flush();
-    localCopies.dispatch(effects, turnBudget);
-    topics.dispatch(effects, this.#options.wallMs, turnBudget);
-    const slow = this.#slowSubscribers.applyPolicies(topics.takeBehind(), effects);
-    for (const consumer of slow) sessions.closeSlow(consumer, effects);
+    const { turns, sessions, consumers, stream, outbox } = this.#parts;
+    turns.run(effects);
     sessions.proposeSettlements();
     consumers.sendUnsubscribes();
     if (stream.publications.takeAwaited() && this.#options.featureLevel() >= 3) outbox.send({ type: 'hurry' });

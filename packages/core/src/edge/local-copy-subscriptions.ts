@@ -1,4 +1,4 @@
-import type { TurnBudget } from '@lockstep/kernel';
+import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { CopyRequest } from './local-copy-subscription.ts';
@@ -19,8 +19,12 @@ export class LocalCopySubscriptions {
   #waiting: { readonly key: number; readonly callback: (effects: BrokerEffect[]) => void }[] = [];
   #awake: LocalCopySubscription[] = [];
   #lastKey = 0;
+  readonly #turns: TurnList<BrokerEffect[]>;
+  readonly #budget: TurnBudget;
 
-  constructor(outbox: NodeOutbox) {
+  constructor(outbox: NodeOutbox, turns: TurnList<BrokerEffect[]>, budget: TurnBudget) {
+    this.#turns = turns;
+    this.#budget = budget;
     this.#outbox = outbox;
   }
 
@@ -97,8 +101,8 @@ export class LocalCopySubscriptions {
   }
 
   /** Fills the windows of all waiting subscriptions until the turn's share is spent. */
-  dispatch(effects: BrokerEffect[], share: TurnBudget): void {
-    if (this.#awake.length === 0) return;
+  flush(effects: BrokerEffect[]): void {
+    const share = this.#budget;
     const subscriptions = this.#awake;
     this.#awake = [];
     for (const [i, subscription] of subscriptions.entries()) {
@@ -115,5 +119,10 @@ export class LocalCopySubscriptions {
     if (subscription.isAwake) return;
     subscription.isAwake = true;
     this.#awake.push(subscription);
+    this.#turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#awake.length > 0;
   }
 }

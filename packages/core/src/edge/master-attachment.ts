@@ -126,16 +126,22 @@ export class MasterAttachment {
   /** See `Edge.handleMasterMessage`. */
   handleMessage(message: EdgeMessage, effects: BrokerEffect[]): void {
     if (this.#phase === 'detached') return;
-    if (this.#inbox.size > 0 || !this.#isDue(message)) this.#inbox.push(withCopiedBytes(message));
-    else this.#handleDue(message, false, effects);
+    if (this.#inbox.size > 0 || !this.#isDue(message)) {
+      this.#inbox.push(withCopiedBytes(message));
+      this.#parts.turns.add(this);
+    } else this.#handleDue(message, false, effects);
   }
 
   /** Handles the waiting messages for which this node has now applied enough. */
-  handleWaitingMessages(effects: BrokerEffect[]): void {
+  flush(effects: BrokerEffect[]): void {
     for (let next = this.#inbox.peek(); next !== undefined && this.#isDue(next); next = this.#inbox.peek()) {
       this.#inbox.shift();
       this.#handleDue(next, true, effects);
     }
+  }
+
+  get hasWork(): boolean {
+    return this.#inbox.size > 0;
   }
 
   /** The number of the last command that the log has completed of this node's stream. */

@@ -1,5 +1,5 @@
 import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
-import type { SessionId, Steps } from '@lockstep/kernel';
+import type { SessionId, Steps, TurnList } from '@lockstep/kernel';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
@@ -17,6 +17,7 @@ const checkCost = 4;
 const consumerCost = 40;
 
 export interface MultiQueuePorts {
+  readonly turns: Pick<TurnList<never>, 'add'>;
   readonly consumers: QueueSubscriptions;
   readonly state: () => QueueLookup;
   /** See `BrokerOptions`. */
@@ -123,7 +124,12 @@ export class MultiQueueSubscriptions {
     return settled;
   }
 
-  /** Ends a turn: adds consumers for queues that have received messages, and continues unfinished tasks. */
+  /** While there are patterns, any queue may receive a message. */
+  get hasWork(): boolean {
+    return this.#patterns.size > 0 || this.#tasks.size > 0;
+  }
+
+  /** Adds consumers for queues that have received messages, and continues unfinished tasks. */
   flush(): void {
     if (this.#isServingFilled || (this.#filled?.size ?? 0) === 0) return this.#runTasks();
     this.#isServingFilled = true;
@@ -170,6 +176,7 @@ export class MultiQueueSubscriptions {
 
   #start(task: Steps): void {
     this.#tasks.push(task);
+    this.#ports.turns.add(this);
     this.#runTasks();
   }
 

@@ -18,7 +18,6 @@ export class SlowSubscribers {
 
   /** Returns the consumers to disconnect. */
   applyPolicies(behind: readonly TopicSubscription[], effects: BrokerEffect[]): readonly TopicSubscription[] {
-    if (behind.length === 0) return behind;
     const { policyOf, topicBacklogBytesMax: bytesMax } = this.#options;
     return behind.filter((consumer) => {
       const { pendingMessagesMax: messagesMax } = consumer;

@@ -1,4 +1,4 @@
-import type { TurnBudget } from '@lockstep/kernel';
+import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../model/effects.ts';
 import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { advisoryPrefix, matchesAdvisories } from '../model/advisories/fact.ts';
@@ -12,6 +12,14 @@ import { TopicSubscription } from './topic-subscription.ts';
 import type { TopicConsumerOptions } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
 
+export interface FanOutTurn {
+  readonly turns: TurnList<BrokerEffect[]>;
+  readonly budget: TurnBudget;
+  readonly now: () => number;
+  /** Called with the consumers that still have a backlog after they were served. */
+  readonly onBehind: (consumers: readonly TopicSubscription[], effects: BrokerEffect[]) => void;
+}
+
 /** Once this many streams are remembered, the oldest closed ones are forgotten. */
 const epochsKept = 64;
 
@@ -24,12 +32,12 @@ export class TopicFanOut {
   /** Number of published messages. */
   #round = 0;
   #awake: TopicSubscription[] = [];
-  /** Consumers that still had a backlog when they were last served. */
-  readonly #behind: TopicSubscription[] = [];
+  readonly #turn: FanOutTurn;
   /** The highest received number, by the epoch of its stream. */
   readonly #lastNumbers = new Map<number, number>();
 
-  constructor(filterOf: (selector: string) => MessageFilter) {
+  constructor(filterOf: (selector: string) => MessageFilter, turn: FanOutTurn) {
+    this.#turn = turn;
     this.#filters = new TopicFilters(filterOf);
   }
 
@@ -114,32 +122,34 @@ export class TopicFanOut {
     if (consumer.isAwake) return;
     consumer.isAwake = true;
     this.#awake.push(consumer);
+    this.#turn.turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#awake.length > 0;
   }
 
   /**
    * Fills the windows of all scheduled consumers until the turn's share is spent. `now` returns the time for expiry.
    */
-  dispatch(effects: BrokerEffect[], now: () => number, share: TurnBudget): void {
-    if (this.#awake.length === 0) return;
+  flush(effects: BrokerEffect[]): void {
+    const { now, budget: share, onBehind } = this.#turn;
+    const behind: TopicSubscription[] = [];
     const consumers = this.#awake;
     this.#awake = [];
     for (const [i, consumer] of consumers.entries()) {
       if (share.isSpent) {
         this.#awake = [...consumers.slice(i), ...this.#awake];
-        return;
+        break;
       }
       consumer.isAwake = false;
       if (consumer.isGone) continue;
       const before = effects.length;
       consumer.dispatch(effects, now);
       share.spend(effects.length - before);
-      if (consumer.backlogMessages > 0) this.#behind.push(consumer);
+      if (consumer.backlogMessages > 0) behind.push(consumer);
     }
-  }
-
-  /** Removes and returns the consumers that had a backlog when they were last served. */
-  takeBehind(): readonly TopicSubscription[] {
-    return this.#behind.length === 0 ? this.#behind : this.#behind.splice(0);
+    if (behind.length > 0) onBehind(behind, effects);
   }
 
   /** Returns the subscriptions to other topics than advisories. */

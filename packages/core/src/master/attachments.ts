@@ -1,5 +1,5 @@
 import { TurnBudget } from '@lockstep/kernel';
-import type { Steps } from '@lockstep/kernel';
+import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import { isInMemory } from '../state/queue-position.ts';
@@ -36,6 +36,7 @@ export class Attachments {
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
   readonly #memory: MemoryMessages;
+  readonly #turns: TurnList<boolean>;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
    * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
@@ -52,7 +53,9 @@ export class Attachments {
     marks: ConsumerMarks,
     memory: MemoryMessages,
     servingNodes: readonly string[],
+    turns: TurnList<boolean>,
   ) {
+    this.#turns = turns;
     this.#memory = memory;
     this.#rules = rules;
     this.#dispatcher = dispatcher;
@@ -106,6 +109,10 @@ export class Attachments {
     attachedNode.isAttached = true;
     this.#follow(stream.node, this.#serveAll(attachedNode, stream));
     return { attachedNode, leaseExpired };
+  }
+
+  get hasWork(): boolean {
+    return this.#followUps.size > 0;
   }
 
   /** Continues the work that follows attachments and lease expiries. */
@@ -183,8 +190,9 @@ export class Attachments {
       yield* earlier;
       yield* work;
     })();
-    if (this.#advance(steps, true)) this.#followUps.delete(node);
-    else this.#followUps.set(node, steps);
+    if (this.#advance(steps, true)) return void this.#followUps.delete(node);
+    this.#followUps.set(node, steps);
+    this.#turns.add(this);
   }
 
   *#replaceConsumers(

@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeBind, writeUnbind } from '../model/commands/topics.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -19,6 +20,7 @@ export class BindingChanges {
   readonly #proposer: Proposer;
   readonly #settlements: Pick<MasterSettlements, 'propose'>;
   readonly #now: () => number;
+  readonly #turns: TurnList<boolean>;
   /**
    * Bindings whose queues are emptied before they are removed. If the master changes first, they remain, and the
    * request is repeated.
@@ -32,7 +34,9 @@ export class BindingChanges {
     proposer: Proposer,
     settlements: Pick<MasterSettlements, 'propose'>,
     now: () => number,
+    turns: TurnList<boolean>,
   ) {
+    this.#turns = turns;
     this.#state = state;
     this.#proposer = proposer;
     this.#settlements = settlements;
@@ -80,10 +84,15 @@ export class BindingChanges {
   unbind(binding: Binding): boolean {
     if (!this.#isLarge(binding.queue)) return this.#removeBinding(binding);
     this.#emptying.add(binding);
+    this.#turns.add(this);
     return true;
   }
 
-  /** Ends a turn: forgets applied changes, and continues with queues that are being emptied. */
+  get hasWork(): boolean {
+    return this.#inFlight.size > 0 || this.#emptying.size > 0;
+  }
+
+  /** Forgets applied changes, and continues with queues that are being emptied. */
   flush(): void {
     for (const queue of this.#inFlight.keys()) if (this.#isProposed(queue)) break;
     for (const binding of this.#emptying) {
@@ -121,6 +130,7 @@ export class BindingChanges {
   #propose(queue: string, topic: string, ...commands: readonly ByteWriter[]): boolean {
     const position = this.#proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (position === null) return false;
+    this.#turns.add(this);
     this.#inFlight.delete(queue);
     this.#inFlight.set(queue, {
       position,

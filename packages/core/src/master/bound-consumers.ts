@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopicBacklog, isSharedSubscription } from '../model/destinations/topic-route.ts';
@@ -54,6 +55,7 @@ export interface BoundConsumersParts {
   readonly policyOf: (destination: string) => DestinationPolicy;
   readonly declared: DeclaredQueues;
   readonly timers: Timers;
+  readonly turns: TurnList<boolean>;
   /** Adds the consumer once its queue is bound as requested. */
   readonly subscribe: (attachedNode: AttachedNode, consumerRequest: ConsumerRequest) => void;
 }
@@ -124,9 +126,13 @@ export class BoundConsumers {
     return existing !== undefined && isSameBinding(existing, binding);
   }
 
-  /** Ends a turn: answers the requests that are ready. */
+  get hasWork(): boolean {
+    return this.#pending.length > 0;
+  }
+
+  /** Answers the requests that are ready. */
   flush(): void {
-    if (this.#pending.length > 0) this.#pending = this.#pending.filter((pending) => !this.#isOver(pending));
+    this.#pending = this.#pending.filter((pending) => !this.#isOver(pending));
   }
 
   #add(
@@ -147,6 +153,7 @@ export class BoundConsumers {
     };
     if (this.#isOver(pending)) return;
     this.#pending.push(pending);
+    this.#parts.turns.add(this);
     this.#startGrace(pending, graceMs);
     this.#parts.timers.after(otherNodeGraceMs, () => {
       pending.isOverdue = true;

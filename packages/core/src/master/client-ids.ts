@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import { isClientDestination, isSameOwner } from '../model/destinations/client-id.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { AttachedConsumer, MasterMessage } from '../stream/messages.ts';
@@ -5,6 +6,7 @@ import type { AttachedNode } from './attached-node.ts';
 import { clientIdInUse } from '../model/refusals.ts';
 
 export interface ClientIdsPorts {
+  readonly turns: TurnList<boolean>;
   readonly send: (node: string, message: MasterMessage) => void;
   /** No node that has yet to attach may have the client-id's owner. */
   readonly canDispatch: (destination: string) => boolean;
@@ -36,6 +38,7 @@ export class ClientIds {
   /** The answer is sent as `subscribed`. */
   claim(consumer: DispatchConsumer): void {
     this.#claims.add(consumer);
+    this.#ports.turns.add(this);
     this.#checkOwner(destinationOf(consumer));
   }
 
@@ -60,8 +63,12 @@ export class ClientIds {
     for (const claim of this.#claims) if (destinationOf(claim) === name) this.#refuse(claim);
   }
 
-  /** Ends a turn: grants free client-ids. */
-  grantFree(): void {
+  get hasWork(): boolean {
+    return this.#claims.size > 0;
+  }
+
+  /** Grants free client-ids. */
+  flush(): void {
     for (const claim of this.#claims) {
       const name = destinationOf(claim);
       if (claim.isGone) this.#claims.delete(claim);

@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeConsumerMark } from '../model/commands/stream-encoder.ts';
@@ -16,10 +17,12 @@ export class ConsumerMarks {
   readonly #state: ReplicatedState;
   readonly #names: DestinationNames;
   readonly #proposer: Proposer;
+  readonly #turns: TurnList<boolean>;
   /** Queues by node whose marks may differ from what their consumers need. */
   readonly #toCheck = new Map<AttachedNode, Set<string>>();
 
-  constructor(state: ReplicatedState, names: DestinationNames, proposer: Proposer) {
+  constructor(state: ReplicatedState, names: DestinationNames, proposer: Proposer, turns: TurnList<boolean>) {
+    this.#turns = turns;
     this.#state = state;
     this.#names = names;
     this.#proposer = proposer;
@@ -35,6 +38,7 @@ export class ConsumerMarks {
     const queues = this.#toCheck.get(attachedNode);
     if (queues === undefined) this.#toCheck.set(attachedNode, new Set([queue]));
     else queues.add(queue);
+    this.#turns.add(this);
   }
 
   /** Handles an applied mark of the node. */
@@ -48,7 +52,11 @@ export class ConsumerMarks {
     this.#toCheck.delete(attachedNode);
   }
 
-  /** Ends a turn: proposes the necessary changes. Those that the log does not accept are proposed in the next turn. */
+  get hasWork(): boolean {
+    return this.#toCheck.size > 0;
+  }
+
+  /** Proposes the necessary changes. Those that the log does not accept are proposed in the next turn. */
   flush(): void {
     for (const [attachedNode, queues] of this.#toCheck) {
       if (this.#propose(attachedNode, queues, true) && this.#propose(attachedNode, queues, false))

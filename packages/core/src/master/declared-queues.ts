@@ -80,7 +80,12 @@ export class DeclaredQueues {
     return false;
   }
 
-  /** Ends a turn: deletes exclusive queues whose connections are gone. */
+  /** See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return this.#ports.state.bindings.exclusive.size > 0;
+  }
+
+  /** Deletes exclusive queues whose connections are gone. */
   flush(): void {
     const { state, changes } = this.#ports;
     const changeCount = state.temporaryQueues.endedOwners + state.bindings.exclusiveCount;

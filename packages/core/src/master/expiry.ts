@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Queue } from '../state/queue.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -23,6 +24,7 @@ export interface ExpiryPorts {
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
   readonly timers: Timers;
+  readonly turns: TurnList<boolean>;
   readonly expired: ExpiredCounts;
   readonly advisories: Pick<Advisories, 'hasSubscribers' | 'publishEvent'>;
 }
@@ -44,9 +46,14 @@ export class Expiry {
     this.#ports = ports;
   }
 
-  /** Call at the end of each turn. */
-  schedulePass(): void {
-    if (!this.#isTimerSet && this.#ports.state.messages.counts.expiring > 0) this.#startTimer(passIntervalMs);
+  /** See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return !this.#isTimerSet && this.#ports.state.messages.counts.expiring > 0;
+  }
+
+  /** Starts the timer of the next pass. */
+  flush(): void {
+    if (this.hasWork) this.#startTimer(passIntervalMs);
   }
 
   #startTimer(ms: number): void {
@@ -61,7 +68,7 @@ export class Expiry {
     for (let i = 0; i < stepsPerRun && this.#removed < removedPerRun; i++) {
       if (steps.next().done !== true) continue;
       this.#steps = null;
-      return;
+      return this.#ports.turns.add(this);
     }
     this.#startTimer(pauseMs);
   }

@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { isAutoDelete, isExclusive } from '../model/destinations/declared-queue.ts';
 import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
@@ -21,6 +22,7 @@ export interface IdleBindingExpiryPorts {
   readonly policyOf: (destination: string) => DestinationPolicy;
   readonly now: () => number;
   readonly timers: Timers;
+  readonly turns: TurnList<boolean>;
   /** The queue has a consumer, or may have one on a node that has yet to attach. */
   readonly isUsed: (queue: string) => boolean;
   /** See `Timekeeping.idleFromMs`. */
@@ -44,12 +46,18 @@ export class IdleBindingExpiry {
     this.#ports = ports;
   }
 
-  /** Call at the end of each turn. */
-  scheduleCheck(): void {
-    if (this.#isTimerSet || this.#ports.state.bindings.size === 0) return;
+  /** See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return !this.#isTimerSet && this.#ports.state.bindings.size > 0;
+  }
+
+  /** Starts the timer of the next check. */
+  flush(): void {
+    if (!this.hasWork) return;
     this.#isTimerSet = true;
     this.#ports.timers.after(checkIntervalMs, () => {
       this.#isTimerSet = false;
+      this.#ports.turns.add(this);
       const nowMs = this.#ports.now();
       const { bindings } = this.#ports.state;
       this.#corrected = 0;

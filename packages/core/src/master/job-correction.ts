@@ -45,7 +45,7 @@ export class JobCorrection {
     this.#records = new MasterRecordReader(ports.records);
   }
 
-  /** See `Master.recordsRead`. */
+  /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
   }

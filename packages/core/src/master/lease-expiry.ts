@@ -1,4 +1,4 @@
-import { ByteWriter } from '../model/commands/byte-writer.ts';
+import type { TurnList } from '@lockstep/kernel';
 import { writeLeaseExpiry } from '../model/commands/stream-encoder.ts';
 import type { Proposer } from './proposer.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -7,6 +7,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 export class LeaseExpiry {
   readonly #state: ReplicatedState;
   readonly #proposer: Proposer;
+  readonly #turns: TurnList<boolean>;
   /** Nodes whose lease expiry is yet to be proposed, and whether their processes have ended. */
   readonly #requested = new Map<string, boolean>();
   /** Epochs of the streams whose lease expiry is in flight. */
@@ -14,13 +15,15 @@ export class LeaseExpiry {
   /** Epochs of the streams whose lease has expired, and whose nodes have not attached since. */
   readonly #expired = new Set<number>();
 
-  constructor(state: ReplicatedState, proposer: Proposer) {
+  constructor(state: ReplicatedState, proposer: Proposer, turns: TurnList<boolean>) {
+    this.#turns = turns;
     this.#state = state;
     this.#proposer = proposer;
   }
 
   request(node: string, gone: boolean): void {
     this.#requested.set(node, gone);
+    this.#turns.add(this);
   }
 
   /** The node is attached again. */
@@ -46,13 +49,16 @@ export class LeaseExpiry {
     if (this.#inFlight.delete(epoch)) this.#expired.add(epoch);
   }
 
-  propose(): void {
+  get hasWork(): boolean {
+    return this.#requested.size > 0;
+  }
+
+  /** Proposes the requested expiries. */
+  flush(): void {
     for (const [node, gone] of this.#requested) {
       const epoch = this.#state.streams.get(node)?.epoch;
       if (epoch !== undefined && !this.#inFlight.has(epoch)) {
-        const out = new ByteWriter(0);
-        writeLeaseExpiry(out, epoch, gone);
-        if (this.#proposer.propose([out.view(0, out.length)]) === null) return;
+        if (this.#proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone)) === null) return;
         this.#inFlight.add(epoch);
       }
       this.#requested.delete(node);

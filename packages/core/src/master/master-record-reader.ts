@@ -30,7 +30,7 @@ export class MasterRecordReader {
     this.#port.read(missing);
   }
 
-  /** See `Master.recordsRead`. The records include those that others have requested. */
+  /** See `Mastership.recordsRead`. The records include those that others have requested. */
   read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     const received: [number, Uint8Array | null][] = [];
     for (const [i, position] of positions.entries())

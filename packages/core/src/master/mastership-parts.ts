@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -22,8 +23,8 @@ import { Timekeeping } from './timekeeping.ts';
 import { MastershipStarts } from './mastership-starts.ts';
 import { MemoryMessages } from './memory-messages.ts';
 import type { NodeMessageHandlerParts } from './node-message-handler.ts';
-import { ProposalPosition } from './proposal-position.ts';
-import type { Proposer } from './proposer.ts';
+import { Proposer } from './proposer.ts';
+import type { CommandLog } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
 import { RecordCopier } from './record-copier.ts';
@@ -35,11 +36,15 @@ import { TopicBacklogs } from './topic-backlogs.ts';
 import { TopicDispatcher } from './topic-dispatcher.ts';
 import { TopicDistribution } from './topic-distribution.ts';
 
-/** `timers` are cancelled when the mastership ends; due ones run before `flush`. */
+/** What a mastership gets from its broker. */
 export interface MastershipPorts {
-  readonly proposer: Proposer;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
+  readonly state: ReplicatedState;
+  /** `wallMs` is the logical broker's time. */
+  readonly options: BrokerOptions;
+  readonly names: DestinationNames;
+  readonly rules: StreamRules;
+  readonly log: CommandLog;
+  /** Due ones run before `flush`. They are cancelled when the mastership ends. */
   readonly timers: Timers;
   /** The time between the previous mastership and this one. */
   readonly gap: MastershipGap;
@@ -53,6 +58,7 @@ export interface MastershipParts extends NodeMessageHandlerParts {
   /** Returns the node's connection, and creates it if necessary. */
   readonly connectionOf: (node: string) => EdgeConnection;
   readonly marks: ConsumerMarks;
+  readonly expired: ExpiredCounts;
   readonly limits: StoreLimits;
   readonly overflow: QueueOverflow;
   readonly copier: RecordCopier;
@@ -60,15 +66,10 @@ export interface MastershipParts extends NodeMessageHandlerParts {
   readonly createLinks: (startPosition: number) => MasterLinkPort;
 }
 
-export function createMastershipParts(
-  state: ReplicatedState,
-  options: BrokerOptions,
-  names: DestinationNames,
-  rules: StreamRules,
-  { proposer: log, now, timers, gap, expired }: MastershipPorts,
-): MastershipParts {
-  const { node, policyOf, records, duplicateAgeMs } = options;
-  const proposer = new ProposalPosition(log, state.applied);
+export function createMastershipParts(ports: MastershipPorts, turns: TurnList<boolean>): MastershipParts {
+  const { state, options, names, rules, log, timers, gap, expired } = ports;
+  const { node, policyOf, records, duplicateAgeMs, wallMs: now } = options;
+  const proposer = new Proposer(log, state.applied);
   const starts = new MastershipStarts(proposer, options);
   const toNodes = createNodeOutput(state, options, starts, { proposer, now, timers });
   const { byNode, connections, connectionOf, topicDispatcher, distribution, advisories } = toNodes;
@@ -82,14 +83,14 @@ export function createMastershipParts(
   const dispatcher = new Dispatcher(state, dispatchLimits, { ...options, now, timers, advisories, onAckTimeout });
   const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
-  const marks = new ConsumerMarks(state, names, proposer);
-  const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes());
+  const marks = new ConsumerMarks(state, names, proposer, turns);
+  const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes(), turns);
   const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const shared = {
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
-    ...{ topicDispatcher, distribution, connections, advisories },
+    ...{ topicDispatcher, distribution, connections, advisories, turns },
   };
-  const leaseExpiry = new LeaseExpiry(state, proposer);
+  const leaseExpiry = new LeaseExpiry(state, proposer, turns);
   const topicBacklogs = new TopicBacklogs({
     ...shared,
     awaitedFor: (queue) => attachments.findAwaitedFor(queue),
@@ -104,9 +105,10 @@ export function createMastershipParts(
   const timekeeping = new Timekeeping({ ...shared, ...timed });
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
-    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping },
+    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping, expired },
     proposals: new StreamProposals(rules, proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
+      turns,
       send: (name, message) => connectionOf(name).send(message),
       canDispatch,
       consumersOf: (destination) => dispatcher.consumersOf(destination),
@@ -131,7 +133,7 @@ function createNodeOutput(
   state: ReplicatedState,
   options: BrokerOptions,
   starts: MastershipStarts,
-  { proposer, now, timers }: Pick<MastershipPorts, 'now' | 'timers'> & { readonly proposer: ProposalPosition },
+  { proposer, now, timers }: { readonly proposer: Proposer; readonly now: () => number; readonly timers: Timers },
 ) {
   const { node, advisoryOf } = options;
   const byNode = new Map<string, EdgeConnection>();

@@ -1,4 +1,3 @@
-import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeMastershipStart } from '../model/commands/encoder.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Proposer } from './proposer.ts';
@@ -25,9 +24,8 @@ export class MastershipStarts {
   /** Returns the log position; null: the log does not accept commands at present. */
   propose(wallMs: number): number | null {
     const { duplicateIdsMax: idsMax, duplicateAgeMs: ageMs } = this.#options;
-    const out = new ByteWriter(0);
-    writeMastershipStart(out, wallMs, { idsMax, ageMs: ageMs + Math.ceil(this.extraAgeMs) });
-    const position = this.#proposer.propose([out.view(0, out.length)]);
+    const limits = { idsMax, ageMs: ageMs + Math.ceil(this.extraAgeMs) };
+    const position = this.#proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits));
     if (position !== null) this.#entries.push({ position, wallMs });
     return position;
   }
@@ -49,6 +47,6 @@ export class MastershipStarts {
 
   /** Returns whether this mastership wrote the applied start entry. */
   includes({ position, wallMs }: MastershipStart): boolean {
-    return this.#entries.some((own) => own.position === position && own.wallMs === wallMs);
+    return this.#entries.some((entry) => entry.position === position && entry.wallMs === wallMs);
   }
 }

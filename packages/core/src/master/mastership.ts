@@ -1,11 +1,8 @@
+import { TurnList } from '@lockstep/kernel';
 import type { LogPosition, TurnBudget } from '@lockstep/kernel';
 import type { LinkPort } from '../links/link-port.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
-import type { BrokerOptions } from '../model/options.ts';
 import type { DispatchDetails } from '../model/status.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { MasterLinkPort } from './master-link-port.ts';
@@ -13,8 +10,11 @@ import type { Timekeeping } from './timekeeping.ts';
 import { createMastershipParts } from './mastership-parts.ts';
 import type { MastershipParts, MastershipPorts } from './mastership-parts.ts';
 import { NodeMessageHandler } from './node-message-handler.ts';
+import type { Proposer } from './proposer.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 import type { ProposalAcceptance } from './stream-proposals.ts';
+
+const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
 
 /**
  * The master's part of the broker for one mastership: the nodes with their proposal streams, and the dispatcher. It is
@@ -22,37 +22,61 @@ import type { ProposalAcceptance } from './stream-proposals.ts';
  * which it runs.
  */
 export class Mastership {
+  readonly proposer: Proposer;
+  readonly dispatcher: Dispatcher;
+  readonly timekeeping: Timekeeping;
+  /** The budgets of this turn of the event loop, one for each kind of work. */
+  readonly turnBudgets: readonly TurnBudget[];
   readonly #parts: MastershipParts;
+  /** The parts are told whether the master may dispatch. */
+  readonly #turns: TurnList<boolean>;
   readonly #handler: NodeMessageHandler;
   /** Entries from before this mastership have lower positions. */
   readonly #firstPosition: number;
   /** Nodes with messages that wait until the log accepts more proposals or has applied more. */
   readonly #waiting = new Set<EdgeConnection>();
+  readonly #waitingNodes = {
+    hasWork: false,
+    flush: (): void => {
+      for (const connection of [...this.#waiting]) this.#processWaiting(connection);
+      this.#waitingNodes.hasWork = this.#waiting.size > 0;
+    },
+  };
+  readonly #hasQueueLimits: () => boolean;
   #links: MasterLinkPort | null = null;
 
-  constructor(
-    state: ReplicatedState,
-    options: BrokerOptions,
-    names: DestinationNames,
-    rules: StreamRules,
-    ports: MastershipPorts,
-  ) {
+  constructor(ports: MastershipPorts) {
+    const { state, options } = ports;
     this.#firstPosition = state.applied + 1;
-    this.#parts = createMastershipParts(state, options, names, rules, ports);
+    this.#hasQueueLimits = options.hasQueueLimits;
+    this.#turns = new TurnList(options.checksTurnLists);
+    this.#parts = createMastershipParts(ports, this.#turns);
     this.#handler = new NodeMessageHandler(this.#parts);
+    const { proposer, dispatcher, timekeeping, attachments, topicBacklogs } = this.#parts;
+    const { receiver, retention, changes, declared, consumers, idle, router } = topicBacklogs;
+    const { leaseExpiry, copier, clientIds, marks, overflow } = this.#parts;
+    this.proposer = proposer;
+    this.dispatcher = dispatcher;
+    this.timekeeping = timekeeping;
+    this.turnBudgets = [dispatcher.turnBudget, router.turnBudget, attachments.turnBudget];
+    this.#turns.setOrder(
+      [
+        [leaseExpiry, attachments, copier, this.#waitingNodes],
+        [receiver, retention, changes, declared, consumers, idle],
+        [clientIds, marks, timekeeping, timekeeping.expiry, overflow, timekeeping.schedules],
+      ].flat(),
+    );
+    state.onRareChange = () => this.#turns.addAll();
     this.#proposeStart();
   }
 
   /** Ends the mastership: stops listening to the state and removes the messages that only the master had. */
   close(): void {
+    this.#parts.state.onRareChange = null;
     this.#links?.close();
     this.#parts.memory.close();
     this.#parts.dispatcher.close();
     this.#parts.overflow.close();
-  }
-
-  get dispatcher(): Dispatcher {
-    return this.#parts.dispatcher;
   }
 
   /** Administration of queues; null: the log does not accept commands yet. */
@@ -71,12 +95,8 @@ export class Mastership {
     return (this.#links ??= createLinks(startPosition));
   }
 
-  get timekeeping(): Timekeeping {
-    return this.#parts.timekeeping;
-  }
-
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
-  get awaited(): readonly string[] {
+  get awaitedNodes(): readonly string[] {
     return this.#parts.attachments.awaited;
   }
 
@@ -86,8 +106,11 @@ export class Mastership {
     return mastershipStart.position >= this.#firstPosition && !this.#parts.starts.includes(mastershipStart);
   }
 
-  /** Handles a message from a node. False: this or an earlier message was invalid, and the node must attach again. */
-  handleMessage(node: string, message: NodeMessage): boolean {
+  /**
+   * Handles a node's message. False: this or an earlier message was invalid. The caller must close the node's channel
+   * (`handleNodeDetached`); the node may attach again.
+   */
+  handleNodeMessage(node: string, message: NodeMessage): boolean {
     const connection = this.#parts.connectionOf(node);
     if (connection.isBroken) return false;
     if (connection.waiting.size > 0) connection.queueMessage(message);
@@ -95,7 +118,11 @@ export class Mastership {
     return !connection.isBroken;
   }
 
-  handleDetached(node: string): void {
+  /**
+   * The node's channel is closed. Its clients keep their messages until it attaches again or `expireLease` has taken
+   * effect.
+   */
+  handleNodeDetached(node: string): void {
     const connection = this.#parts.connections.get(node);
     if (connection === undefined) return;
     this.#parts.advisories.handleDetached(connection);
@@ -104,12 +131,15 @@ export class Mastership {
     this.#waiting.delete(connection);
   }
 
-  /** Expires the node's lease. `gone`: the node's process has ended. */
+  /**
+   * Expires the lease of a node that has been away long enough, so that its messages go to other consumers. `gone`: the
+   * node's process has ended, and its clients' temporary queues end too. Has no effect while the node is attached.
+   */
   expireLease(node: string, gone: boolean): void {
     const connection = this.#parts.connections.get(node);
     if (connection !== undefined && (connection.attachedNode !== null || connection.waiting.size > 0)) return;
     this.#parts.leaseExpiry.request(node, gone);
-    if (this.#parts.starts.startPosition !== null) this.#parts.leaseExpiry.propose();
+    if (this.#parts.starts.startPosition !== null) this.#parts.leaseExpiry.flush();
   }
 
   /**
@@ -121,7 +151,7 @@ export class Mastership {
   }
 
   /** Updates the limits after a command has been applied. */
-  applied(command: Uint8Array): void {
+  handleApplied(command: Uint8Array): void {
     this.#parts.limits.recordApplied(command);
   }
 
@@ -144,41 +174,31 @@ export class Mastership {
     connection.lastAttachedNode = null;
   }
 
-  /** The budgets of this turn of the event loop, one for each kind of work. */
-  get turnBudgets(): readonly TurnBudget[] {
-    return [
-      this.#parts.dispatcher.turnBudget,
-      this.#parts.topicBacklogs.router.turnBudget,
-      this.#parts.attachments.turnBudget,
-    ];
+  /**
+   * Ends a turn: runs the parts that have work and, if `mayDispatch`, delivers messages. That requires a recent answer
+   * from a majority.
+   */
+  flush(mayDispatch: boolean): void {
+    const { starts, overflow, dispatcher, now } = this.#parts;
+    if (starts.startPosition === null && !this.#proposeStart()) return;
+    // Limits come from the configuration, which reports no changes.
+    if (this.#hasQueueLimits()) this.#turns.add(overflow);
+    this.#turns.run(mayDispatch);
+    this.#parts.sendLimits.updateMemory(this.#parts.memory.bytes);
+    if (!mayDispatch) return;
+    this.#links?.beforeDispatch();
+    if (dispatcher.hasWork) {
+      dispatcher.recordTime(now());
+      dispatcher.dispatch();
+      this.timekeeping.schedules.runDueJobs();
+    }
+    this.#links?.afterDispatch();
   }
 
   /**
-   * Ends a turn: proposes what had to wait and, if `dispatch`, delivers messages. `dispatch` requires a recent answer
-   * from a majority.
+   * Passes the records requested through `BrokerOptions.records`, one for each position; null: it can't be read.
+   * Another turn must follow.
    */
-  flush(dispatch: boolean): void {
-    if (this.#parts.starts.startPosition === null && !this.#proposeStart()) return;
-    this.#parts.leaseExpiry.propose();
-    this.#parts.attachments.flush();
-    this.#parts.copier.flush();
-    for (const connection of [...this.#waiting]) this.#processWaiting(connection);
-    this.#parts.topicBacklogs.flush(dispatch);
-    this.#parts.clientIds.grantFree();
-    this.#parts.marks.flush();
-    this.#parts.timekeeping.runPeriodic();
-    this.#parts.overflow.flush();
-    this.#parts.sendLimits.updateMemory(this.#parts.memory.bytes);
-    if (!dispatch) return;
-    this.#parts.dispatcher.recordTime(this.#parts.now());
-    this.#parts.timekeeping.beforeDispatch();
-    this.#links?.beforeDispatch();
-    this.#parts.dispatcher.dispatch();
-    this.#links?.afterDispatch();
-    this.#parts.timekeeping.afterDispatch();
-  }
-
-  /** See `Master.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#parts.dispatcher.inspection.receiveRecords(positions, records);
     this.#parts.timekeeping.recordsRead(positions, records);
@@ -187,19 +207,20 @@ export class Mastership {
   }
 
   /** Describes the dispatch state of the queue. `depth`: its number of messages. */
-  describeQueue(queue: string, depth: number): DispatchDetails {
+  describeQueue(queue: string, depth: number): DispatchDetails & { readonly expired: number } {
     const awaited = this.#parts.attachments.findAwaitedFor(queue);
-    return { ...this.#parts.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.#parts.timekeeping.beganMs };
+    const expired = this.#parts.expired.countFor(queue);
+    return { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs, expired };
   }
 
   /** Returns the messages to each node since the last call. Nodes without messages are left out. */
-  takeMessages(): Map<string, MasterMessage[]> {
-    const result = new Map<string, MasterMessage[]>();
+  takeMessages(): ReadonlyMap<string, readonly MasterMessage[]> {
+    let result: Map<string, MasterMessage[]> | null = null;
     for (const connection of this.#parts.connections.values()) {
       const messages = connection.takeMessages(this.#parts.state.applied);
-      if (messages.length > 0) result.set(connection.node, messages);
+      if (messages.length > 0) (result ??= new Map()).set(connection.node, messages);
     }
-    return result;
+    return result ?? noMessages;
   }
 
   /** Processes the node's waiting messages. If it must wait again, it goes behind the other waiting nodes. */
@@ -219,11 +240,12 @@ export class Mastership {
     else if (result === 'later') {
       connection.queueMessage(message);
       this.#waiting.add(connection);
+      this.#turns.add(this.#waitingNodes);
     }
   }
 
   #disconnect(connection: EdgeConnection): void {
-    this.handleDetached(connection.node);
+    this.handleNodeDetached(connection.node);
     connection.isBroken = true;
   }
 

@@ -18,7 +18,7 @@ import type { MessageTotals } from '../model/status.ts';
 import type { MemoryGroup, PublishedMessage } from '../stream/messages.ts';
 import type { Timers } from '../time/timers.ts';
 import type { ExpiredCounts } from './expired-counts.ts';
-import type { ProposalPosition } from './proposal-position.ts';
+import type { Proposer } from './proposer.ts';
 import { redeliveryDelayOf, redeliveryPolicyOf } from './redelivery-policy.ts';
 
 /** A message that only this master has. `epoch` and `number` identify its publication, and form its id. */
@@ -47,7 +47,7 @@ export class MemoryMessages {
   readonly #state: ReplicatedState;
   readonly #dispatcher: Dispatcher;
   readonly #ports: MemoryMessagesPorts;
-  readonly #log: ProposalPosition;
+  readonly #log: Proposer;
   readonly #messages = new Map<number, MemoryMessage>();
   /** Queues with at least one of these messages. */
   readonly queues: Set<Queue> = new Set();
@@ -58,7 +58,7 @@ export class MemoryMessages {
   /** A timer is set that removes expired messages. */
   #isSweepScheduled = false;
 
-  constructor(state: ReplicatedState, dispatcher: Dispatcher, log: ProposalPosition, ports: MemoryMessagesPorts) {
+  constructor(state: ReplicatedState, dispatcher: Dispatcher, log: Proposer, ports: MemoryMessagesPorts) {
     this.#state = state;
     this.#dispatcher = dispatcher;
     this.#log = log;

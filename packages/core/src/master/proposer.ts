@@ -1,12 +1,55 @@
 import type { LogPosition } from '@lockstep/kernel';
+import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { Fifo } from '../model/fifo.ts';
 
 /** Core's access to the replicated log. */
-export interface Proposer {
+export interface CommandLog {
+  /** See `Proposer.propose`. Any other result than a position is a refusal. */
+  propose(commands: readonly Uint8Array[], canWait: boolean): LogPosition | object | null;
+}
+
+/** Proposes the commands of one mastership to the log, and knows how much of them is in flight. */
+export class Proposer {
+  readonly #log: CommandLog;
+  /** Entries in the log have this position or a lower one; later proposals have higher ones. */
+  position: number;
+  /** Each proposal with the position of its last command, oldest first. */
+  readonly #inFlight = new Fifo<{ readonly position: number; readonly bytes: number }>();
+  #bytes = 0;
+
+  /** `position`: the last entry in the log. */
+  constructor(log: CommandLog, position: number) {
+    this.#log = log;
+    this.position = position;
+  }
+
   /**
    * Proposes commands at consecutive positions, all or none, and returns the first position. The bytes are copied
    * before it returns. Committed commands come back through `Broker.apply`. Null: refused, because the node is not the
    * master any more or too much is in flight. `canWait`: no client waits for them, so they may take some milliseconds
    * longer if that saves a write.
    */
-  propose(commands: readonly Uint8Array[], canWait?: boolean): LogPosition | null;
+  propose(commands: readonly Uint8Array[], canWait: boolean = false): LogPosition | null {
+    const first = this.#log.propose(commands, canWait);
+    if (typeof first !== 'number') return null;
+    let bytes = 0;
+    for (let i = 0; i < commands.length; i++) bytes += commands[i]!.length;
+    this.position = first + commands.length - 1;
+    this.#inFlight.push({ position: this.position, bytes });
+    this.#bytes += bytes;
+    return first;
+  }
+
+  /** Like `propose`, for the one command that `write` encodes. */
+  proposeOne(write: (out: ByteWriter) => void): LogPosition | null {
+    const out = new ByteWriter(0);
+    write(out);
+    return this.propose([out.view(0, out.length)]);
+  }
+
+  /** Forgets the proposals up to that position, and returns the size of the others. */
+  bytesAfter(position: number): number {
+    while (this.#bytes > 0 && this.#inFlight.peek()!.position <= position) this.#bytes -= this.#inFlight.shift()!.bytes;
+    return this.#bytes;
+  }
 }

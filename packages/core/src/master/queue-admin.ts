@@ -8,7 +8,7 @@ import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
-import type { ProposalPosition } from './proposal-position.ts';
+import type { Proposer } from './proposer.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import { JobRemoval } from './job-removal.ts';
 import type { MemoryMessages } from './memory-messages.ts';
@@ -62,7 +62,7 @@ export class QueueAdmin {
   readonly #state: ReplicatedState;
   readonly #dispatcher: Dispatcher;
   readonly #names: DestinationNames;
-  readonly #proposer: ProposalPosition;
+  readonly #proposer: Proposer;
   readonly #bindings: Pick<BindingChanges, 'bind' | 'unbind'>;
   readonly #starts: MastershipStarts;
   readonly #memory: Pick<MemoryMessages, 'purge' | 'totals'>;
@@ -71,7 +71,7 @@ export class QueueAdmin {
     state: ReplicatedState,
     dispatcher: Dispatcher,
     names: DestinationNames,
-    proposer: ProposalPosition,
+    proposer: Proposer,
     memory: Pick<MemoryMessages, 'purge' | 'totals'>,
     bindings: Pick<BindingChanges, 'bind' | 'unbind'>,
     starts: MastershipStarts,

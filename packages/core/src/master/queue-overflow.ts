@@ -38,7 +38,12 @@ export class QueueOverflow {
     this.#advisories = advisories;
   }
 
-  /** Ends a turn: trims the queues that have grown. */
+  /** The mastership lists this part while queues have limits. */
+  get hasWork(): boolean {
+    return this.#state.messages.grownQueues !== null;
+  }
+
+  /** Trims the queues that have grown. */
   flush(): void {
     const limits = this.#options.hasQueueLimits();
     // Queues that exceed a new limit may receive no more messages, so all of them are checked once.

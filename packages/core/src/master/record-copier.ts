@@ -32,7 +32,12 @@ export class RecordCopier {
     this.#reader = new MasterRecordReader(options.records);
   }
 
-  /** Call in each turn, before messages are dispatched or expire. */
+  /** Only a shared record can need a copy. See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return this.#state.messages.hasSharedRecords || this.#state.copies.size > 0;
+  }
+
+  /** Runs before messages are dispatched or expire. */
   flush(): void {
     const { copies, messages, applied } = this.#state;
     if (applied < this.#through) return;
@@ -44,7 +49,7 @@ export class RecordCopier {
     }
   }
 
-  /** See `Master.recordsRead`. */
+  /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#reader.read(positions, records);
   }

@@ -1,4 +1,4 @@
-import type { LogPosition } from '@lockstep/kernel';
+import type { LogPosition, TurnList } from '@lockstep/kernel';
 import { persistentAttributes, withTimestamp } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
@@ -41,6 +41,7 @@ export interface SchedulesPorts {
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
   readonly timers: Timers;
+  readonly turns: TurnList<boolean>;
 }
 
 /**
@@ -62,10 +63,21 @@ export class Schedules implements ConsumerNode {
 
   deliver(_consumer: number, position: number): void {
     this.#due.push(position);
+    this.#ports.turns.add(this);
   }
 
-  /** Call before messages are dispatched. It does nothing while there are no jobs. */
-  start(): void {
+  /** See `ReplicatedState.onRareChange` for the first job. */
+  get hasWork(): boolean {
+    return this.#consumer === null ? this.#ports.state.queues.has(jobQueue) : this.#due.length > 0;
+  }
+
+  flush(mayDispatch: boolean): void {
+    if (!mayDispatch) return;
+    this.#subscribe();
+    this.runDueJobs();
+  }
+
+  #subscribe(): void {
     const { state, dispatcher } = this.#ports;
     if (this.#consumer !== null || !state.queues.has(jobQueue)) return;
     const request = {
@@ -86,7 +98,7 @@ export class Schedules implements ConsumerNode {
     if (this.#due.some((position) => !this.#requested.has(position))) this.#ports.timers.after(retryMs, () => {});
   }
 
-  /** See `Master.recordsRead`. */
+  /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     for (const [i, position] of positions.entries()) {
       if (this.#requested.delete(position)) this.#cache.add([[position, records[i]!]]);

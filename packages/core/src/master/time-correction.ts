@@ -8,7 +8,7 @@ import type { Queue } from '../state/queue.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
 import type { JobCorrection } from './job-correction.ts';
-import type { ProposalPosition } from './proposal-position.ts';
+import type { Proposer } from './proposer.ts';
 
 /** Steps between two pauses, which let other work run, and messages examined in one step. */
 const stepsPerRun = 32;
@@ -33,7 +33,7 @@ export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 export interface TimeCorrectionPorts {
   readonly state: ReplicatedState;
   readonly names: DestinationNames;
-  readonly proposer: ProposalPosition;
+  readonly proposer: Proposer;
   readonly dispatcher: Dispatcher;
   readonly timers: Timers;
   readonly jobs: JobCorrection;

@@ -1,4 +1,4 @@
-import type { LogPosition } from '@lockstep/kernel';
+import type { LogPosition, TurnList } from '@lockstep/kernel';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
 import type { Timers } from '../time/timers.ts';
@@ -9,7 +9,7 @@ import type { MemoryMessages } from './memory-messages.ts';
 import { AckTimeoutExpiry } from './ack-timeout-expiry.ts';
 import { Schedules } from './schedules.ts';
 import type { SchedulesPorts } from './schedules.ts';
-import type { ProposalPosition } from './proposal-position.ts';
+import type { Proposer } from './proposer.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { MastershipStarts } from './mastership-starts.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
@@ -21,7 +21,7 @@ import type { TimeBroadcastPorts } from './time-broadcast.ts';
 type CorrectionPorts = Pick<TimeCorrectionPorts, 'canDispatch'>;
 
 export interface TimekeepingPorts extends ExpiryPorts, SchedulesPorts, TimeBroadcastPorts, CorrectionPorts {
-  readonly proposer: ProposalPosition;
+  readonly proposer: Proposer;
   readonly starts: MastershipStarts;
   /** See `MastershipPorts`. */
   readonly gap: MastershipGap;
@@ -36,9 +36,9 @@ export interface TimekeepingPorts extends ExpiryPorts, SchedulesPorts, TimeBroad
  * the broker's time was set.
  */
 export class Timekeeping {
-  readonly #expiry: Expiry;
+  readonly expiry: Expiry;
   readonly #overdue: AckTimeoutExpiry;
-  readonly #schedules: Schedules;
+  readonly schedules: Schedules;
   readonly #broadcast: TimeBroadcast;
   readonly #jobs: JobCorrection;
   readonly #correction: TimeCorrection;
@@ -47,15 +47,16 @@ export class Timekeeping {
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
   readonly #timers: Timers;
+  readonly #turns: TurnList<boolean>;
   readonly #duplicateAgeMs: number;
   #idleFromMs = 0;
   /** The log has yet to record the changed time. */
   #mustLogStart = false;
 
   constructor(ports: TimekeepingPorts) {
-    this.#expiry = new Expiry(ports);
+    this.expiry = new Expiry(ports);
     this.#overdue = new AckTimeoutExpiry(ports.dispatcher, ports.memory, ports.writer, ports.proposer);
-    this.#schedules = new Schedules(ports);
+    this.schedules = new Schedules(ports);
     this.#broadcast = new TimeBroadcast(ports);
     this.#starts = ports.starts;
     this.#now = ports.now;
@@ -63,6 +64,7 @@ export class Timekeeping {
     this.#correction = new TimeCorrection({ ...ports, jobs: this.#jobs });
     this.#duplicateAgeMs = ports.duplicateAgeMs;
     this.#timers = ports.timers;
+    this.#turns = ports.turns;
     const { wentBackMs, outageMs } = ports.gap;
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#now() + wentBackMs, -wentBackMs);
@@ -93,6 +95,7 @@ export class Timekeeping {
     const byMs = this.#now() - fromMs;
     this.#offsetMs += byMs;
     this.#mustLogStart = true;
+    this.#turns.add(this);
     this.#handleGap(Math.abs(byMs));
     this.#broadcast.broadcast();
     this.#correction.start(fromMs, byMs);
@@ -116,6 +119,7 @@ export class Timekeeping {
     this.#timers.after(this.#duplicateAgeMs, () => {
       this.#starts.extraAgeMs = 0;
       this.#mustLogStart = true;
+      this.#turns.add(this);
     });
   }
 
@@ -124,24 +128,17 @@ export class Timekeeping {
     this.#overdue.returnOverdue(consumer);
   }
 
-  /** Call in each turn. */
-  runPeriodic(): void {
+  get hasWork(): boolean {
+    return this.#mustLogStart;
+  }
+
+  flush(): void {
     if (this.#mustLogStart) this.#mustLogStart = this.#starts.propose(this.#now()) === null;
-    this.#expiry.schedulePass();
   }
 
-  /** Call in each turn with a dispatch: `beforeDispatch` before it, and `afterDispatch` after it. */
-  beforeDispatch(): void {
-    this.#schedules.start();
-  }
-
-  afterDispatch(): void {
-    this.#schedules.runDueJobs();
-  }
-
-  /** See `Master.recordsRead`. */
+  /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
-    this.#schedules.recordsRead(positions, records);
+    this.schedules.recordsRead(positions, records);
     this.#jobs.recordsRead(positions, records);
   }
 }

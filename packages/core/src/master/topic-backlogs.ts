@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -27,6 +28,7 @@ export interface TopicBacklogsParts {
   readonly options: BrokerOptions;
   readonly proposer: Proposer;
   readonly timers: Timers;
+  readonly turns: TurnList<boolean>;
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
   /** See `Timekeeping.idleFromMs`. */
@@ -52,21 +54,21 @@ export class TopicBacklogs {
   readonly receiver: TopicReceiver;
   readonly consumers: BoundConsumers;
   readonly declared: DeclaredQueues;
-  readonly #retention: TopicRetention;
-  readonly #idle: IdleBindingExpiry;
+  readonly retention: TopicRetention;
+  readonly idle: IdleBindingExpiry;
 
   constructor(parts: TopicBacklogsParts) {
-    const { state, names, options, proposer, timers, now, dispatcher, settlements, limits } = parts;
+    const { state, names, options, proposer, timers, turns, now, dispatcher, settlements, limits } = parts;
     const { policyOf, filterOf } = options;
-    const changes = new BindingChanges(state, proposer, settlements, now);
+    const changes = new BindingChanges(state, proposer, settlements, now, turns);
     this.changes = changes;
     this.router = new TopicRouter(state, changes, names, filterOf, (queue) => limits.hasCapacity(queue));
-    this.#retention = new TopicRetention(state, changes, settlements, policyOf);
+    this.retention = new TopicRetention(state, changes, settlements, policyOf, turns);
     const removeJobs = (message: NewMessage): JobRemoval | null => {
       const jobs = options.jobsEndedBy(message);
       return jobs === null ? null : new JobRemoval(jobs, { state, dispatcher, names, proposer });
     };
-    this.receiver = new TopicReceiver({ ...parts, router: this.router, retention: this.#retention, removeJobs });
+    this.receiver = new TopicReceiver({ ...parts, router: this.router, retention: this.retention, removeJobs });
     const isUsed = (queue: string): boolean =>
       dispatcher.countConsumers(queue).consumers > 0 || parts.awaitedFor(queue).length > 0;
     const { isAttached, hasLeaseExpired } = parts;
@@ -79,18 +81,9 @@ export class TopicBacklogs {
       hasConsumerAt: (queue, node) => [...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node),
       policyOf,
       timers,
+      turns,
       subscribe: parts.subscribe,
     });
-    this.#idle = new IdleBindingExpiry({ state, changes, policyOf, now, timers, isUsed, idleFromMs: parts.idleFromMs });
-  }
-
-  /** Ends a turn. `mayForward`: a majority has answered recently. */
-  flush(mayForward: boolean): void {
-    this.receiver.flush(mayForward);
-    this.#retention.flush();
-    this.changes.flush();
-    this.declared.flush();
-    this.consumers.flush();
-    this.#idle.scheduleCheck();
+    this.idle = new IdleBindingExpiry({ ...parts, changes, policyOf, isUsed });
   }
 }

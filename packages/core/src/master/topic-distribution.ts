@@ -63,6 +63,8 @@ export class TopicDistribution {
   #awaited = 0;
   #hasTimer = false;
   readonly #out = new ByteWriter(64 * 1024);
+  /** Called when `flush` becomes necessary. Messages come from nodes and from links. */
+  onWork: () => void = () => {};
 
   constructor(parts: TopicDistributionParts) {
     this.#parts = parts;
@@ -90,6 +92,7 @@ export class TopicDistribution {
   /** Adds a message whose bytes do not change. */
   add(publication: Publication): void {
     this.#entries.push({ publication, position: publication.stored });
+    this.onWork();
   }
 
   /**
@@ -103,6 +106,7 @@ export class TopicDistribution {
     if (position === null) return null;
     this.#entries.push({ publication: isConfirmed ? null : { ...publication, stored: position }, position });
     if (isConfirmed) this.#logged = this.last;
+    this.onWork();
     return position;
   }
 

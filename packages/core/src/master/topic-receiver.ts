@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writePublished } from '../model/commands/topics.ts';
 import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
@@ -23,6 +24,7 @@ type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 export interface TopicReceiverParts {
   readonly state: ReplicatedState;
+  readonly turns: TurnList<boolean>;
   readonly limits: StoreLimits;
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
@@ -49,6 +51,7 @@ export class TopicReceiver {
 
   constructor(parts: TopicReceiverParts) {
     this.#parts = parts;
+    parts.distribution.onWork = () => parts.turns.add(this);
   }
 
   /**
@@ -88,8 +91,13 @@ export class TopicReceiver {
     this.#parts.distribution.hurry();
   }
 
+  get hasWork(): boolean {
+    const { distribution } = this.#parts;
+    return this.#waiting.size > 0 || distribution.completed < distribution.last || this.#idsInFlight.size > 0;
+  }
+
   /**
-   * Ends a turn: processes waiting messages, since more may have been applied or confirmed, and the log may accept
+   * Processes waiting messages, since more may have been applied or confirmed, and the log may accept
    * more. `mayForward`: a majority has answered recently.
    */
   flush(mayForward: boolean): void {
@@ -118,6 +126,7 @@ export class TopicReceiver {
     if (message === null && publisher.waiting.size === 0) return publisher.recordCompleted(number);
     publisher.waiting.push({ number, message, position: 0, completeWith: Infinity, refusal: null });
     this.#waiting.add(attachedNode);
+    this.#parts.turns.add(this);
     this.#decideWaiting(attachedNode);
   }
 

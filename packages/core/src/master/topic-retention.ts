@@ -1,3 +1,4 @@
+import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { retainedQueueName } from '../model/destinations/topic-route.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -15,6 +16,7 @@ export class TopicRetention {
   readonly #changes: BindingChanges;
   readonly #settlements: MasterSettlements;
   readonly #policyOf: (destination: string) => DestinationPolicy;
+  readonly #turns: TurnList<boolean>;
   /** Topics whose queue may have grown since the last turn. */
   readonly #grown = new Set<string>();
 
@@ -23,7 +25,9 @@ export class TopicRetention {
     changes: BindingChanges,
     settlements: MasterSettlements,
     policyOf: (destination: string) => DestinationPolicy,
+    turns: TurnList<boolean>,
   ) {
+    this.#turns = turns;
     this.#state = state;
     this.#changes = changes;
     this.#settlements = settlements;
@@ -32,7 +36,9 @@ export class TopicRetention {
 
   /** Records that a message of the topic was added to its queues. */
   recordGrowth(topic: string): void {
-    if (this.#policyOf(topic).retained > 0) this.#grown.add(topic);
+    if (this.#policyOf(topic).retained === 0) return;
+    this.#grown.add(topic);
+    this.#turns.add(this);
   }
 
   /** Applies the current policy when a message for the topic arrives. */
@@ -47,7 +53,11 @@ export class TopicRetention {
     else this.#changes.unbind(bound);
   }
 
-  /** Ends a turn: removes the oldest messages of queues that are too long. */
+  get hasWork(): boolean {
+    return this.#grown.size > 0;
+  }
+
+  /** Removes the oldest messages of queues that are too long. */
   flush(): void {
     for (const topic of this.#grown) if (this.#trim(topic)) this.#grown.delete(topic);
   }

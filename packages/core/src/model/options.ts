@@ -25,6 +25,8 @@ export interface BrokerOptions {
   readonly featureLevel: () => number;
   /** Tests replace a rule with a broken one and check that the error is detected. */
   readonly rules?: StreamRules;
+  /** See the constructor of `TurnList`. */
+  readonly checksTurnLists: boolean;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
   /**
@@ -95,6 +97,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   wallMs: () => 0,
   monotonicMs: () => 0,
   featureLevel: () => Infinity,
+  checksTurnLists: true,
   policyOf: () => defaultPolicy,
   mayRead: () => true,
   hasQueueLimits: () => false,

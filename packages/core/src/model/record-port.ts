@@ -4,7 +4,7 @@ import type { LogPosition } from '@lockstep/kernel';
 export interface RecordPort {
   /** Returns a record from memory; null: it has to be read first. */
   payload(position: LogPosition): Uint8Array | null;
-  /** Starts to read the records. A later turn passes all of them together to `Master.recordsRead`. */
+  /** Starts to read the records. A later turn passes all of them together to `Mastership.recordsRead`. */
   read(positions: readonly LogPosition[]): void;
 }
 

@@ -31,6 +31,11 @@ export class Bindings {
   readonly #byTopic = new DestinationIndex<Binding>();
   readonly #exclusive = new Set<Binding>();
   #exclusiveCount = 0;
+  readonly #onSet: () => void;
+
+  constructor(onSet: () => void) {
+    this.#onSet = onSet;
+  }
 
   get size(): number {
     return this.#byQueue.size;
@@ -81,6 +86,7 @@ export class Bindings {
       this.#exclusiveCount++;
     }
     for (const topic of splitComposite(binding.topic)) this.#byTopic.add(topic, binding);
+    this.#onSet();
   }
 
   delete(queue: string): void {

@@ -86,7 +86,8 @@ class SharedRecords {
 export class MessageStore {
   readonly #epochs: Epochs = { snapshot: 0, mastership: 0 };
   /** Lets callers remove queues or watch them. */
-  readonly directory: QueueDirectory = new QueueDirectory(this.#epochs);
+  readonly directory: QueueDirectory;
+  readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
   readonly #shared = new SharedRecords();
   /** Learns which records are needed from now on, and which no longer, while a command is applied. */
@@ -101,6 +102,12 @@ export class MessageStore {
    * of the replicated state.
    */
   grownQueues: Set<Queue> | null = null;
+
+  /** See `ReplicatedState.onRareChange`. */
+  constructor(onRareChange: () => void) {
+    this.#onRareChange = onRareChange;
+    this.directory = new QueueDirectory(this.#epochs, onRareChange);
+  }
 
   /** All queue objects, including empty ones. */
   get queues(): ReadonlyMap<string, Queue> {
@@ -136,7 +143,7 @@ export class MessageStore {
     if (queue.list.length === 0) this.filledQueues?.add(queue.name);
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
-    if (traits !== null && traits.expiresAtMs !== 0) this.#counts.expiring++;
+    if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();
     queue.add(priority, position, size, counts, traits);
     this.grownQueues?.add(queue);
   }
@@ -166,6 +173,7 @@ export class MessageStore {
 
   /** Adds holders to a shared record. True: they are the first. */
   retainShared(position: number, size: number, queues: number = 1): boolean {
+    if (this.#shared.isEmpty) this.#onRareChange();
     const isFirst = this.#shared.add(position, queues);
     if (isFirst) this.#counts.messageBytes += size;
     return isFirst;

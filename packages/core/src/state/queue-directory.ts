@@ -16,12 +16,14 @@ export interface QueueWatcher {
 /** The queue objects of a state, by name. */
 export class QueueDirectory {
   readonly #epochs: Epochs;
+  readonly #onCreated: () => void;
   readonly #byName = new Map<string, Queue>();
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs) {
+  constructor(epochs: Epochs, onCreated: () => void) {
+    this.#onCreated = onCreated;
     this.#epochs = epochs;
   }
 
@@ -37,6 +39,7 @@ export class QueueDirectory {
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
     const queue = new Queue(name, this.#epochs, this.trafficTime);
     this.#byName.set(name, queue);
+    this.#onCreated();
     this.watcher?.changed(name, 'created');
     return queue;
   }

@@ -15,8 +15,13 @@ import { TransactionParts } from './transaction-parts.ts';
  * reader may change it.
  */
 export class ReplicatedState {
-  readonly messages: MessageStore = new MessageStore();
-  readonly bindings: Bindings = new Bindings();
+  /**
+   * Called when the state gets a new queue, a binding, a shared record or its only expiring message. Each may give a
+   * part of the master work. Not part of the replicated state.
+   */
+  onRareChange: (() => void) | null = null;
+  readonly messages: MessageStore = new MessageStore(() => this.onRareChange?.());
+  readonly bindings: Bindings = new Bindings(() => this.onRareChange?.());
   readonly links: ReplicatedLinkState = new ReplicatedLinkState();
   readonly proposalStreams: ProposalStreams = new ProposalStreams();
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);

@@ -23,7 +23,7 @@ function createQueue(): { bench: MasterBench; a: TestNode; b: TestNode; first: n
 }
 
 /** Applies all commands, then runs one turn of the event loop. */
-function turn(bench: MasterBench): Map<string, MasterMessage[]> {
+function turn(bench: MasterBench): ReadonlyMap<string, readonly MasterMessage[]> {
   bench.apply();
   for (const share of bench.mastership.turnBudgets) share.renew();
   return bench.turn();
@@ -58,7 +58,7 @@ t.test('the consumers of a node whose lease has expired are removed in several t
   const { bench, a } = createQueue();
   for (const { consumer } of consumersFrom(2, [])) a.subscribe(consumer, queue, 1);
   turn(bench);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   bench.mastership.expireLease('a', true);
   const counts = Array.from({ length: 6 }, () => (turn(bench), consumersOf(bench)));
   t.ok(counts[0]! >= count - 2 * consumersPerTurn, counts.join(' '));
@@ -72,7 +72,7 @@ t.test('a node that detaches before it is attached starts over', async (t) => {
   a.attach(consumersFrom(1, [first]));
   for (let i = 0; i < 3; i++) turn(bench);
   t.ok(consumersOf(bench) > 1);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach(consumersFrom(1000, []));
   const received: string[] = [];
   for (let turns = 0; turns < count / consumersPerTurn + 4; turns++) {
@@ -91,7 +91,7 @@ t.test('a node with many consumers keeps its messages when it attaches again', a
   turn(bench);
   const { dispatcher } = bench.mastership;
   t.equal(dispatcher.countConsumers(queue).inFlight, 2);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   b.subscribe(1, queue);
   turn(bench);
   a.attach([attachedConsumer(1, queue, [first]), ...others], bench.state.applied);

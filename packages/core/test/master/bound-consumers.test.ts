@@ -1,3 +1,4 @@
+import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import type { AttachedNode } from '../../src/master/attached-node.ts';
 import type { BindingChanges } from '../../src/master/binding-changes.ts';
@@ -25,6 +26,7 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
     policyOf: () => defaultPolicy,
     declared: { isDeclared: () => false } as unknown as DeclaredQueues,
     timers,
+    turns: new TurnList(false),
     subscribe: () => {},
   });
   const request = { consumer: 7, destination: queue, binding } as unknown as ConsumerRequest;

@@ -39,7 +39,7 @@ t.test('a SUBSCRIBE to an exclusive queue is refused only while the owner’s no
   b.subscribe(1, queue);
   t.same(answers(bench.rest(), 'b'), []);
   t.same(pass(), ['1 bad-destination']);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   b.subscribe(2, queue);
   t.same([pass(), pass()], [[], []], 'the client may be the owner, which has moved to another node');
   bench.mastership.expireLease('a', true);
@@ -62,7 +62,7 @@ t.test('a client of a node that was away gets its exclusive queue again when the
     const consumer = { ...attachedConsumer(1, queue), binding };
     a.sendToMaster({ type: 'subscribe', ...consumer });
     t.same(answers(bench.rest(), 'a'), ['1 taken']);
-    bench.mastership.handleDetached('a');
+    bench.mastership.handleNodeDetached('a');
     b.subscribe(1, queue);
     t.same([pass(1000), pass(20_000)], [[], []]);
     a.attach([consumer]);

@@ -24,7 +24,7 @@ t.test('a repeated command takes effect once, and a gap in the numbers ends the 
   t.notOk(a.send(queue, '6'));
   t.notOk(a.settle(1, queue, 'ack', []), 'no further message is accepted');
   a.number = 3;
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach();
   t.ok(a.send(queue, '4'), 'the node’s messages are accepted after it attaches again');
 });
@@ -58,7 +58,7 @@ t.test('a command is not proposed again after its node attaches again, applied o
   const a = bench.node('a');
   a.send(queue, '1', '2');
   bench.apply(1);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach();
   t.match(bench.turn().get('a'), [{ type: 'attached', number: 1 }]);
   const before = bench.log.commands.length;
@@ -188,7 +188,7 @@ t.test('a detached node keeps its unacknowledged messages, and gets no others', 
   b.send(queue, '1');
   bench.apply();
   const [held] = deliveriesTo(bench.turn(), 'a').map((delivery) => Number(delivery.slice(2)));
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   b.subscribe(1, queue);
   bench.rest();
   b.send(queue, '2', '3');
@@ -236,7 +236,7 @@ t.test('a node that attaches again keeps the messages that it reports', async (t
   a.send(queue, '1', '2', '3');
   bench.apply();
   const positions = deliveriesTo(bench.turn(), 'a').map((one) => Number(one.slice(2)));
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach([attachedConsumer(1, queue, [positions[0]!, positions[2]!])], 1);
   t.same(
     deliveriesTo(bench.turn(), 'a'),
@@ -259,7 +259,7 @@ t.test('a settlement stays in flight when its node attaches again', async (t) =>
   a.settle(1, queue, 'ack', [one!]);
   a.commit(['x'], [{ consumer: 1, destination: queue, outcome: 'ack', positions: [two!, 99] }]);
   a.commit(['x'], [{ consumer: 1, destination: queue, outcome: 'ack', positions: [two!] }]);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach([attachedConsumer(1, queue, [one!, two!])], 1);
   t.same(deliveriesTo(bench.turn(), 'a'), []);
   bench.rest();
@@ -295,13 +295,13 @@ t.test('a new master dispatches a queue after all nodes with its messages have a
   bench.apply();
   const [one] = deliveriesTo(bench.turn(), 'a').map((delivery) => Number(delivery.slice(2)));
   bench.changeMaster();
-  t.same([...bench.mastership.awaited].sort(), ['a', 'b']);
+  t.same([...bench.mastership.awaitedNodes].sort(), ['a', 'b']);
   b.attach([attachedConsumer(1, '/queue/other', []), attachedConsumer(2, queue, [])], 1);
-  t.same(bench.mastership.awaited, ['a']);
+  t.same(bench.mastership.awaitedNodes, ['a']);
   const first = bench.rest();
   t.equal(deliveriesTo(first, 'b').length, 1, 'the message is from the other queue');
   a.attach([attachedConsumer(1, queue, [one!])], 1);
-  t.same(bench.mastership.awaited, []);
+  t.same(bench.mastership.awaitedNodes, []);
   t.same(
     deliveriesTo(bench.rest(), 'b'),
     [`2:${one! + 1}`],
@@ -342,7 +342,7 @@ t.test('an expired lease makes a node’s messages available as redelivered', as
   const positions = deliveriesTo(bench.turn(), 'a').map((delivery) => Number(delivery.slice(2)));
   bench.mastership.expireLease('a', false);
   t.equal(bench.applied, bench.log.commands.length, 'the lease of an attached node does not expire');
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   bench.mastership.expireLease('a', false);
   a.attach([attachedConsumer(1, queue, positions)], 1);
   t.same(bench.turn().get('a'), undefined, 'the attachment waits until the end of the lease is applied');
@@ -370,7 +370,7 @@ t.test('a late ACK for a message that another consumer has is ignored', async (t
   b.send(queue, '1');
   bench.apply();
   const [one] = deliveriesTo(bench.turn(), 'a').map((delivery) => Number(delivery.slice(2)));
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   bench.mastership.expireLease('a', false);
   b.subscribe(1, queue);
   t.same(deliveriesTo(bench.rest(), 'b'), [`1:${one}!`]);
@@ -465,7 +465,7 @@ t.test('a session’s messages are refused until its node has confirmed the firs
   a.sendFrom([2, 1, 3], queue, '2', '3', '4');
   t.ok(a.commit(['5'], [], 1));
   bench.rest();
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach();
   a.sendFrom([1], queue, '7');
   bench.rest();
@@ -633,7 +633,7 @@ t.test('below feature level 3, a topic message goes once to each node with subsc
   const second = bench.turn();
   t.same(types(second.get('c')), ['attached', 'publish']);
   t.same(types(second.get('b')), ['interested']);
-  bench.mastership.handleDetached('c');
+  bench.mastership.handleNodeDetached('c');
   publish(3);
   t.notOk(bench.turn().has('c'));
   c.attach([], 0, ['/topic/t']);
@@ -648,7 +648,7 @@ t.test('attached nodes get each change of the window, and others get it when the
   bench.mastership.setWindow(1000, 'busy');
   bench.mastership.setWindow(1000, 'busy');
   t.same(bench.turn().get('a'), [{ type: 'window', bytes: 1000, reason: 'busy' }]);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach();
   t.match(bench.turn().get('a'), [{ type: 'attached', windowBytes: 1000 }]);
   t.same(types(bench.turn().get('a')), []);
@@ -662,7 +662,7 @@ t.test('attached nodes get each new reason for a window of 0', async (t) => {
   t.same(bench.turn().get('a'), [{ type: 'window', bytes: 0, reason: 'slow' }]);
   bench.mastership.setWindow(0, 'leaving');
   t.same(bench.turn().get('a'), [{ type: 'window', bytes: 0, reason: 'leaving' }]);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   a.attach();
   const attached = { type: 'attached', windowBytes: 0 };
   t.match(bench.turn().get('a'), [attached, { type: 'window', bytes: 0, reason: 'leaving' }]);

@@ -10,7 +10,7 @@ function imported(queue: string, body: string, topic: string | null = null): Imp
 }
 
 function beginImport(bench: Bench): MessageImport {
-  const one = bench.broker.master.queueAdmin!.beginImport(bytesMax);
+  const one = bench.broker.master!.queueAdmin!.beginImport(bytesMax);
   if (one === null) throw new Error('the log has refused the command');
   return one;
 }
@@ -59,7 +59,7 @@ t.test('an unfinished import is void after the next one has started or the time 
   third.add(imported('/queue/q', 'late'));
   clocked.bench.rest();
   clocked.offMs = 0;
-  t.equal(clocked.bench.broker.master.setTime(), true);
+  t.equal(clocked.bench.broker.setTime(), true);
   clocked.bench.rest();
   t.equal(third.isVoid, true);
   t.equal(third.end(), 'void', 'the end of a void import is not written to the log');
@@ -95,7 +95,7 @@ t.test('an import continues after the log has refused a message', (t) => {
   const one = beginImport(bench);
   bench.log.refusing = true;
   t.equal(one.add(imported('/queue/q', '1')), 'later');
-  t.equal(bench.broker.master.queueAdmin!.beginImport(bytesMax), null);
+  t.equal(bench.broker.master!.queueAdmin!.beginImport(bytesMax), null);
   bench.log.refusing = false;
   t.equal(one.add(imported('/queue/q', '1')), 'accepted');
   bench.rest();

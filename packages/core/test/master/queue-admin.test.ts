@@ -19,7 +19,7 @@ import type { UnsentRequest } from '../support/test-bench.ts';
 const all = { from: 0, through: Infinity, of: 'all', foundMax: 1000, seenMax: 1000 } as const;
 
 function found(bench: Bench, queue: string, search: Partial<MessageSearch> = {}): readonly number[] {
-  return bench.broker.master.queueAdmin!.find({ queue, ...all, ...search }).positions;
+  return bench.broker.master!.queueAdmin!.find({ queue, ...all, ...search }).positions;
 }
 
 /** Proposes administrative work and applies it. */
@@ -27,7 +27,7 @@ function perform(
   bench: Bench,
   propose: (admin: QueueAdmin) => ProposedAdminWork | null,
 ): { messages: number; effects: Effect[] } {
-  const proposed = propose(bench.broker.master.queueAdmin!);
+  const proposed = propose(bench.broker.master!.queueAdmin!);
   if (proposed === null) throw new Error('the log has refused the command');
   return { messages: proposed.messages, effects: bench.rest() };
 }
@@ -39,7 +39,7 @@ function restoreFromSnapshot(bench: Bench): void {
   for (const chunk of bench.broker.replica.snapshot()) restore.write(chunk);
   restore.finish([]);
   t.equal(broker.replica.digest(), bench.broker.replica.digest());
-  bench.broker.master.resign();
+  bench.broker.resign();
   bench.replaceBroker(broker);
 }
 
@@ -64,10 +64,10 @@ t.test('a message is not delivered while its deletion is in flight', async (t) =
   bench.do(send('p', '/queue/q', '1'), send('p', '/queue/q', '2'));
   const [one, two] = found(bench, '/queue/q');
   bench.log.refusing = true;
-  t.equal(bench.broker.master.queueAdmin!.drop('/queue/q', [one!], false), null);
-  t.equal(bench.broker.master.queueAdmin!.move('/queue/q', [one!], '/queue/r'), null);
+  t.equal(bench.broker.master!.queueAdmin!.drop('/queue/q', [one!], false), null);
+  t.equal(bench.broker.master!.queueAdmin!.move('/queue/q', [one!], '/queue/r'), null);
   bench.log.refusing = false;
-  t.equal(bench.broker.master.queueAdmin!.drop('/queue/q', [two!], false)?.messages, 1);
+  t.equal(bench.broker.master!.queueAdmin!.drop('/queue/q', [two!], false)?.messages, 1);
   t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 1']);
 });
 
@@ -191,20 +191,23 @@ t.test('forget deletes a queue only if it has no messages', async (t) => {
 t.test('a search continues where it stopped, and browse returns the states of messages', async (t) => {
   const bench = new Bench();
   bench.do(...['1', '2', '3'].map((body) => send('p', '/queue/q', body)));
-  const first = bench.broker.master.queueAdmin!.find({ queue: '/queue/q', ...all, foundMax: 2 });
+  const first = bench.broker.master!.queueAdmin!.find({ queue: '/queue/q', ...all, foundMax: 2 });
   t.equal(first.positions.length, 2);
-  const rest = bench.broker.master.queueAdmin!.find({ queue: '/queue/q', ...all, from: first.next! });
+  const rest = bench.broker.master!.queueAdmin!.find({ queue: '/queue/q', ...all, from: first.next! });
   t.same([rest.positions.length, rest.next], [1, null]);
   t.same(found(bench, '/queue/q', { through: first.positions[0]! }), first.positions.slice(0, 1));
-  t.equal(bench.broker.master.queueAdmin!.find({ queue: '/queue/q', ...all, of: 'dead', seenMax: 2 }).next, first.next);
+  t.equal(
+    bench.broker.master!.queueAdmin!.find({ queue: '/queue/q', ...all, of: 'dead', seenMax: 2 }).next,
+    first.next,
+  );
   const got = bench.do(subscribe('c', 1, '/queue/q', 1));
   t.equal(got.flatMap((effect) => (effect.type === 'deliver' ? [bodyOf(effect.message)] : []))[0], '1');
-  const page = bench.broker.master.queueAdmin!.browse('/queue/q', 0, 2);
+  const page = bench.broker.master!.queueAdmin!.browse('/queue/q', 0, 2);
   t.match(page, [
     { position: first.positions[0], state: 'held', priority: 4, count: 0, redelivered: false },
     { position: first.positions[1], state: 'ready' },
   ]);
-  t.same(bench.broker.master.queueAdmin!.browse('/queue/none', 0, 2), []);
+  t.same(bench.broker.master!.queueAdmin!.browse('/queue/none', 0, 2), []);
 });
 
 t.test('dropInMemory purges only the messages in the master’s memory', async (t) => {
@@ -212,7 +215,7 @@ t.test('dropInMemory purges only the messages in the master’s memory', async (
   bench.do(send('p', '/queue/q', '1'), send('o', '/queue/q', '2', { persistence: 'no' }));
   t.equal(bench.broker.status.describeQueue('/queue/q').depth, 2);
   t.equal(found(bench, '/queue/q').length, 1);
-  t.equal(bench.broker.master.queueAdmin!.dropInMemory('/queue/q'), 1);
+  t.equal(bench.broker.master!.queueAdmin!.dropInMemory('/queue/q'), 1);
   t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 1']);
 });
 

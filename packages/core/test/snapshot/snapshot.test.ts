@@ -74,7 +74,7 @@ t.test('a snapshot contains the whole state without the bodies of messages', asy
   t.equal(copy.replica.applied, bench.broker.replica.applied);
   t.equal(copy.replica.storeBytes, bench.broker.replica.storeBytes);
   t.equal(copy.replica.indexBytes, bench.broker.replica.indexBytes);
-  bench.broker.master.resign();
+  bench.broker.resign();
   bench.replaceBroker(copy);
   const effects = ['/queue/q', '/queue/r', '/queue/t', '/queue/ActiveMQ.DLQ'].flatMap((name, i) =>
     bench.do(subscribe('d', i, name)),
@@ -216,7 +216,7 @@ t.test('a truncated or unknown snapshot is refused and changes nothing', async (
   other[2] = 9;
   t.throws(() => bench.broker.restore(() => {}).write(other), /unknown version 9/);
   t.equal(bench.broker.replica.digest(), digest);
-  t.ok(bench.broker.master.isActive);
+  t.ok(bench.broker.isMaster);
 });
 
 t.test('states that differ in the size or delivery count of a message have different digests', async (t) => {

@@ -58,7 +58,7 @@ export class StreamCluster {
       if (own) for (const message of sent) this.#toMaster(node.channel!, message);
       else node.channel?.up.push(...sent);
       let received: readonly MasterMessage[] = [];
-      for (const [name, messages] of broker.master.takeMessages()) {
+      for (const [name, messages] of broker.master?.takeMessages() ?? []) {
         for (const message of messages) this.#recordDispatch(node, message);
         const channel = node.served.get(name);
         if (channel?.node === node) received = messages;
@@ -92,10 +92,10 @@ export class StreamCluster {
   #toMaster(channel: Channel, message: NodeMessage): void {
     const { node, master } = channel;
     master.heardMs.set(node.name, this.nowMs);
-    if (message.type === 'settle' && master.broker.master.awaitedNodes.length > 0) {
+    if (message.type === 'settle' && (master.broker.master?.awaitedNodes.length ?? 0) > 0) {
       for (const { positions } of message.groups) this.checker.unsure(positions);
     }
-    if (master.broker.master.handleNodeMessage(node.name, message)) return;
+    if (master.broker.master?.handleNodeMessage(node.name, message) === true) return;
     // A master that has applied less than the node may not understand its message.
     const behind = master.broker.replica.applied < node.broker.replica.applied;
     require(behind, `the master has dropped ${node.name} for its ${message.type}`);
@@ -107,13 +107,13 @@ export class StreamCluster {
     if (node.channel?.openAtMaster === true) return;
     if (node.channel !== null) this.#detached(node);
     if (this.faults && this.nowMs < node.cutOffUntilMs) return;
-    const masters = this.nodes.filter(({ broker, alive }) => alive && broker.master.isActive);
+    const masters = this.nodes.filter(({ broker, alive }) => alive && broker.isMaster);
     if (masters.length === 0) return;
     const master =
       this.leader?.alive === true && (!this.faults || this.random.chance(0.8))
         ? this.leader
         : this.random.pick(masters);
-    if (!master.broker.master.isActive) return;
+    if (!master.broker.isMaster) return;
     const old = master.served.get(node.name);
     if (old !== undefined) this.#closeAtMaster(old);
     const channel = { node, master, up: [], down: [], openAtNode: true, openAtMaster: true };
@@ -139,7 +139,7 @@ export class StreamCluster {
     if (master.served.get(node.name) !== channel) return;
     master.served.delete(node.name);
     master.heardMs.set(node.name, this.nowMs);
-    master.broker.master.handleNodeDetached(node.name);
+    master.broker.master?.handleNodeDetached(node.name);
   }
 
   /** `cutOff`: the probability that the node cannot reach any master for a while. */
@@ -154,7 +154,7 @@ export class StreamCluster {
   }
 
   elect(node: Node): void {
-    if (!node.alive || (node === this.leader && node.broker.master.isActive)) return;
+    if (!node.alive || (node === this.leader && node.broker.isMaster)) return;
     const kept = this.committed + this.random.below(this.#log.length - this.committed + 1);
     if (this.leader !== null) {
       this.leader.replacedAtMs = this.nowMs;
@@ -172,13 +172,13 @@ export class StreamCluster {
     for (const { name } of this.nodes) node.heardMs.set(name, this.nowMs);
     const propose = (commands: readonly Uint8Array[]) => this.#propose(node, commands);
     node.dispatched.clear();
-    node.broker.master.startMastership({ propose });
-    node.broker.master.setWindow(1 << 20, '');
+    node.broker.startMastership({ propose });
+    node.broker.master!.setWindow(1 << 20, '');
   }
 
   resign(node: Node): void {
-    if (!node.broker.master.isActive || node === this.leader) return;
-    node.broker.master.resign();
+    if (!node.broker.isMaster || node === this.leader) return;
+    node.broker.resign();
     for (const channel of [...node.served.values()]) {
       channel.openAtMaster = false;
       if (!this.faults || this.random.chance(0.5)) this.#detached(channel.node);
@@ -273,7 +273,7 @@ export class StreamCluster {
   /** Ends the leases of detached nodes, as the host of the master does. */
   expireLeases(): void {
     const master = this.leader;
-    if (master === null || !master.alive || !master.broker.master.isActive) return;
+    if (master === null || !master.alive || !master.broker.isMaster) return;
     for (const node of this.nodes) {
       const channel = master.served.get(node.name);
       if (channel?.openAtMaster === true) continue;
@@ -281,7 +281,7 @@ export class StreamCluster {
       if (!this.#rules.isLeaseExpired(silentMs, LEASE_MS)) continue;
       if (silentMs >= LEASE_MS) this.checker.nodesWithExpiredLease.add(node.name);
       else this.checker.nodesWithExpiredLease.delete(node.name);
-      master.broker.master.expireLease(node.name, !node.alive);
+      master.broker.master?.expireLease(node.name, !node.alive);
     }
   }
 

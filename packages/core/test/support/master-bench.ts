@@ -33,7 +33,7 @@ export class TestNode {
   }
 
   sendToMaster(message: NodeMessage): boolean {
-    return this.#bench.mastership.handleMessage(this.name, message);
+    return this.#bench.mastership.handleNodeMessage(this.name, message);
   }
 
   /** Opens a stream, and applies what the log holds. */
@@ -145,12 +145,12 @@ export class MasterBench {
         marked: (epoch, queues) => mastership.handleMarked(epoch, queues),
         leaseExpired: (epoch) => mastership.handleLeaseExpiry(epoch),
       });
-      mastership.applied(bytes);
+      mastership.handleApplied(bytes);
     }
   }
 
   /** Ends the turn. Returns the messages to the nodes. */
-  turn(): Map<string, MasterMessage[]> {
+  turn(): ReadonlyMap<string, readonly MasterMessage[]> {
     this.mastership.flush(true);
     return this.mastership.takeMessages();
   }
@@ -176,14 +176,9 @@ export class MasterBench {
   #newMastership(): Mastership {
     const now = this.options.wallMs;
     this.timers = new Timers(now);
-    const ports = {
-      proposer: this.log,
-      now,
-      timers: this.timers,
-      gap: { wentBackMs: 0, outageMs: 0 },
-      expired: new ExpiredCounts(),
-    };
-    return new Mastership(this.state, this.options, this.names, this.rules, ports);
+    const { state, options, names, rules, log, timers } = this;
+    const gap = { wentBackMs: 0, outageMs: 0 };
+    return new Mastership({ state, options, names, rules, log, timers, gap, expired: new ExpiredCounts() });
   }
 }
 

@@ -17,7 +17,7 @@ import type {
   Message,
   MessageAttributes,
   NewMessage,
-  Proposer,
+  CommandLog,
   RecordPort,
   Request,
 } from '../../src/index.ts';
@@ -25,7 +25,7 @@ import type { LogPosition, SessionId } from '@lockstep/kernel';
 import { LentRequest } from './lent-request.ts';
 
 /** A log in memory, which keeps all proposed commands. */
-export class TestLog implements Proposer {
+export class TestLog implements CommandLog {
   readonly commands: { readonly position: number; readonly bytes: Uint8Array }[] = [];
   readonly #first: number;
   next: number;
@@ -105,10 +105,10 @@ export function turn(broker: Broker, node: string, effects: BrokerEffect[], disp
     broker.flush(effects, dispatch);
     const toMaster = broker.edge.takeMessages();
     for (const message of toMaster) {
-      if (!broker.master.handleNodeMessage(node, message))
+      if (!broker.master!.handleNodeMessage(node, message))
         throw new Error(`the master has dropped ${node} for its ${message.type}`);
     }
-    const toEdge = broker.master.takeMessages().get(node) ?? [];
+    const toEdge = broker.master?.takeMessages().get(node) ?? [];
     for (const message of toEdge) broker.edge.handleMasterMessage(message, effects);
     quiet = toMaster.length + toEdge.length === 0;
   }
@@ -178,7 +178,7 @@ export class Bench {
   pass(ms: number): Effect[] {
     const effects: Effect[] = [];
     for (const until = this.now + ms; ;) {
-      const nextMs = this.broker.master.nextTimerMs;
+      const nextMs = this.broker.nextTimerMs;
       if (this.now + nextMs > until) {
         this.now = until;
         return [...effects, ...this.do()];
@@ -198,7 +198,7 @@ export class Bench {
   /** Starts a new mastership. Commands that are not applied yet are lost. Returns the effects. */
   changeMaster(): Effect[] {
     const effects: BrokerEffect[] = [];
-    this.broker.master.resign();
+    this.broker.resign();
     this.broker.edge.detach(effects);
     this.log.truncate(this.applied);
     this.#lead();
@@ -215,8 +215,8 @@ export class Bench {
   }
 
   #lead(): void {
-    this.broker.master.startMastership(this.log);
-    this.broker.master.setWindow(1 << 26, '');
+    this.broker.startMastership(this.log);
+    this.broker.master!.setWindow(1 << 26, '');
     this.broker.edge.attach([]);
   }
 }

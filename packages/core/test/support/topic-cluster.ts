@@ -48,8 +48,8 @@ export class Cluster {
   }
 
   lead(master: Name, followers: readonly Name[]): void {
-    this.nodes[master].broker.master.startMastership(this.log);
-    this.nodes[master].broker.master.setWindow(1 << 26, '');
+    this.nodes[master].broker.startMastership(this.log);
+    this.nodes[master].broker.master!.setWindow(1 << 26, '');
     for (const name of followers) this.attach(name, master);
   }
 
@@ -123,9 +123,9 @@ export class Cluster {
       for (const effect of effects.splice(0)) this.#record(effect);
       for (const message of broker.edge.takeMessages()) {
         hasMoved = true;
-        if (isReachable) this.nodes[master!].broker.master.handleNodeMessage(name, message);
+        if (isReachable) this.nodes[master!].broker.master?.handleNodeMessage(name, message);
       }
-      for (const [to, messages] of broker.master.takeMessages()) {
+      for (const [to, messages] of broker.master?.takeMessages() ?? []) {
         const node = this.nodes[to as Name];
         hasMoved = true;
         for (const { type } of messages) this.sentTypes.add(type);

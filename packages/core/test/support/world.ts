@@ -341,14 +341,14 @@ export class World {
         for (const message of broker.edge.takeMessages()) {
           quiet = false;
           this.#check(
-            master.master.handleNodeMessage(nodes[index]!, message),
+            master.master!.handleNodeMessage(nodes[index]!, message),
             `${nodes[index]} sent an invalid message`,
           );
         }
       }
       // The master gets the nodes' messages first, so that it dispatches nothing to a consumer that has left.
       master.flush(this.#effects[this.#master]!, dispatch);
-      for (const [node, messages] of master.master.takeMessages()) {
+      for (const [node, messages] of master.master!.takeMessages()) {
         const index = nodes.indexOf(node);
         for (const message of messages) this.#brokers[index]!.edge.handleMasterMessage(message, this.#effects[index]!);
         quiet = false;
@@ -427,7 +427,7 @@ export class World {
 
   /** Starts a new mastership. The first `kept` commands in flight are committed, and the others are lost. Sessions keep their messages. */
   #changeMaster(kept: number, to: number): void {
-    this.#brokers[this.#master]!.master.resign();
+    this.#brokers[this.#master]!.resign();
     for (const [index, broker] of this.#brokers.entries()) broker.edge.detach(this.#effects[index]!);
     for (let i = 0; i < kept; i++) this.#applyNext();
     this.#log.truncate(this.#applied);
@@ -440,8 +440,8 @@ export class World {
   #lead(index: number): void {
     this.#master = index;
     const master = this.#brokers[index]!;
-    master.master.startMastership(this.#log);
-    master.master.setWindow(1 << 26, '');
+    master.startMastership(this.#log);
+    master.master!.setWindow(1 << 26, '');
     for (const [i, broker] of this.#brokers.entries()) broker.edge.attach(this.#effects[i]!);
   }
 }

@@ -29,15 +29,15 @@ t.test('a message goes to another consumer after the acknowledgement timeout', a
   t.same(deliveries(bench.pass(999)), []);
   t.same(deliveries(bench.pass(1)), ['other/1 a again #2', 'other/1 b again #2']);
   t.same(deliveries(bench.pass(10_000)), [], 'a consumer without a timeout keeps its messages');
-  t.equal(bench.broker.master.nextTimerMs, Infinity);
+  t.equal(bench.broker.nextTimerMs, Infinity);
 });
 
 t.test('a consumer that leaves ends its timer', async (t) => {
   const bench = new Bench();
   const [a] = tags(bench.do(subscribeWithTimeout('c'), send('p', q, 'a')));
-  t.equal(bench.broker.master.nextTimerMs, 1000);
+  t.equal(bench.broker.nextTimerMs, 1000);
   bench.do(settle('c', 1, 'ack', [a!]), end('c', 'clean'));
-  t.equal(bench.broker.master.nextTimerMs, Infinity);
+  t.equal(bench.broker.nextTimerMs, Infinity);
 });
 
 t.test('the acknowledgement timeout applies to each message separately', async (t) => {

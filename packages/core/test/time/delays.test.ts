@@ -34,7 +34,7 @@ t.test('a delayed message is redelivered exactly when it is due', async (t) => {
   t.same(deliveries(bench.pass(1)), ['c/1 b again #2']);
   t.same(deliveries(bench.pass(399)), []);
   t.same(deliveries(bench.pass(1)), ['c/1 a again #2']);
-  t.equal(bench.broker.master.nextTimerMs, Infinity);
+  t.equal(bench.broker.nextTimerMs, Infinity);
 });
 
 t.test('a delay survives a change of master and a snapshot', async (t) => {
@@ -80,7 +80,7 @@ function redeliveryDelays(
     const from = bench.now;
     delivered = bench.do(giveBack(tags(delivered)[0]!));
     while (tags(delivered).length === 0) {
-      bench.now += bench.broker.master.nextTimerMs;
+      bench.now += bench.broker.nextTimerMs;
       delivered = bench.do();
     }
     waited.push(bench.now - from);

@@ -63,7 +63,7 @@ t.test('expired messages are deleted within two seconds from queues without cons
   t.same(depths(bench), ['/queue/q 1']);
   t.equal(bench.records.positions.size, 1);
   bench.pass(5000);
-  t.equal(bench.broker.master.nextTimerMs, Infinity, 'there is no timer if no message can expire');
+  t.equal(bench.broker.nextTimerMs, Infinity, 'there is no timer if no message can expire');
 });
 
 t.test('messages that expire among others do not count as unacknowledged any more', async (t) => {
@@ -205,7 +205,7 @@ t.test('expired messages are counted for each queue and in total', async (t) => 
   bench.do(send('p', q, 'a', { ttlMs: 100 }), send('p', q, 'b', { ttlMs: 100, persistence: 'yes' }));
   bench.do(send('p', '/queue/r', 'c', { ttlMs: 100, persistence: 'no' }), send('p', q, 'd'));
   bench.pass(3000);
-  t.same([bench.broker.status.describeQueue(q).dispatch?.expired, bench.broker.master.expiredMessages], [2, 3]);
+  t.same([bench.broker.status.describeQueue(q).dispatch?.expired, bench.broker.expiredMessages], [2, 3]);
   bench.changeMaster();
-  t.equal(bench.broker.master.expiredMessages, 3);
+  t.equal(bench.broker.expiredMessages, 3);
 });

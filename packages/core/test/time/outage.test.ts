@@ -58,7 +58,7 @@ t.test('a duplicate is detected after the clock was set back', async (t) => {
   const message: UnsentRequest = send('p', q, 'm', { duplicateId: 'one' });
   bench.do(message);
   clocks.offMs = 0;
-  t.ok(bench.broker.master.setTime());
+  t.ok(bench.broker.setTime());
   bench.do(message);
   t.equal(bench.broker.status.describeQueue(q).depth, 1);
 });

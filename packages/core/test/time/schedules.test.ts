@@ -25,7 +25,7 @@ function benchOf(options: Partial<BrokerOptions> = {}): Bench {
 function timedDeliveries(bench: Bench, ms: number): string[] {
   const delivered: string[] = [];
   for (const until = bench.now + ms; bench.now < until;) {
-    const stepMs = Math.max(1, Math.min(bench.broker.master.nextTimerMs, until - bench.now));
+    const stepMs = Math.max(1, Math.min(bench.broker.nextTimerMs, until - bench.now));
     bench.now += stepMs;
     for (const line of deliveries(bench.do())) delivered.push(`${bench.now} ${line}`);
   }
@@ -37,7 +37,7 @@ t.test('a repeated job sends a new message each time', async (t) => {
   bench.do(subscribe('c', 1, q), send('p', q, 'm', schedule({ delayMs: 100, periodMs: 200, repeat: 2 })));
   t.same(timedDeliveries(bench, 5000), ['1100 c/1 m', '1300 c/1 m', '1500 c/1 m']);
   t.equal(bench.broker.status.describeQueue(q).depth, 3);
-  t.equal(bench.broker.master.nextTimerMs, Infinity);
+  t.equal(bench.broker.nextTimerMs, Infinity);
   t.equal(bench.records.positions.size, 3, 'the record of the finished job is deleted');
 });
 
@@ -87,7 +87,7 @@ t.test('jobs can be listed and removed', async (t) => {
   const [job] = bench.broker.replica.scheduledJobs();
   t.match(job, { nextMs: 1300 });
   t.notOk(bench.broker.status.queues().some(({ name }) => name === jobQueue));
-  const removal = bench.broker.master.queueAdmin!.removeJobs([job!.position]);
+  const removal = bench.broker.master!.queueAdmin!.removeJobs([job!.position]);
   t.notOk(removal.advance(), 'the removal is proposed, but not applied yet');
   t.same(timedDeliveries(bench, 1000), []);
   t.same(bench.broker.replica.scheduledJobs(), []);

@@ -39,7 +39,7 @@ t.test('delayed messages keep their remaining delays when the time is set back',
     );
     clocks.offMs = 0;
     if (how === 'restart') clocks.restart();
-    else t.ok(bench.broker.master.setTime());
+    else t.ok(bench.broker.setTime());
     t.equal(clocks.errorMs, 0);
     t.same(deliveries(bench.do(subscribe('d', 1, q))), []);
     t.same(deliveries(bench.pass(4900)), []);
@@ -58,8 +58,8 @@ t.test('jobs keep their crontabs and remaining repetitions when the time is set 
   const endless = send('p', q, 'ever', schedule({ delayMs: 500, periodMs: 20_000, repeat: endlessRepeat }));
   t.same(deliveries([...bench.do(endless), ...bench.pass(1000)]).toSorted(), ['c/1 ever', 'c/2 thrice']);
   clocks.offMs = 0;
-  t.ok(bench.broker.master.setTime());
-  t.notOk(bench.broker.master.setTime(), 'the time was set a moment ago');
+  t.ok(bench.broker.setTime());
+  t.notOk(bench.broker.setTime(), 'the time was set a moment ago');
   t.same(deliveries(bench.pass(30_000)).toSorted(), ['c/1 ever', 'c/2 thrice', 'c/2 thrice']);
   const delivered = deliveries(bench.pass(hour - bench.now + 500));
   t.equal(delivered.filter((line) => line === 'c/1 hourly').length, 1);
@@ -72,11 +72,11 @@ t.test('delayed messages are not early when the time is set forward', async (t) 
   const { bench } = clocks;
   bench.do(subscribe('c', 1, q), send('p', q, 'm', schedule({ delayMs: 5000 })));
   clocks.offMs = 0;
-  t.ok(bench.broker.master.setTime());
+  t.ok(bench.broker.setTime());
   t.equal(clocks.errorMs, 0);
   t.same(deliveries(bench.pass(4900)), []);
   t.equal(deliveries(bench.pass(200)).length, 1);
-  t.ok(bench.broker.master.isActive, 'the broker is still the master after it has started a new mastership');
+  t.ok(bench.broker.isMaster, 'the broker is still the master after it has started a new mastership');
   clocks.offMs = -hour;
   clocks.restart();
   t.equal(clocks.errorMs, -hour, 'the log’s time is ignored if it is more than ten minutes ahead');

@@ -8,8 +8,8 @@ import type { ReplayDelay } from '../routing/message-router.ts';
 /*
  * All links of a logical broker, as their host on the master's node uses them. The host only makes connections:
  *
- *   const port = broker.master.links;         // core's side; null unless this node is a master that can write
- *   // Once per mastership, which `broker.master.mastershipNumber` identifies:
+ *   const port = broker.master?.links;        // core's side; null unless this node is a master that can write
+ *   // Once per mastership, which `broker.mastershipNumber` identifies:
  *   const links = new MasterLinks(port, options, host);
  *   // For each configured link, also while running; and for each broker that connects, before `connected`:
  *   links.add({ name: 'north', connects: true, … });

@@ -79,7 +79,7 @@ t.test('a turn does not look at the queues that are wanted over links, idle or b
   t.equal(net.at('b').given.length, 600);
   for (const site of net.sites.values()) {
     // Every question about a queue's credit or capacity reads the time.
-    const reads = t.capture(site.broker.master.links!, 'now', () => net.nowMs);
+    const reads = t.capture(site.broker.master!.links!, 'now', () => net.nowMs);
     site.publish('/queue/local', 'm');
     site.turn();
     const count = reads().length;

@@ -16,7 +16,7 @@ import type {
   LiveRecords,
   MessageFilter,
   MessageAttributes,
-  Proposer,
+  CommandLog,
   QueueDeclaration,
   Request,
 } from '@lockstep/core';
@@ -48,7 +48,7 @@ export const plainLink: BrokerLink = {
   reconnect: { ms: 20, msMax: 2000 },
 };
 
-class Log implements Proposer {
+class Log implements CommandLog {
   readonly commands: Uint8Array[] = [];
 
   propose(commands: readonly Uint8Array[]): LogPosition {
@@ -108,8 +108,8 @@ export class Site implements ConnectionHost {
   }
 
   lead(): void {
-    this.broker.master.startMastership(this.log);
-    this.broker.master.setWindow(1 << 26, '');
+    this.broker.startMastership(this.log);
+    this.broker.master!.setWindow(1 << 26, '');
     this.broker.edge.attach([]);
   }
 
@@ -119,7 +119,7 @@ export class Site implements ConnectionHost {
     this.links = null;
     this.net.breakAll(this);
     if (!lost) this.apply();
-    this.broker.master.resign();
+    this.broker.resign();
     this.broker.edge.detach([]);
     this.log.commands.length = this.applied;
     this.lead();
@@ -202,15 +202,15 @@ export class Site implements ConnectionHost {
     this.broker.flush(effects, true);
     for (const message of this.broker.edge.takeMessages()) {
       isQuiet = false;
-      if (!this.broker.master.handleNodeMessage('local', message))
+      if (!this.broker.master!.handleNodeMessage('local', message))
         throw new Error(`the master drops the node for its ${message.type}`);
     }
-    for (const message of this.broker.master.takeMessages().get('local') ?? []) {
+    for (const message of this.broker.master!.takeMessages().get('local') ?? []) {
       isQuiet = false;
       this.broker.edge.handleMasterMessage(message, effects);
     }
     this.#realise(effects);
-    const port = this.broker.master.links;
+    const port = this.broker.master!.links;
     if (port !== null && this.links === null) {
       const options = { broker: this.name, random, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
       this.links = new MasterLinks(port, { ...options, holdMs: 600_000 }, this);

@@ -1,4 +1,4 @@
-import type { Broker, Master, Replica } from '@lockstep/core';
+import type { Broker, Replica } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import { askNodes } from '../ask-nodes.ts';
@@ -30,7 +30,8 @@ export type ClockOutcome =
 export interface ClockServicePorts extends AskingNode {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly broker: {
-    readonly master: Pick<Master, 'isActive' | 'setTime'>;
+    readonly isMaster: boolean;
+    readonly setTime: Broker['setTime'];
     readonly replica: Pick<Replica, 'expiringMessages'>;
     readonly time: Broker['time'];
   };
@@ -67,7 +68,7 @@ export class ClockService {
 
   get #own(): ClockView {
     const { node, clock, broker } = this.#ports;
-    return { node, isMaster: broker.master.isActive, clockMs: clock.wallMs(), brokerMs: broker.time.now() };
+    return { node, isMaster: broker.isMaster, clockMs: clock.wallMs(), brokerMs: broker.time.now() };
   }
 
   #setTime({ force }: ClockRequest): ClockOutcome {
@@ -78,7 +79,7 @@ export class ClockService {
       const reason = `the broker's time would move forwards by ${formatDuration(byMs)}, and any of ${expiring} with a time to live that expire before then would be dropped: use --force to set it anyway`;
       return { done: false, why: 'refused', reason };
     }
-    if (!broker.master.setTime())
+    if (!broker.setTime())
       return {
         done: false,
         why: 'busy',

@@ -64,7 +64,7 @@ export function createAdminServices({
     records,
     id: options.broker,
     members: () => records.status.members,
-    isMaster: () => broker.master.isActive,
+    isMaster: () => broker.isMaster,
   });
   const clocks = new ClockService({
     node,

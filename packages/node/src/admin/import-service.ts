@@ -1,4 +1,4 @@
-import type { ImportedMessage, Master, MessageImport, Replica } from '@lockstep/core';
+import type { ImportedMessage, Mastership, MessageImport, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
@@ -35,7 +35,8 @@ export type ImportOutcome =
 export interface ImportServicePorts {
   readonly clock: Clock;
   readonly broker: {
-    readonly master: Pick<Master, 'queueAdmin' | 'mastershipNumber'>;
+    readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly mastershipNumber: number;
     readonly replica: Pick<Replica, 'applied' | 'storeBytes' | 'indexBytes'>;
   };
   readonly questions: MemberQuestions;
@@ -140,14 +141,14 @@ export class ImportService {
   async #begin(block: ImportBlock): Promise<ImportOutcome> {
     const { broker, limits } = this.#ports;
     const before = this.#running;
-    if (before !== null && !before.isOver && before.mastership === broker.master.mastershipNumber) {
+    if (before !== null && !before.isOver && before.mastership === broker.mastershipNumber) {
       return {
         done: false,
         why: 'busy',
         reason: `another import is in progress: ${notImported}; try again when it has finished`,
       };
     }
-    const messages = broker.master.queueAdmin?.beginImport(limits.commandBytesMax) ?? null;
+    const messages = broker.master?.queueAdmin?.beginImport(limits.commandBytesMax) ?? null;
     if (messages === null) {
       return {
         done: false,
@@ -162,7 +163,7 @@ export class ImportService {
         id,
         number,
         messages,
-        mastership: broker.master.mastershipNumber,
+        mastership: broker.mastershipNumber,
         reader: new ExportFileReader(),
         isOver: false,
       },
@@ -183,7 +184,7 @@ export class ImportService {
     const { silence, isOver } = this.#running;
     silence.cancel();
     this.#running = null;
-    if (!isOver) this.#ports.broker.master.queueAdmin?.beginImport(this.#ports.limits.commandBytesMax);
+    if (!isOver) this.#ports.broker.master?.queueAdmin?.beginImport(this.#ports.limits.commandBytesMax);
   }
 
   async #store(running: RunningImport, { text, last }: ImportBlock): Promise<ImportOutcome> {
@@ -259,7 +260,7 @@ export class ImportService {
   async #until(running: RunningImport, isReached: () => boolean): Promise<Failure | null> {
     const { clock, broker } = this.#ports;
     const endMs = clock.monotonicMs() + progressTimeoutMs;
-    while (broker.master.mastershipNumber === running.mastership && this.#running === running) {
+    while (broker.mastershipNumber === running.mastership && this.#running === running) {
       if (isReached()) return null;
       if (clock.monotonicMs() > endMs) return refusal('a majority of the members did not store the messages in time');
       await this.#pause(againMs);

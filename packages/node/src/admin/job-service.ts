@@ -1,5 +1,5 @@
 import { endlessRepeat, inspectCommand, jobQueue, readMessage } from '@lockstep/core';
-import type { Master, Replica, ScheduledJob } from '@lockstep/core';
+import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
@@ -29,7 +29,8 @@ export type JobOutcome =
 export interface JobServicePorts {
   readonly clock: Clock;
   readonly broker: {
-    readonly master: Pick<Master, 'queueAdmin' | 'mastershipNumber'>;
+    readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly mastershipNumber: number;
     readonly replica: Pick<Replica, 'scheduledJobs'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
@@ -88,7 +89,8 @@ export class JobService {
 
   async #remove(job: number): Promise<JobOutcome> {
     const { broker, clock, wake } = this.#ports;
-    const { queueAdmin, mastershipNumber: mastership } = broker.master;
+    const { mastershipNumber: mastership } = broker;
+    const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
     if (!broker.replica.scheduledJobs().some(({ position }) => position === job)) {
       return { done: false, why: 'not-found', reason: `there is no job ${job}: \`lockstep jobs\` lists them` };
@@ -98,7 +100,7 @@ export class JobService {
       if (removal.advance()) return { done: true };
       wake();
       await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
-      if (broker.master.mastershipNumber !== mastership) return busy;
+      if (broker.mastershipNumber !== mastership) return busy;
     }
     return busy;
   }

@@ -1,5 +1,5 @@
 import { readMessage } from '@lockstep/core';
-import type { BrowsedMessage, Master, QueueStatus, Replica, StatusReader } from '@lockstep/core';
+import type { BrowsedMessage, Mastership, QueueStatus, Replica, StatusReader } from '@lockstep/core';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
@@ -25,7 +25,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: {
-    readonly master: Pick<Master, 'queueAdmin'>;
+    readonly master: Pick<Mastership, 'queueAdmin'> | null;
     readonly replica: Pick<Replica, 'topicOf'>;
     readonly status: Pick<StatusReader, 'eachQueue' | 'queueNames' | 'queueStatuses' | 'describeQueue'>;
   };
@@ -183,7 +183,7 @@ export class QueueService {
 
   async #page({ queue, from, limit, bodyBytes }: PageQuery): Promise<MessagesPage | null> {
     const { broker, records } = this.#ports;
-    const found = broker.master.queueAdmin?.browse(queue, from, limit + 1);
+    const found = broker.master?.queueAdmin?.browse(queue, from, limit + 1);
     if (found === undefined) return null;
     let bytes = 0;
     const pageMessages = found.slice(0, limit).filter(({ size }, i) => {

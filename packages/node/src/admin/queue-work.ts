@@ -1,4 +1,4 @@
-import type { Master, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
+import type { Mastership, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
 import { readMessage } from '@lockstep/core';
 import { compareNames, runInTurns, sortInSteps } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
@@ -11,7 +11,8 @@ import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdmin
 export interface QueueWorkPorts {
   readonly clock: Clock;
   readonly broker: {
-    readonly master: Pick<Master, 'queueAdmin' | 'mastershipNumber'>;
+    readonly master: Pick<Mastership, 'queueAdmin'> | null;
+    readonly mastershipNumber: number;
     readonly replica: Pick<Replica, 'applied'>;
     readonly status: Pick<StatusReader, 'describeQueue' | 'eachQueue' | 'queueNames'>;
   };
@@ -89,7 +90,8 @@ export class QueueWork {
   async #awaitSettlements(): Promise<void> {
     const { clock, broker } = this.#ports;
     const endMs = clock.monotonicMs() + settlingMs;
-    const { queueAdmin, mastershipNumber } = broker.master;
+    const { mastershipNumber } = broker;
+    const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return;
     await this.#waitUntilApplied(queueAdmin.inFlight.through, mastershipNumber, settlingMs);
     while (queueAdmin.isCopying && clock.monotonicMs() < endMs) await this.#pause(retryMs);
@@ -110,7 +112,7 @@ export class QueueWork {
       left: order.type === 'move' ? order.count : null,
     };
     const isDropping = order.type === 'purge' || order.type === 'delete';
-    const inMemory = cursor === null && isDropping ? (broker.master.queueAdmin?.dropInMemory(order.queue) ?? 0) : 0;
+    const inMemory = cursor === null && isDropping ? (broker.master?.queueAdmin?.dropInMemory(order.queue) ?? 0) : 0;
     let messages = inMemory;
     let withoutOrigin = 0;
     const progress = (next: QueueAdminCursor | null): QueueAdminStep => ({
@@ -167,7 +169,7 @@ export class QueueWork {
   async #runStep(order: QueueAdminRequest, cursor: QueueAdminCursor): Promise<StepResult> {
     const { queue, from, through, left } = cursor;
     if (order.type === 'move' && order.selector !== null) return this.#moveSelected(order.to, order.selector, cursor);
-    const { queueAdmin } = this.#ports.broker.master;
+    const queueAdmin = this.#ports.broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
     const cameFrom = order.type === 'retry' && order.queue !== null && order.queue !== queue ? order.queue : null;
     const of = order.type !== 'retry' ? 'all' : cameFrom === null ? 'dead' : { cameFrom };
@@ -189,7 +191,7 @@ export class QueueWork {
     { queue, from, through, left }: QueueAdminCursor,
   ): Promise<StepResult> {
     const { broker, records, filterOf } = this.#ports;
-    const page = broker.master.queueAdmin?.browse(queue, from, readMessagesMax);
+    const page = broker.master?.queueAdmin?.browse(queue, from, readMessagesMax);
     if (page === undefined) return notMaster;
     let bytes = 0;
     const checked = page.filter(({ position, size }, i) => {
@@ -229,7 +231,8 @@ export class QueueWork {
     const { broker, clock } = this.#ports;
     const endMs = clock.monotonicMs() + applyTimeoutMs;
     for (;;) {
-      const { queueAdmin, mastershipNumber: mastership } = broker.master;
+      const { mastershipNumber: mastership } = broker;
+      const queueAdmin = broker.master?.queueAdmin ?? null;
       if (queueAdmin === null) return notMaster;
       const begun = work(queueAdmin);
       if (begun !== null)
@@ -252,7 +255,7 @@ export class QueueWork {
         resolve(isDone);
       };
       const check = (): void => {
-        if (broker.master.mastershipNumber !== mastership) end(false);
+        if (broker.mastershipNumber !== mastership) end(false);
         else if (broker.replica.applied >= through) end(true);
       };
       const timer = clock.setTimer(timeoutMs, () => end(false));

@@ -1,5 +1,5 @@
 import { indexBytesOf, recordOverheadBytes } from '@lockstep/core';
-import type { Master, Replica } from '@lockstep/core';
+import type { Replica } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
 import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
@@ -13,7 +13,7 @@ const warningShare = 0.8;
 
 export interface StoreUsage {
   readonly broker: {
-    readonly master: Pick<Master, 'isActive'>;
+    readonly isMaster: boolean;
     readonly replica: Pick<Replica, 'indexBytes' | 'storeBytes'>;
   };
   readonly indexBytesMax: number;
@@ -26,7 +26,7 @@ export interface StoreUsage {
  * files on the disk.
  */
 export function storeAlarms({ broker, indexBytesMax, storeBytesMax, disk }: StoreUsage): readonly AlarmCondition[] {
-  if (!broker.master.isActive) return [];
+  if (!broker.isMaster) return [];
   const findings: AlarmCondition[] = [];
   const common = { about: null, remedy: indexRemedy } as const;
   const { indexBytes, storeBytes } = broker.replica;

@@ -50,7 +50,7 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     clock,
     dial: (link, address) => dialLink(link, ports, address),
     storeOf: (link) => localStore(broker, link),
-    now: () => broker.master.links?.now() ?? clock.wallMs(),
+    now: () => broker.master?.links?.now() ?? clock.wallMs(),
   });
   const links = new NodeLinks(linkOptions?.settings ?? [], {
     broker: options.broker,
@@ -68,7 +68,7 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
   const listener = new LinkListener({
     logger,
     master,
-    isMaster: () => broker.master.isActive,
+    isMaster: () => broker.isMaster,
     dial: (masterId) => log.dialChannel(masterId, 'link'),
     accept: (connection) => links.accept(connection),
   });
@@ -84,19 +84,19 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     questions,
     links,
     records: log,
-    firstPosition: (name) => broker.master.links?.backlogs.firstPosition(name) ?? null,
+    firstPosition: (name) => broker.master?.links?.backlogs.firstPosition(name) ?? null,
   });
   return { links, listener, linkService, backlogs };
 }
 
-function localStore({ master }: Broker, link: string): LocalStore {
+function localStore(broker: Broker, link: string): LocalStore {
   return {
-    bound: () => master.links?.bound(link) ?? null,
+    bound: () => broker.master?.links?.bound(link) ?? null,
     countFree: (queue) => {
-      const capacity = master.links?.capacityFor(queue);
+      const capacity = broker.master?.links?.capacityFor(queue);
       return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
     },
-    refusalOf: (destination, size) => master.links?.limits.refusalOfReceived({ destination, size }) ?? null,
+    refusalOf: (destination, size) => broker.master?.links?.limits.refusalOfReceived({ destination, size }) ?? null,
   };
 }
 
@@ -106,6 +106,6 @@ function openLinks(
   options: BrokerLinksOptions,
   host: ConnectionHost,
 ): BrokerLinks | null {
-  const port = broker.master.links;
+  const port = broker.master?.links ?? null;
   return port === null ? null : new MasterLinks(port, { ...options, ...self }, host);
 }

@@ -179,8 +179,11 @@ export class NodeLinks implements ConnectionHost {
 
   /** Call it at the end of each turn of the event loop in which anything has happened, after the broker's own work. */
   processTurn(isMaster: boolean): void {
-    if (!isMaster) return this.end('the master has changed');
-    this.#openLinks();
+    if (!isMaster) {
+      if (this.#links !== null || this.#unnamed.size > 0) this.end('the master has changed');
+      return;
+    }
+    if (this.#links === null) this.#openLinks();
     if (this.#links === null) return;
     this.#links.processTurn();
     for (const connection of this.#connections.values()) connection.flush();
@@ -251,7 +254,6 @@ export class NodeLinks implements ConnectionHost {
   }
 
   #openLinks(): void {
-    if (this.#links !== null) return;
     if (this.#settings.size === 0 && this.#unnamed.size === 0 && !this.#ports.hasLinked()) return;
     const settings = [...this.#settings.values()];
     this.#links = this.#ports.open(networkOptions(settings), this);

@@ -63,7 +63,7 @@ export interface Monitoring {
 export function createMonitoring(watched: MonitoringHost): Monitoring {
   const { options, log, broker, questions, host, links, status } = watched;
   const { node, clock } = options;
-  const isMaster = (): boolean => broker.master.isActive;
+  const isMaster = (): boolean => broker.isMaster;
   const asking = { node, questions, members: () => log.status.members };
   const overview = new BrokerOverview({
     ...asking,
@@ -90,7 +90,7 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
 function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService {
   const { options, log, broker, host, clientLimits, links, backlogs, status } = watched;
   const { node, clock, limits, journal, access, cluster } = options;
-  const isMaster = (): boolean => broker.master.isActive;
+  const isMaster = (): boolean => broker.isMaster;
   const queues = new QueueAlarms({
     clock,
     isMaster,
@@ -109,7 +109,7 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
         const { members, raft, removed } = log.status;
         return memberAlarms({
           node,
-          isMaster: broker.master.isActive,
+          isMaster: broker.isMaster,
           members,
           isNew: raft === null,
           removed,
@@ -118,7 +118,7 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
         });
       },
       lookups,
-      () => diskAlarms(log.disk.state, broker.master.isActive),
+      () => diskAlarms(log.disk.state, broker.isMaster),
       () =>
         storeAlarms({
           broker,

@@ -4,22 +4,21 @@ import t from 'tap';
 
 import { clockDifferenceAlarms } from '../../src/alarms/clock-alarms.ts';
 import { ClockService } from '../../src/admin/clock-service.ts';
-import type { ClockServicePorts } from '../../src/admin/clock-service.ts';
 
 const hour = 3_600_000;
 
 class FakeBroker {
-  readonly master: ClockServicePorts['broker']['master'];
+  readonly isMaster: boolean;
   readonly replica = { expiringMessages: 0 };
   readonly time: { aheadMs: number; readonly now: () => number };
   isBusy = false;
 
-  constructor(isActive: boolean, aheadMs: number) {
-    this.master = { isActive, setTime: () => this.#setTime() };
+  constructor(isMaster: boolean, aheadMs: number) {
+    this.isMaster = isMaster;
     this.time = { aheadMs, now: () => 100 * hour + this.time.aheadMs };
   }
 
-  #setTime(): boolean {
+  setTime(): boolean {
     if (!this.isBusy) this.time.aheadMs = 0;
     return !this.isBusy;
   }

@@ -49,8 +49,8 @@ class Bench {
 
   /** Starts a new mastership. */
   lead(): void {
-    this.broker.master.resign();
-    this.broker.master.startMastership({
+    this.broker.resign();
+    this.broker.startMastership({
       propose: (commands) => {
         const first = this.#log.length + 1;
         for (const command of commands) this.#log.push(command.slice());

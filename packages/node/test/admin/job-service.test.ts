@@ -1,4 +1,4 @@
-import type { JobRemoval, Master, ScheduledJob } from '@lockstep/core';
+import type { JobRemoval, Mastership, ScheduledJob } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { AnswerQuestion } from '@lockstep/raft-log';
 import t from 'tap';
@@ -19,7 +19,8 @@ function serviceOf(turns: number): JobService {
   } as unknown as Clock;
   const removal = { advance: () => turns-- <= 0 } as unknown as JobRemoval;
   const broker = {
-    master: { mastershipNumber: 1, queueAdmin: { removeJobs: () => removal } as unknown as Master['queueAdmin'] },
+    mastershipNumber: 1,
+    master: { queueAdmin: { removeJobs: () => removal } as unknown as Mastership['queueAdmin'] },
     replica: { scheduledJobs: () => [{ position: 17, size: 1, nextMs: 5 }] as unknown as readonly ScheduledJob[] },
   };
   return new JobService({

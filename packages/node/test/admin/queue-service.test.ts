@@ -89,7 +89,7 @@ t.test('a move takes the oldest messages that match its selector, up to its coun
   const move = { type: 'move', queue: '/queue/q', to: '/queue/r', selector: "colour = 'red'" } as const;
   t.same(await carryOut({ ...move, count: 2 }, () => bench.reads.shift()?.answer()), { done: true, messages: 2 });
   t.same(
-    bench.broker.master.queueAdmin!.browse('/queue/r', 0, 9).map(({ position }) => position),
+    bench.broker.master!.queueAdmin!.browse('/queue/r', 0, 9).map(({ position }) => position),
     [before[0], before[2]],
   );
   t.same(await carryOut({ ...move, selector: null, count: 1 }), { done: true, messages: 1 });
@@ -107,11 +107,11 @@ t.test('a move continues after the last chosen message if another one is gone by
   const move = { type: 'move', queue: '/queue/q', to: '/queue/r', selector: "colour = 'red'", count: 1 } as const;
   const outcome = await carryOut(move, () => {
     const read = bench.reads.shift();
-    if (read !== undefined) bench.broker.master.queueAdmin!.drop('/queue/q', [first!], false);
+    if (read !== undefined) bench.broker.master!.queueAdmin!.drop('/queue/q', [first!], false);
     read?.answer();
   });
   t.same(outcome, { done: true, messages: 1 });
-  const moved = bench.broker.master.queueAdmin!.browse('/queue/r', 0, 9);
+  const moved = bench.broker.master!.queueAdmin!.browse('/queue/r', 0, 9);
   t.same(
     moved.map(({ position }) => position),
     [second],
@@ -262,7 +262,7 @@ t.test('a purge includes the messages that a client has just returned', async (t
 
 t.test('a retry warns of the dead letters that it leaves', async (t) => {
   const { bench, carryOut } = await start();
-  const running = bench.broker.master.queueAdmin!.beginImport(100_000)!;
+  const running = bench.broker.master!.queueAdmin!.beginImport(100_000)!;
   await bench.settle();
   const content = { envelope: 0, headerBlock: new Uint8Array(0), body: new Uint8Array(1), attributes: null };
   for (const originalDestination of ['/topic/t', '/queue/Consumer.A.VirtualTopic.v', '/queue/q']) {

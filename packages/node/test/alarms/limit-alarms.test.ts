@@ -9,7 +9,7 @@ const disk = { pressure: 'none' } as const;
 t.test('an alarm is raised when the index of waiting messages is nearly full, and another when it is full', (t) => {
   const codes = (indexBytes: number, master = true): readonly string[] =>
     storeAlarms({
-      broker: { master: { isActive: master }, replica: { indexBytes, storeBytes: 0 } },
+      broker: { isMaster: master, replica: { indexBytes, storeBytes: 0 } },
       indexBytesMax: 1000,
       storeBytesMax: Infinity,
       disk,
@@ -25,7 +25,7 @@ t.test('an alarm is raised when the index of waiting messages is nearly full, an
 t.test('an alarm is raised if waiting messages exceed the store limit before the disk does', (t) => {
   const codes = (pressure: 'none' | 'hard'): readonly string[] =>
     storeAlarms({
-      broker: { master: { isActive: true }, replica: { indexBytes: 0, storeBytes: 937 } },
+      broker: { isMaster: true, replica: { indexBytes: 0, storeBytes: 937 } },
       ...{ indexBytesMax: 1000, storeBytesMax: 1000, disk: { pressure } },
     }).map(({ code }) => code);
   t.same(codes('none'), ['store-full']);

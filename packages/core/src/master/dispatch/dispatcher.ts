@@ -174,6 +174,11 @@ export class Dispatcher implements DispatchContext {
     this.#queues.get(destination)?.cancelSettlement(position);
   }
 
+  /** False: `dispatch` would deliver nothing. */
+  get hasWork(): boolean {
+    return this.#awakeQueues.length > 0 || this.#windows.hasAvailable;
+  }
+
   /** Fills the prefetch windows of waiting consumers within this turn's budget. */
   dispatch(): void {
     if (this.turnBudget.isSpent) return;

@@ -134,6 +134,10 @@ export class SharedPrefetchWindows {
     return sharedWindow.partOf(consumer);
   }
 
+  get hasAvailable(): boolean {
+    return this.#available.size > 0;
+  }
+
   /**
    * Lists waiting consumers as ready again, until one with an available message is found for each window. The cost of a
    * message is thereby independent of the number of queues. Returns whether any consumer was called.

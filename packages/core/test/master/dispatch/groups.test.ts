@@ -175,7 +175,7 @@ t.test('a detached node keeps a group while it has unacknowledged messages of it
   const held = deliveriesTo(bench.rest(), 'a').map((line) => Number(line.slice(2)));
   t.equal(held.length, 2);
   b.subscribe(1, queue);
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   b.send(queue, 'third');
   t.same(deliveriesTo(bench.rest(), 'b'), []);
   a.attach([attachedConsumer(1, queue, held)]);
@@ -186,7 +186,7 @@ t.test('a detached node keeps a group while it has unacknowledged messages of it
   );
   a.settle(1, queue, 'ack', held);
   bench.rest();
-  bench.mastership.handleDetached('a');
+  bench.mastership.handleNodeDetached('a');
   bench.mastership.expireLease('a', true);
   t.equal(deliveriesTo(bench.rest(), 'b').length, 1, 'the lease of node a has expired');
 });
@@ -223,7 +223,7 @@ t.test('a long backlog of one group does not block other consumers', async (t) =
     ...sends('free'),
   );
   t.same(deliveries(bench.do(subscribe('y', 1, queue))), []);
-  t.ok(bench.broker.master.nextTimerMs < 10, 'a timer continues the search');
+  t.ok(bench.broker.nextTimerMs < 10, 'a timer continues the search');
   t.same(deliveries(bench.do(settle('x', 1, 'ack', [first!]))), ['x/1 a1']);
   const delivered: string[] = [];
   for (let round = 0; round < 20; round++) {

@@ -79,7 +79,7 @@ t.test('records that a selector needs are read in batches', async (t) => {
     const positions = asked[i]!;
     const read = positions.map((at) => bench.log.commands.find(({ position }) => position === at)!.bytes);
     // One record cannot be read, so its message is not selected and stays.
-    bench.broker.master.recordsRead(
+    bench.broker.master!.recordsRead(
       positions,
       read.map((record, at) => (i === 1 && at === 270 - 256 ? null : record)),
     );
@@ -98,8 +98,8 @@ t.test('a search through a long queue does not block other consumers', async (t)
   t.same(delivered, []);
   let parts = 0;
   for (; delivered.length === 0; parts++) {
-    t.ok(bench.broker.master.nextTimerMs > 0 && bench.broker.master.nextTimerMs < 10, 'a timer continues the search');
-    bench.now += bench.broker.master.nextTimerMs;
+    t.ok(bench.broker.nextTimerMs > 0 && bench.broker.nextTimerMs < 10, 'a timer continues the search');
+    bench.now += bench.broker.nextTimerMs;
     delivered = deliveries(bench.rest());
   }
   t.same(delivered, ['c/1 last']);
@@ -113,8 +113,8 @@ t.test('a search for many consumers with different header values is split', asyn
   const others = Array.from({ length: 100 }, (_, i) => selecting(`c${i}`, `^b${'x'.repeat(i)}`));
   t.same(deliveries(bench.do(...others)), []);
   let parts = 1;
-  for (; bench.broker.master.nextTimerMs < 10; parts++) {
-    bench.now += bench.broker.master.nextTimerMs;
+  for (; bench.broker.nextTimerMs < 10; parts++) {
+    bench.now += bench.broker.nextTimerMs;
     t.same(deliveries(bench.rest()), []);
   }
   t.ok(parts >= 3 && parts <= 8, `${parts} parts, while a separate search for each consumer would take 98`);

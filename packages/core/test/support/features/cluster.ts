@@ -74,12 +74,12 @@ export class Cluster {
         broker.flush(this.#effects[index]!, true);
         for (const message of broker.edge.takeMessages()) {
           quiet = false;
-          if (!this.master.master.handleNodeMessage(nodes[index]!, message))
+          if (!this.master.master!.handleNodeMessage(nodes[index]!, message))
             throw new Error(`${nodes[index]} was dropped`);
         }
       }
       this.master.flush(this.#effects[this.#master]!, true);
-      for (const [node, messages] of this.master.master.takeMessages()) {
+      for (const [node, messages] of this.master.master!.takeMessages()) {
         const index = nodes.indexOf(node);
         quiet = false;
         if (index >= reached) continue;
@@ -105,7 +105,7 @@ export class Cluster {
   /** Lets time pass. Whenever something is due, calls `moment` and does it. */
   pass(ms: number, moment: () => void): void {
     for (const until = this.now + ms; ;) {
-      const next = Math.min(...this.#brokers.map(({ master }) => master.nextTimerMs));
+      const next = Math.min(...this.#brokers.map(({ nextTimerMs }) => nextTimerMs));
       if (next > 0 && this.now + next > until) {
         this.now = until;
         moment();
@@ -119,7 +119,7 @@ export class Cluster {
 
   /** Starts a new mastership, on another node or the same. Of the commands in flight, the first `kept` are committed and the others are lost. */
   changeMaster(to: number, kept: number): void {
-    this.master.master.resign();
+    this.master.resign();
     for (const [index, broker] of this.#brokers.entries()) broker.edge.detach(this.#effects[index]!);
     for (let i = 0; i < kept; i++) this.#applyNext();
     this.#log.truncate(this.#applied);
@@ -128,8 +128,8 @@ export class Cluster {
 
   #lead(index: number): void {
     this.#master = index;
-    this.master.master.startMastership(this.#log);
-    this.master.master.setWindow(1 << 26, '');
+    this.master.startMastership(this.#log);
+    this.master.master!.setWindow(1 << 26, '');
     for (const [i, broker] of this.#brokers.entries()) broker.edge.attach(this.#effects[i]!);
   }
 

@@ -315,7 +315,7 @@ export class Scenario {
 
   #pause(queue: string): void {
     const isPaused = this.#model.paused.has(queue);
-    this.#cluster.master.master.queueAdmin!.pause(queue, !isPaused);
+    this.#cluster.master.master!.queueAdmin!.pause(queue, !isPaused);
     if (isPaused) this.#model.paused.delete(queue);
     this.#cluster.rest();
     if (!isPaused) this.#model.paused.add(queue);
