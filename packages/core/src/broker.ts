@@ -16,7 +16,6 @@ import type { BrokerOptions } from './model/options.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
-import { StreamRules } from './stream/stream-rules.ts';
 import { BrokerTime } from './time/broker-time.ts';
 import { Timers } from './time/timers.ts';
 
@@ -58,10 +57,10 @@ export class Broker {
   #effects: BrokerEffect[] = [];
 
   constructor(options: BrokerOptions) {
-    const { rules = new StreamRules(), monotonicMs, records } = options;
+    const { monotonicMs, records } = options;
     const names = new DestinationNames();
     const time = new BrokerTime(options);
-    const replica = new Replica(names, rules);
+    const replica = new Replica(names);
     const state = (): Replica['state'] => replica.state;
     // All timestamps use the logical broker's time.
     const shared = {
@@ -75,11 +74,10 @@ export class Broker {
     this.#time = time;
     this.edge = new Edge(replica.state, names, {
       ...shared,
-      rules,
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
     const timers = new Timers(monotonicMs);
-    this.#masterPorts = { options: shared, names, rules, timers, expired: new ExpiredCounts() };
+    this.#masterPorts = { options: shared, names, timers, expired: new ExpiredCounts() };
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;
     this.status = new StatusReader({ state, master: () => this.#master, records, monotonicMs, isUpToDate });
   }

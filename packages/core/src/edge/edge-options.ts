@@ -43,9 +43,4 @@ export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscriber
   readonly checksTurnLists: boolean;
   /** The master has reported the logical broker's time. */
   readonly onMasterTime: (timeMs: number) => void;
-  /** `StreamRules`. */
-  readonly rules: {
-    resendFrom(applied: number): number;
-    heldForAttach(settling: boolean): boolean;
-  };
 }

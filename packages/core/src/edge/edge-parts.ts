@@ -42,7 +42,7 @@ export interface EdgeParts {
 }
 
 export function createEdgeParts(initial: EdgeState, names: DestinationNames, options: EdgeOptions): EdgeParts {
-  const { wallMs, rules, filterOf, policyOf, mayRead } = options;
+  const { wallMs, filterOf, policyOf, mayRead } = options;
   const state = (): EdgeState => parts.state;
   const outbox = new NodeOutbox();
   const turns = new TurnList<BrokerEffect[]>(options.checksTurnLists);
@@ -56,7 +56,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   });
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
-  const consumers = new QueueSubscriptions(outbox, (settling) => rules.heldForAttach(settling));
+  const consumers = new QueueSubscriptions(outbox);
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox, turns, turnBudget);
   const unbindings = new DurableUnsubscribes(outbox);

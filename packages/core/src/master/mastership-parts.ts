@@ -3,7 +3,6 @@ import { StreamedMessageReader } from '../model/commands/streamed-message-reader
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { StreamRules } from '../stream/stream-rules.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
 import type { Timers } from '../time/timers.ts';
 import { Advisories } from './advisories.ts';
@@ -42,7 +41,6 @@ export interface MastershipPorts {
   /** `wallMs` is the logical broker's time. */
   readonly options: BrokerOptions;
   readonly names: DestinationNames;
-  readonly rules: StreamRules;
   readonly log: CommandLog;
   /** Due ones run before `flush`. They are cancelled when the mastership ends. */
   readonly timers: Timers;
@@ -67,7 +65,7 @@ export interface MastershipParts extends NodeMessageHandlerParts {
 }
 
 export function createMastershipParts(ports: MastershipPorts, turns: TurnList<boolean>): MastershipParts {
-  const { state, options, names, rules, log, timers, gap, expired } = ports;
+  const { state, options, names, log, timers, gap, expired } = ports;
   const { node, policyOf, records, duplicateAgeMs, wallMs: now } = options;
   const proposer = new Proposer(log, state.applied);
   const starts = new MastershipStarts(proposer, options);
@@ -76,7 +74,6 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
   const canDispatch = (queue: string): boolean => attachments.canDispatch(queue);
   const dispatchLimits = {
     canDispatch,
-    acceptsLateSettlement: (heldByAnother: boolean) => rules.acceptsLateSettlement(heldByAnother),
     readFromMemory: (position: number) => memory.readMessage(position),
   };
   const onAckTimeout = (consumer: DispatchConsumer): void => timekeeping.returnOverdue(consumer);
@@ -84,7 +81,7 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
   const settlements = new MasterSettlements(proposer, dispatcher, names, state.copies);
   const memory = new MemoryMessages(state, dispatcher, proposer, { policyOf, now, timers, expired });
   const marks = new ConsumerMarks(state, names, proposer, turns);
-  const attachments = new Attachments(state, rules, dispatcher, marks, memory, options.servingNodes(), turns);
+  const attachments = new Attachments(state, dispatcher, marks, memory, options.servingNodes(), turns);
   const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const shared = {
     ...{ state, options, names, proposer, now, timers, dispatcher, settlements, limits, memory },
@@ -106,7 +103,7 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
     ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping, expired },
-    proposals: new StreamProposals(rules, proposer, dispatcher, limits, writer),
+    proposals: new StreamProposals(proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
       turns,
       send: (name, message) => connectionOf(name).send(message),
