@@ -90,18 +90,19 @@ export class SessionWatch {
   }
 
   /** Counts the attachments of a node that has just started. */
-  attachments({ edge, master }: Broker): void {
+  attachments(broker: Broker): void {
+    const { edge } = broker;
     const { seen, commands } = this;
     let attachedUnder = 0;
-    if (master.isActive) seen['cold starts of masters']!++;
+    if (broker.isMaster) seen['cold starts of masters']!++;
     const takeMessages = edge.takeMessages.bind(edge);
     edge.takeMessages = () => {
       const messages = takeMessages();
       if (!messages.some(({ type }) => type === 'attach')) return messages;
-      if (attachedUnder === 0 && master.isActive) seen['cold starts of masters']!++;
+      if (attachedUnder === 0 && broker.isMaster) seen['cold starts of masters']!++;
       if (attachedUnder > 0 && attachedUnder < commands.masterships) seen['attachments after a change of master']!++;
       if (messages.some(({ type }) => type === 'settle')) seen['attachments with settlements in flight']!++;
-      if (master.awaitedNodes.length > 0) seen['masters that waited for the attachment of a node']!++;
+      if ((broker.master?.awaitedNodes.length ?? 0) > 0) seen['masters that waited for the attachment of a node']!++;
       attachedUnder = commands.masterships;
       return messages;
     };
