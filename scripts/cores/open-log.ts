@@ -2,7 +2,7 @@ import { NodeClock, NodeDisk, NodeNetwork, NodeRandom } from '@lockstep/broker';
 import { Broker, defaultBrokerOptions, storedFormats } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { createHostLog, SessionHost } from '@lockstep/node';
+import { SessionHost } from '@lockstep/node';
 import { ReplicatedLog } from '@lockstep/raft-log';
 import { InputScheduler } from '@lockstep/stomp-server';
 
@@ -27,10 +27,7 @@ export async function openLog(directory: string): Promise<SessionHost> {
     ...{ node, run, clock, broker, logger: silentLogger, windowBytes: 32 * mebibyte },
     channelLimits: { frameBytesMax: mebibyte, unsentBytesMax: mebibyte },
     ...{ leaseMs: longMs, masterWaitMs: longMs },
-    log: createHostLog(
-      () => log,
-      () => log!,
-    ),
+    log: () => log!,
     turns: new InputScheduler(clock),
   });
   log = await ReplicatedLog.open({

@@ -93,7 +93,8 @@ const fromEarlierVersion = {
 
 t.test('a master stores the queue messages that a node of an earlier version publishes', async (t) => {
   const bench = new Bench({ featureLevel: () => 2 });
-  const { edge, master } = bench.broker;
+  const { edge } = bench.broker;
+  const master = bench.broker.master!;
   const exchange = (...messages: NodeMessage[]): readonly MasterMessage[] => {
     for (const message of messages) master.handleNodeMessage(bench.options.node, message);
     master.flush(true);

@@ -1,5 +1,5 @@
 import { TurnBudget } from '@lockstep/kernel';
-import type { Steps } from '@lockstep/kernel';
+import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -31,6 +31,7 @@ export class Attachments {
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
+  readonly #turns: TurnList<boolean>;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
    * Streams by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
@@ -40,7 +41,14 @@ export class Attachments {
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
 
-  constructor(state: ReplicatedState, dispatcher: Dispatcher, marks: ConsumerMarks, servingNodes: readonly string[]) {
+  constructor(
+    state: ReplicatedState,
+    dispatcher: Dispatcher,
+    marks: ConsumerMarks,
+    servingNodes: readonly string[],
+    turns: TurnList<boolean>,
+  ) {
+    this.#turns = turns;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
     for (const { node, epoch, marks: queues, owners } of state.streams.values()) {
@@ -92,6 +100,10 @@ export class Attachments {
     attachedNode.isAttached = true;
     this.#follow(stream.node, this.#serveAll(attachedNode, stream));
     return { attachedNode, leaseExpired };
+  }
+
+  get hasWork(): boolean {
+    return this.#followUps.size > 0;
   }
 
   /** Continues the work that follows attachments and lease expiries. */
@@ -169,8 +181,9 @@ export class Attachments {
       yield* earlier;
       yield* work;
     })();
-    if (this.#advance(steps, true)) this.#followUps.delete(node);
-    else this.#followUps.set(node, steps);
+    if (this.#advance(steps, true)) return void this.#followUps.delete(node);
+    this.#followUps.set(node, steps);
+    this.#turns.add(this);
   }
 
   *#replaceConsumers(

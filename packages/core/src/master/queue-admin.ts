@@ -9,7 +9,7 @@ import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
-import type { ProposalPosition } from './proposal-position.ts';
+import type { Proposer } from './proposer.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import { JobRemoval } from './job-removal.ts';
 import { MessageImport } from './message-import.ts';
@@ -61,7 +61,7 @@ export class QueueAdmin {
   readonly #state: ReplicatedState;
   readonly #dispatcher: Dispatcher;
   readonly #names: DestinationNames;
-  readonly #proposer: ProposalPosition;
+  readonly #proposer: Proposer;
   readonly #bindings: Pick<BindingChanges, 'bind' | 'unbind'>;
   readonly #starts: MastershipStarts;
 
@@ -69,7 +69,7 @@ export class QueueAdmin {
     state: ReplicatedState,
     dispatcher: Dispatcher,
     names: DestinationNames,
-    proposer: ProposalPosition,
+    proposer: Proposer,
     bindings: Pick<BindingChanges, 'bind' | 'unbind'>,
     starts: MastershipStarts,
   ) {

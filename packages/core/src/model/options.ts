@@ -22,6 +22,8 @@ export interface BrokerOptions {
    * every command, snapshot and message. The level can rise at any time, and nodes learn of it one after the other.
    */
   readonly featureLevel: () => number;
+  /** See the constructor of `TurnList`. */
+  readonly checksTurnLists: boolean;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
   /**
@@ -87,6 +89,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   wallMs: () => 0,
   monotonicMs: () => 0,
   featureLevel: () => Infinity,
+  checksTurnLists: true,
   policyOf: () => defaultPolicy,
   mayRead: () => true,
   hasQueueLimits: () => false,
