@@ -57,7 +57,7 @@ export interface SendOptions {
   /**
    * Lockstep stores only the first of several messages with the same id. Default: a new id for each call, which
    * protects the repetitions after a fail-over. Give an id of your own if the program itself repeats sends. `null`: no
-   * id. Lockstep then keeps messages in memory that need no storage: those to topics, and with `persistent:false`.
+   * id. Lockstep then confirms messages without waiting for disks: those to topics, and with `persistent:false`.
    */
   readonly duplicateId?: string | null;
   /** Ends the wait. A message that is already on its way may still be stored. */

@@ -12,7 +12,14 @@ export type {
   StoredDelivery,
 } from './model/effects.ts';
 export { decodeAttributes, encodeAttributes } from './model/commands/attributes.ts';
-export { defaultPriority, noAttributes, persistentAttributes, priorityMax, withTimestamp } from './model/attributes.ts';
+export {
+  defaultPriority,
+  noAttributes,
+  nonPersistentAttributes,
+  persistentAttributes,
+  priorityMax,
+  withTimestamp,
+} from './model/attributes.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';
 export type { ConsumerAttributes } from './model/consumer-attributes.ts';
 export type { QueueDeclaration } from './model/destinations/declared-queue.ts';

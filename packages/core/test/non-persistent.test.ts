@@ -41,8 +41,35 @@ t.test('the ACK of a non-persistent message is answered when the log has it', as
   t.same(depths(bench), {});
 });
 
+const level4 = { featureLevel: () => 4 };
+
+t.test('a non-persistent SEND is answered once, before the log has applied it', async (t) => {
+  const bench = new Bench(level4);
+  t.same(replies(bench.ask(sendTransient('a'), sendTransient('b'))), ['p', 'p']);
+  t.same(replies(bench.rest()), []);
+  t.same(depths(bench), { [queue]: 2 });
+  t.same(replies(bench.ask(sendTransient('c', { duplicateId: 'c' }))), [], 'unless it has a duplicate id');
+  t.same(replies(new Bench({ featureLevel: () => 3 }).ask(sendTransient('d'))), [], 'or the master may be older');
+});
+
+t.test('the reply to a non-persistent SEND does not overtake that to a persistent one', async (t) => {
+  const bench = new Bench(level4);
+  const early = bench.ask(sendTransient('a'), send('p', queue, 'b'), sendTransient('c'), sendTransient('d'));
+  const tokens = (effects: readonly BrokerEffect[]): number[] =>
+    effects.flatMap((effect) => (effect.type === 'reply' ? [effect.token - bench.token + 4] : []));
+  t.same([tokens(early), tokens(bench.rest())], [[1], [2, 3, 4]]);
+});
+
+t.test('a browser finds a non-persistent message whose producer has its reply', async (t) => {
+  const bench = new Bench(level4);
+  bench.ask(sendTransient('a'));
+  const options = { browser: true, noLocal: false, retroactive: false, durableName: null };
+  const early = bench.ask({ ...subscribe('c', 1, queue), options } as UnsentRequest);
+  t.same(deliveries([...early, ...bench.rest()]), ['c/1 a']);
+});
+
 t.test('the index limits small non-persistent messages', async (t) => {
-  const bench = new Bench({ indexBytesMax: 4096 });
+  const bench = new Bench({ ...level4, indexBytesMax: 4096 });
   const answers = Array.from({ length: 200 }, () => replies(bench.do(sendTransient(''))).join());
   t.equal(answers.indexOf('p store-full'), depths(bench)[queue]);
 });
@@ -114,13 +141,13 @@ t.test('a node delivers and settles the messages in the memory of a master of an
   const { edge } = bench.broker;
   const stored = tags(bench.do(subscribe('c', 1, queue), send('p', queue, 'stored')));
   const effects: BrokerEffect[] = [];
-  for (const position of [-0.5, -0.25]) {
+  for (const position of [-0.5, 3.25]) {
     const delivery = { type: 'deliverFromMemory', consumer: 1, position, counts: 2, epoch: 7 } as const;
     edge.handleMasterMessage({ ...delivery, ...fromEarlierVersion }, effects);
   }
-  t.match(effects, [{ type: 'deliver', tag: -0.5, message: { volatileId: 'v7-1' } }, { tag: -0.25 }]);
+  t.match(effects, [{ type: 'deliver', tag: -0.5, message: { volatileId: 'v7-1' } }, { tag: 3.25 }]);
   edge.handle({ token: 99, ...settle('c', 1, 'ack', [-0.5]) } as Request, []);
   t.match(edge.takeMessages(), [{ type: 'settleInMemory', consumer: 1, outcome: 'ack', positions: [-0.5] }]);
   edge.attach([]);
-  t.match(edge.takeMessages(), [{ type: 'attach', consumers: [{ held: stored, heldInMemory: [-0.25] }] }]);
+  t.match(edge.takeMessages(), [{ type: 'attach', consumers: [{ held: stored, heldInMemory: [3.25] }] }]);
 });

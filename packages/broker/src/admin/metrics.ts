@@ -234,8 +234,7 @@ function addQueues(registry: Registry, { items: queues, matched }: Page<QueueSta
 
 function addAmounts(registry: Registry, { messages, bytes }: MessageTotals): void {
   const registers = [registry];
-  const help =
-    'Messages in all queues and durable subscriptions; only the master includes messages that are not persistent.';
+  const help = 'Messages in all queues and durable subscriptions.';
   new Gauge({ name: 'lockstep_messages', help, registers }).set(messages);
   new Gauge({
     name: 'lockstep_message_bytes',

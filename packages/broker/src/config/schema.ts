@@ -235,7 +235,7 @@ const limits = sectionKey(
     ).optional(),
     memoryBytes: bytesKey(
       '1KiB',
-      "The master's memory for queue messages with `persistent:false`. When it is used up, they are written to the journal like other messages.",
+      'Has no effect. It is accepted for configurations of versions up to 0.2.0, which keep queue messages with `persistent:false` in memory.',
     ).prefault('64MiB'),
     connections: countKey(
       'Maximum number of client connections to this node. Each needs a file descriptor. The node logs a warning at the start if `ulimit -n` is too low.',

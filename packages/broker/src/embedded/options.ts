@@ -763,7 +763,7 @@ export interface CreateBrokerOptions {
      */
     indexBytes?: string | number;
     /**
-     * The master's memory for queue messages with `persistent:false`. When it is used up, they are written to the journal like other messages.
+     * Has no effect. It is accepted for configurations of versions up to 0.2.0, which keep queue messages with `persistent:false` in memory.
      *
      * Allowed: a size of at least 1KiB, such as 64MiB, or a number of bytes.
      *

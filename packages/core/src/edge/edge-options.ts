@@ -3,6 +3,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { TemporaryQueues } from '../state/temporary-queues.ts';
+import type { EarlyReplies } from './early-replies.ts';
 import type { ProposalStream } from './proposal-stream.ts';
 import type { QueueCapacityOptions, QueueUsage } from './queue-capacity.ts';
 import type { QueueLookup, QueueSubscriptions } from './queue-subscriptions.ts';
@@ -15,6 +16,7 @@ export interface EdgeSessionsOptions {
   readonly commandBytesMax: number;
   readonly requestBytesMax: number;
   readonly waitingBytesMax: number;
+  readonly featureLevel: () => number;
 }
 
 /** Collaborators of the sessions. */
@@ -22,6 +24,7 @@ export interface EdgeSessionsParts {
   readonly names: DestinationNames;
   readonly stream: ProposalStream;
   readonly settlements: SettlementBatch;
+  readonly earlyReplies: EarlyReplies;
   readonly consumers: QueueSubscriptions;
   readonly subscriptions: SessionSubscriptions;
   readonly state: () => EdgeState;
@@ -37,7 +40,7 @@ export interface EdgeState extends QueueLookup, QueueUsage {
   readonly temporaryQueues: Pick<TemporaryQueues, 'hasOwner'>;
 }
 
-type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead' | 'featureLevel'>;
+type Shared = Pick<BrokerOptions, 'node' | 'run' | 'wallMs' | 'policyOf' | 'filterOf' | 'mayRead'>;
 
 export interface EdgeOptions extends Shared, EdgeSessionsOptions, SlowSubscribersOptions, QueueCapacityOptions {
   readonly checksTurnLists: boolean;

@@ -3,6 +3,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { AdvisoryEvents } from './advisory-events.ts';
 import { DurableUnsubscribes } from './durable-unsubscribes.ts';
+import { EarlyReplies } from './early-replies.ts';
 import type { EdgeOptions, EdgeState } from './edge-options.ts';
 import { EdgeSessions } from './edge-sessions.ts';
 import { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
@@ -32,6 +33,7 @@ export interface EdgeParts {
   readonly stream: ProposalStream;
   readonly capacity: QueueCapacity;
   readonly settlements: SettlementBatch;
+  readonly earlyReplies: EarlyReplies;
   readonly consumers: QueueSubscriptions;
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;
@@ -59,6 +61,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
   const settlements = new SettlementBatch(stream, outbox, (queue) => capacity.isLimited(queue));
+  const earlyReplies = new EarlyReplies(outbox, turns);
   const consumers = new QueueSubscriptions(outbox, settlements);
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox, turns, turnBudget);
@@ -95,6 +98,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
       subscriptions,
       state,
       settlements,
+      earlyReplies,
       onSessionEnded: (session) => advisories.endSession(session),
     },
     options,
@@ -107,6 +111,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
     stream,
     capacity,
     settlements,
+    earlyReplies,
     consumers,
     topics,
     topicMessages: new TopicMessages(topics, stream, state),

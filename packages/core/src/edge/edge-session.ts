@@ -55,6 +55,9 @@ export class EdgeSession {
   /** Durable requests issued (or gathered for the log), and those of them that are complete. */
   issued = 0;
   applied = 0;
+  /** `issued` of its last non-persistent SEND, and of the last other request before that. See `EarlyReplies`. */
+  lastNonPersistent = 0;
+  lastAwaited = 0;
   /** True once one of the session's messages or transactions was refused in its turn. */
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
@@ -109,6 +112,10 @@ export class EdgeSession {
       const binding = bindings.get(queue);
       return isExclusive(declared) && (binding?.notFrom !== this.owner || binding.position > since);
     });
+  }
+
+  get hasWaitingSteps(): boolean {
+    return this.#waitingSteps.size > 0;
   }
 
   /** Size in bytes of the messages that wait for their turn. */

@@ -1,4 +1,5 @@
 import type { SessionId } from '@lockstep/kernel';
+import type { MessageAttributes } from '../model/attributes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
@@ -94,6 +95,7 @@ export class EdgeSessions {
     effects: BrokerEffect[],
   ): void {
     const { outstanding } = this.#stream;
+    const { earlyReplies } = this.#parts;
     while (outstanding.number <= through) {
       const { number, unit, session, token } = outstanding;
       outstanding.shift();
@@ -103,7 +105,8 @@ export class EdgeSessions {
       if (refusal !== null) session.isRefused = true;
       // The RECEIPT of a transaction also covers its topic messages.
       if (sends.length > 0) this.#publish(sends, session, token, true);
-      else this.#reply(session, token, refusal, effects);
+      else if (!earlyReplies.complete(session)) this.#reply(session, token, refusal, effects);
+      earlyReplies.answerDue(session, effects);
       for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
         this.#runStep(session, step, effects);
       this.#stream.publications.markAwaited(session);
@@ -189,7 +192,8 @@ export class EdgeSessions {
     }
   }
 
-  #send(session: EdgeSession, { token, destination, message }: SendRequest, effects: BrokerEffect[]): void {
+  #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
+    const { token, destination, message, canWait = false } = request;
     const refusal =
       this.#limits.refusalOf(destination, message) ??
       (isComposite(destination) ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
@@ -204,6 +208,8 @@ export class EdgeSessions {
       if (session.hasBatchedSettlements) this.#settlements.propose();
       session.issued++;
       this.#stream.proposeMessage(session, token, destination, message);
+      if (message.attributes !== null && needsNoDisk(message.attributes) && this.#options.featureLevel() >= 4)
+        this.#parts.earlyReplies.add(session, token, this.#stream.lastNumber, canWait);
     }
   }
 
@@ -354,6 +360,7 @@ export class EdgeSessions {
   #endSession(session: EdgeSession, how: 'clean' | 'lost'): void {
     session.hasEnded = true;
     this.#sessions.delete(session.id);
+    this.#parts.earlyReplies.remove(session);
     this.#parts.onSessionEnded(session.id);
     this.#parts.subscriptions.end(session, how);
     if (session.owner !== '') this.#stream.proposeOwner(null, 0, session.owner, false);
@@ -403,4 +410,9 @@ export class EdgeSessions {
     this.#sessions.set(id, session);
     return session;
   }
+}
+
+/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
+function needsNoDisk({ persistence, duplicateId, schedule }: MessageAttributes): boolean {
+  return persistence === 'no' && duplicateId === '' && schedule === null;
 }

@@ -31,8 +31,8 @@ export class Edge {
     this.#options = options;
     this.#parts = createEdgeParts(state, names, options);
     this.#attachment = new MasterAttachment(this.#parts, options);
-    const { turns, multiQueue, localCopies, topics } = this.#parts;
-    turns.setOrder([this.#attachment, multiQueue, localCopies, topics]);
+    const { turns, multiQueue, localCopies, topics, earlyReplies } = this.#parts;
+    turns.setOrder([this.#attachment, multiQueue, localCopies, topics, earlyReplies]);
   }
 
   /** Handles a session's request, whether attached or not. The caller may reuse its bytes afterwards. */

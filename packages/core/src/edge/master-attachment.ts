@@ -95,6 +95,7 @@ export class MasterAttachment {
     this.#windowBytes = 0;
     this.#reason = noMaster;
     advisories.setEnabled(false);
+    this.#parts.earlyReplies.handleDetached();
     // An attachment lists granted client-ids, not pending requests for them.
     for (const claim of consumers.pendingClaims()) {
       sessions.answer(claim, overloaded('CONNECT'), effects);
@@ -207,6 +208,9 @@ export class MasterAttachment {
       case 'deliverFromMemory':
         if (this.isAccepted) consumers.deliverFromMemory(message, effects);
         return;
+      case 'accepted':
+        if (this.isAccepted) this.#parts.earlyReplies.handleAccepted(message.number, effects);
+        return;
       case 'memory':
         return;
       case 'publish':
@@ -299,6 +303,7 @@ export class MasterAttachment {
     this.#attachedAt = 0;
     this.#windowBytes = 0;
     stream.begin(0, 0);
+    this.#parts.earlyReplies.handleDetached();
   }
 }
 

@@ -1,4 +1,3 @@
-import { defaultPriority } from '../model/attributes.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { BindingOptions } from '../state/bindings.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
@@ -47,7 +46,6 @@ export class QueueSubscription {
   token: number | null = null;
   /**
    * The unacknowledged messages by position, the longest held first, each with the delivery count that the client saw.
-   * Negative positions come from `deliverFromMemory`.
    */
   readonly ledger: Map<number, number> = new Map();
   /** Oldest first. */
@@ -97,14 +95,14 @@ export class QueueSubscription {
     return this.ledger.has(position);
   }
 
-  /** The client has the message from now on. */
-  recordWritten(tag: number, position: number, deliveryCount: number, priority: number = defaultPriority): void {
+  /** The client has the message from now on. `priority` null: it has no place in the log's order. */
+  recordWritten(tag: number, position: number, deliveryCount: number, priority: number | null): void {
     const { ledger } = this;
     const { size } = ledger;
     // A message that was taken back and is delivered again moves to the end.
     if (ledger.set(position, deliveryCount).size === size && ledger.delete(position))
       ledger.set(position, deliveryCount);
-    if (position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
+    if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
     this.parent?.recordWritten(tag, this, position);
   }
 

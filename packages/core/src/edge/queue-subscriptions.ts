@@ -8,6 +8,7 @@ import type { MessageStore } from '../state/message-store.ts';
 import type { Queue } from '../state/queue.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
+import { isInMemory } from '../stream/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../stream/messages.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import { QueueSubscription } from './queue-subscription.ts';
@@ -183,7 +184,7 @@ export class QueueSubscriptions {
       for (const { positions, counts } of consumer.outstanding)
         for (const [i, position] of positions.entries())
           if (consumer.holds(list, position, counts[i])) held.push(position);
-      const heldInMemory = [...consumer.ledger.keys()].filter((position) => position < 0);
+      const heldInMemory = [...consumer.ledger.keys()].filter(isInMemory);
       const [messages, window] = hasLeft ? [0, 0] : [prefetchMessages, consumer.window];
       const request = { destination, prefetchMessages: messages, prefetchBytes, window, attributes, binding };
       listed.push({ consumer: key, ...request, held, heldInMemory });
@@ -244,7 +245,7 @@ export class QueueSubscriptions {
     if (consumer === undefined || !consumer.isOpen) return;
     const { session, subscription, parent } = consumer;
     const tag = parent === null ? position : parent.nextTag();
-    consumer.recordWritten(tag, position, unpackDelivery(counts).deliveryCount);
+    consumer.recordWritten(tag, position, unpackDelivery(counts).deliveryCount, null);
     effects.push({
       type: 'deliver',
       session: session.id,

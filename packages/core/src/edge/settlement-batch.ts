@@ -1,3 +1,4 @@
+import { isInMemory } from '../stream/messages.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { ProposalStream } from './proposal-stream.ts';
@@ -119,7 +120,7 @@ export class SettlementBatch {
     const count = ledger.get(position);
     if (count === undefined) return undefined;
     ledger.delete(position);
-    if (position > 0) return count;
+    if (!isInMemory(position)) return count;
     // A master of an earlier version has the message in its memory alone.
     this.#outbox.send({ type: 'settleInMemory', consumer: key, outcome, delayMs, positions: [position] });
     return undefined;

@@ -96,9 +96,16 @@ export class NodeMessageHandler {
       case 'hurry':
         this.#parts.topicBacklogs.receiver.hurry(attachedNode);
         return 'accepted';
-      case 'sync':
-        connection.send({ type: 'synced', number: message.number, applied: this.#parts.state.applied });
+      case 'askAccepted':
+        if (attachedNode.refused.size > 0) return 'accepted';
+        this.#parts.proposer.answeredThrough = this.#parts.proposer.position;
+        connection.send({ type: 'accepted', number: attachedNode.number });
         return 'accepted';
+      case 'sync': {
+        const applied = Math.max(this.#parts.state.applied, this.#parts.proposer.answeredThrough);
+        connection.send({ type: 'synced', number: message.number, applied });
+        return 'accepted';
+      }
       case 'skip':
         this.#parts.topicBacklogs.receiver.skip(attachedNode, message.number);
         return 'accepted';

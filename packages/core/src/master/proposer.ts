@@ -13,6 +13,8 @@ export class Proposer {
   readonly #log: CommandLog;
   /** Entries in the log have this position or a lower one; later proposals have higher ones. */
   position: number;
+  /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EarlyReplies`. */
+  answeredThrough = 0;
   /** Each proposal with the position of its last command, oldest first. */
   readonly #inFlight = new Fifo<{ readonly position: number; readonly bytes: number }>();
   #bytes = 0;

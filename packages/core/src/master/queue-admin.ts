@@ -116,6 +116,11 @@ export class QueueAdmin {
     return { messages: 0, through: this.#proposer.position as LogPosition };
   }
 
+  /** See `Proposer.answeredThrough`. */
+  get answeredThrough(): LogPosition {
+    return this.#proposer.answeredThrough as LogPosition;
+  }
+
   /** True if messages wait for a copy of their record. No operation finds them until then. */
   get isCopying(): boolean {
     return this.#state.copies.size > 0;

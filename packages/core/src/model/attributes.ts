@@ -56,6 +56,9 @@ export const noAttributes: MessageAttributes = {
  */
 export const persistentAttributes: MessageAttributes = { ...noAttributes, persistence: 'yes' };
 
+/** The sender has declined persistence and asked for nothing else. Readers return this object, which saves parsing. */
+export const nonPersistentAttributes: MessageAttributes = { ...noAttributes, persistence: 'no' };
+
 /**
  * Returns the attributes of a message accepted at `timestampMs`. `lifeMs` is the maximum time to live (Infinity: no
  * limit). The earliest of several expiry times applies.

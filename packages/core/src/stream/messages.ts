@@ -148,6 +148,8 @@ export type NodeMessage =
   | { readonly type: 'sync'; readonly number: number }
   /** A client waits until the node's topic messages are complete. Needs feature level 3. */
   | { readonly type: 'hurry' }
+  /** Clients wait until the master has accepted the node's commands so far. Needs feature level 4. */
+  | { readonly type: 'askAccepted' }
   /** Answers `confirm`. */
   | { readonly type: 'confirmed'; readonly number: number }
   /** Answers `confirmRefusals`. */
@@ -224,7 +226,7 @@ export type MasterMessage =
     }
   /**
    * From earlier versions, which keep non-persistent queue messages in the master's memory: delivers one of them.
-   * `position` is negative. `epoch`: identifies the stream of the node that received the message. `counts`: as in `deliver`.
+   * `position`: see `isInMemory`. `epoch`: identifies the stream of the node that received the message. `counts`: as in `deliver`.
    */
   | ({
       readonly type: 'deliverFromMemory';
@@ -244,6 +246,11 @@ export type MasterMessage =
    * `refusal`: of the last one.
    */
   | { readonly type: 'published'; readonly number: number; readonly refusal: Refusal | null }
+  /**
+   * Answers `askAccepted`, unless the node has yet to learn of a refusal: the commands up to that number are proposed, and
+   * take effect if the master stays.
+   */
+  | { readonly type: 'accepted'; readonly number: number }
   /** Asks whether the node has handled the refusals in `published` up to that number. Needs feature level 3. */
   | { readonly type: 'confirmRefusals'; readonly number: number }
   /**
@@ -255,6 +262,11 @@ export type MasterMessage =
   | { readonly type: 'window'; readonly bytes: number; readonly reason: string }
   /** For earlier versions: while `isFull`, they send non-persistent queue messages through the log. */
   | { readonly type: 'memory'; readonly isFull: boolean };
+
+/** True for a position from `deliverFromMemory`: version 0.1.0 uses fractions, and later ones negative numbers. */
+export function isInMemory(position: number): boolean {
+  return position < 0 || !Number.isInteger(position);
+}
 
 /** The messages that concern the sessions of the node. */
 export type EdgeMessage = Exclude<MasterMessage, { type: 'time' }>;

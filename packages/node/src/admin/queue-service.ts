@@ -142,6 +142,7 @@ export class QueueService {
   async #answer(request: unknown, asLeader: boolean): Promise<unknown> {
     if (!asLeader || typeof request !== 'object' || request === null || !('care' in request)) return null;
     const question = request.care as QueueQuestion;
+    await this.#ports.work.awaitAnswered();
     if ('order' in question) return this.#ports.work.carryOut(question.order, question.cursor);
     if ('page' in question) return this.#page(question.page);
     if ('queue' in question) return this.#view(question.queue, true) ?? 'none';

@@ -86,6 +86,14 @@ export class QueueWork {
     return target === null || target.nearest === null || target.nearest === order.queue ? null : target;
   }
 
+  /** Lets non-persistent messages arrive whose producers have their RECEIPTs. */
+  async awaitAnswered(): Promise<void> {
+    const { master, replica, mastershipNumber } = this.#ports.broker;
+    const through = master?.queueAdmin?.answeredThrough;
+    if (through !== undefined && through > replica.applied)
+      await this.#waitUntilApplied(through, mastershipNumber, settlingMs);
+  }
+
   /** Lets messages arrive that clients have just returned or rejected. A failure shows in the step that follows. */
   async #awaitSettlements(): Promise<void> {
     const { clock, broker } = this.#ports;

@@ -53,6 +53,8 @@ const frame = {
   hurry: 62,
   confirmRefusals: 63,
   refusalsConfirmed: 64,
+  askAccepted: 75,
+  accepted: 76,
 } as const;
 
 const outcomes: readonly SettlementGroup['outcome'][] = ['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay'];
@@ -98,6 +100,7 @@ function* writeAttachFrame(out: ChannelFrameWriter, message: Attach): Generator<
 function writeNodeFields(out: ChannelFrameWriter, message: Exclude<NodeMessage, Attach>): void {
   switch (message.type) {
     case 'hurry':
+    case 'askAccepted':
       return;
     case 'open':
       return out.text(message.run);
@@ -188,6 +191,7 @@ function writeMasterFields(out: ChannelFrameWriter, message: MasterMessage): voi
     case 'filled':
       return out.text(message.queue);
     case 'confirmRefusals':
+    case 'accepted':
       return out.number(message.number);
     case 'synced':
     case 'confirm':
@@ -292,6 +296,8 @@ function readNodeFields(fields: ChannelFrameReader, type: number): ReadNodeMessa
       return { type: 'sync', number: fields.number() };
     case frame.hurry:
       return { type: 'hurry' };
+    case frame.askAccepted:
+      return { type: 'askAccepted' };
     case frame.confirmed:
       return { type: 'confirmed', number: fields.number() };
     case frame.refusalsConfirmed:
@@ -349,6 +355,8 @@ function readMasterFields(fields: ChannelFrameReader): MasterMessage | null {
       return { type: 'confirm', number: fields.number(), applied: fields.number() };
     case frame.confirmRefusals:
       return { type: 'confirmRefusals', number: fields.number() };
+    case frame.accepted:
+      return { type: 'accepted', number: fields.number() };
     case frame.deliver:
       return readDeliver(fields);
     case frame.masterPublish:

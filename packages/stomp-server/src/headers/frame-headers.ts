@@ -92,7 +92,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['redelivered', '`true` if a client may have received the message before.'],
       ['delivery-count', 'Number of deliveries, including this one.'],
       ['timestamp', "When the broker received the message, in milliseconds since 1970, or the sender's own timestamp."],
-      ['persistent', '`true` if the message is on disk.'],
+      ['persistent', '`true` if the message is on disk and was not sent with `persistent:false`.'],
       ['priority', '0 to 9.'],
       ['expires', 'When the message expires, in milliseconds since 1970. Omitted if it does not expire.'],
       ['dead-letter-reason', 'Dead letters only: why the message became one.'],

@@ -35,7 +35,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
   isPersistent: optionalHeader(
     'persistent',
     trueUnlessFalse,
-    '`false`, to a queue: the message is only in the memory of the master, and is lost with it.',
+    '`false`, to a queue: the RECEIPT does not wait for the disks, and the message never becomes a dead letter.',
   ),
   priority: optionalHeader(
     'priority',

@@ -1,4 +1,4 @@
-import { persistentAttributes } from '@lockstep/core';
+import { nonPersistentAttributes, persistentAttributes } from '@lockstep/core';
 import { matchesAscii } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
 import { queueArguments, refuseQueueArguments } from '../headers/queue-arguments.ts';
@@ -43,8 +43,9 @@ export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
   ['lockstep-'],
 );
 
-/** Many clients send this header with each SEND. It needs no further parsing. */
+/** Many clients send one of these with each SEND. They need no further parsing. */
 const PERSISTENT = 'persistent:true';
+const NON_PERSISTENT = 'persistent:false';
 
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
@@ -58,12 +59,15 @@ const requestingNames = new HeaderNameSet([
 export function readSendHeaders(frame: Frame): MessageAttributes | null | FrameError {
   const { bytes, base, lines, hasBackslash } = frame.head;
   let hasRequests = hasBackslash;
-  let isPersistent = false;
+  let attributes: MessageAttributes | null = null;
   for (let i = 0; i < lines.length && !hasRequests; i += 3) {
     const start = base + lines[i]!;
-    if (lines[i + 2]! - lines[i]! === PERSISTENT.length && matchesAscii(bytes, start, PERSISTENT)) isPersistent = true;
+    const length = lines[i + 2]! - lines[i]!;
+    if (length === PERSISTENT.length && matchesAscii(bytes, start, PERSISTENT)) attributes ??= persistentAttributes;
+    else if (length === NON_PERSISTENT.length && matchesAscii(bytes, start, NON_PERSISTENT))
+      attributes ??= nonPersistentAttributes;
     else hasRequests = requestingNames.hasBytes(bytes, start, base + lines[i + 1]!);
   }
-  if (!hasRequests) return isPersistent ? persistentAttributes : null;
+  if (!hasRequests) return attributes;
   return (frame.command === 'SEND' ? refuseQueueArguments(frame) : null) ?? readSendAttributes(frame);
 }

@@ -1,5 +1,5 @@
 import { assert, AssertionError, decodeText, encodeText } from '@lockstep/kernel';
-import { noAttributes, priorityMax } from '../attributes.ts';
+import { noAttributes, nonPersistentAttributes, persistentAttributes, priorityMax } from '../attributes.ts';
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -53,6 +53,7 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
 /** Reads the result of `writeAttributes`; null if no field is set. */
 export function readAttributes(input: ByteReader): MessageAttributes | null {
   const flags = input.byte();
+  if (flags === field.persistence) return input.byte() === 1 ? persistentAttributes : nonPersistentAttributes;
   return flags === 0 ? null : readFields(input, flags);
 }
 
