@@ -4,7 +4,7 @@ const noBytes = new Uint8Array(0);
 
 /**
  * Reads the fields of one frame. It never throws: a read beyond the end or an invalid value marks the whole frame as
- * invalid (see `isWhole`) and returns a harmless value. Returned bytes are views of the frame.
+ * invalid (see `isComplete`) and returns a harmless value. Returned bytes are views of the frame.
  */
 export class ChannelFrameReader {
   readonly #bytes: Uint8Array;
@@ -23,14 +23,14 @@ export class ChannelFrameReader {
 
   byte(): number {
     const value = this.#bytes[this.#cursor.at];
-    if (value === undefined) return this.#invalidate(0);
+    if (value === undefined) return this.invalidate(0);
     this.#cursor.at++;
     return value;
   }
 
   number(): number {
     const value = readVarint(this.#cursor);
-    return value >= 0 && value <= Number.MAX_SAFE_INTEGER ? value : this.#invalidate(0);
+    return value >= 0 && value <= Number.MAX_SAFE_INTEGER ? value : this.invalidate(0);
   }
 
   float(): number {
@@ -46,21 +46,13 @@ export class ChannelFrameReader {
   }
 
   text(): string {
-    return decodeTextStrictly(this.prefixed()) ?? this.#invalidate('');
-  }
-
-  /**
-   * Decodes length-prefixed bytes. If `decode` returns undefined, the frame is invalid and the result is `fallback`.
-   */
-  decoded<Value>(decode: (bytes: Uint8Array) => Value | undefined, fallback: Value): Value {
-    const value = decode(this.prefixed());
-    return value === undefined ? this.#invalidate(fallback) : value;
+    return decodeTextStrictly(this.prefixed()) ?? this.invalidate('');
   }
 
   /** Number of items that follow, each of at least one byte. */
   count(): number {
     const count = this.number();
-    return count <= this.#bytes.length - this.#cursor.at ? count : this.#invalidate(0);
+    return count <= this.#bytes.length - this.#cursor.at ? count : this.invalidate(0);
   }
 
   numbers(): number[] {
@@ -83,25 +75,15 @@ export class ChannelFrameReader {
     return items;
   }
 
-  /** A name from a list, encoded as its index. */
-  oneOf<Name>(names: readonly Name[]): Name {
-    return this.mapped((index) => names[index], names[0]!);
-  }
-
-  /** A value encoded as one byte. If `decode` returns undefined, the frame is invalid and the result is `fallback`. */
-  mapped<Value>(decode: (byte: number) => Value | undefined, fallback: Value): Value {
-    const value = decode(this.byte());
-    return value === undefined ? this.#invalidate(fallback) : value;
-  }
-
   #skip(length: number): number | null {
-    if (length > this.#bytes.length - this.#cursor.at) return this.#invalidate(null);
+    if (length > this.#bytes.length - this.#cursor.at) return this.invalidate(null);
     const start = this.#cursor.at;
     this.#cursor.at += length;
     return start;
   }
 
-  #invalidate<Value>(value: Value): Value {
+  /** Marks the frame as invalid, and returns the harmless value. */
+  invalidate<Value>(value: Value): Value {
     this.#isValid = false;
     return value;
   }

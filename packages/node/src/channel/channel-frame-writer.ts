@@ -87,11 +87,6 @@ export class ChannelFrameWriter {
     for (const value of values) this.number(value);
   }
 
-  floats(values: readonly number[]): void {
-    this.number(values.length);
-    for (const value of values) this.float(value);
-  }
-
   #finishChunk(): void {
     if (this.#offset === this.#chunkStart) return;
     this.#chunks.push(this.#slab.subarray(this.#chunkStart, this.#offset));

@@ -1,64 +1,24 @@
+import { decodeAttributes, encodeAttributes, refusalCodeOf, refusalNumbers } from '@lockstep/core';
+import type {
+  AdvisoryEvent,
+  AttachedConsumer,
+  ConsumerAttributes,
+  ConsumerRequest,
+  MasterMessage,
+  NodeMessage,
+  PublishedMessage,
+  Refusal,
+  SettlementGroup,
+  TopicInterest,
+} from '@lockstep/core';
+import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import { decodeAttributes, encodeAttributes } from '@lockstep/core';
-import type { MasterMessage, NodeMessage, PublishedMessage, SettlementGroup } from '@lockstep/core';
 
-import { readAttach, writeAttach } from './attach-codec.ts';
-import { decodeAdvisoryEvent, encodeAdvisoryEvent, unknownAdvisoryEvent } from './fact-codec.ts';
 import type { ChannelFrameReader } from './channel-frame-reader.ts';
 import type { ChannelFrameWriter } from './channel-frame-writer.ts';
-import { SteppedTask } from './stepped-task.ts';
-import { ABSENT } from './absent.ts';
-import { readConsumerRequest, writeConsumerRequest } from './consumer-request-codec.ts';
-import { readRefusal, writeRefusal } from './refusal-codec.ts';
-
-/** The frame type in the first byte. Both directions share the list; numbers are never reused. */
-const frame = {
-  hello: 1,
-  open: 2,
-  attach: 3,
-  propose: 4,
-  settle: 5,
-  commit: 6,
-  subscribe: 7,
-  unsubscribe: 8,
-  interest: 9,
-  nodePublish: 10,
-  undeliverable: 11,
-  release: 12,
-  sync: 13,
-  skip: 14,
-  settleInMemory: 15,
-  fact: 16,
-  unbind: 20,
-  living: 17,
-  attached: 32,
-  stale: 33,
-  subscribed: 34,
-  unsubscribed: 35,
-  interested: 36,
-  deliver: 37,
-  masterPublish: 38,
-  published: 39,
-  window: 40,
-  synced: 41,
-  deliverFromMemory: 42,
-  memory: 43,
-  advised: 44,
-  filled: 46,
-  unbound: 50,
-  contested: 45,
-  time: 51,
-  confirm: 60,
-  confirmed: 61,
-  hurry: 62,
-  confirmRefusals: 63,
-  refusalsConfirmed: 64,
-} as const;
-
-const outcomes: readonly SettlementGroup['outcome'][] = ['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay'];
-
-/** Increased when frames change. A node that does not support the version closes the channel. */
-const channelVersion = 5;
+import { SteppedTask } from './channel.ts';
+import { byte, bytes, encoded, flag, float, floatOr, list, nullable, number, oneOf, struct, text } from './fields.ts';
+import type { Field, Fields } from './fields.ts';
 
 /** The first message of a node on a channel. */
 export interface ChannelHello {
@@ -71,8 +31,156 @@ export interface ChannelHello {
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
 type ReadNodeMessage = NodeMessage | ChannelHello | null;
 
+/**
+ * For each message: the first byte of its frame, and its fields or an encoding by hand. Both directions share the
+ * numbers, which are never reused.
+ */
+type Layouts<Message extends { readonly type: string }> = {
+  readonly [One in Message as One['type']]: readonly [frame: number, layout: Fields<Omit<One, 'type'>> | Field<One>];
+};
+
+const helloFrame = 1;
+const attachFrame = 3;
+/** Increased when frames change. A node that does not support the version closes the channel. */
+const channelVersion = 5;
+/**
+ * Number of consumers or topics that are written or read in one turn of the event loop. Takes at most some 10 ms of CPU
+ * time, even in a process that has just started.
+ */
+const attachItemsPerTurn = 1000;
+
+const numbers = list(number);
+const commands = list(bytes);
+const outcome = oneOf<SettlementGroup['outcome']>(['ack', 'requeue', 'dead-letter', 'discard', 'return', 'delay']);
+
+/** Only a group with the outcome `delay` has a delay. */
+const groups = list<SettlementGroup>({
+  write(out, group) {
+    out.number(group.consumer);
+    out.text(group.destination);
+    outcome.write(out, group.outcome);
+    if (group.outcome === 'delay') out.number(group.delayMs ?? 0);
+    out.numbers(group.positions);
+  },
+  read(frame) {
+    const [consumer, destination, result] = [frame.number(), frame.text(), outcome.read(frame)];
+    if (result !== 'delay') return { consumer, destination, outcome: result, positions: frame.numbers() };
+    return { consumer, destination, outcome: result, delayMs: frame.number(), positions: frame.numbers() };
+  },
+});
+
+/** 0 for no refusal, else the number of its code plus one, and the text. */
+const refusal: Field<Refusal | null> = {
+  write(out, value) {
+    out.byte(value === null ? 0 : 1 + refusalNumbers[value.code]);
+    if (value !== null) out.text(value.message);
+  },
+  read(frame) {
+    const first = frame.byte();
+    if (first === 0) return null;
+    const code = refusalCodeOf(first - 1);
+    return code === undefined ? frame.invalidate(null) : { code, message: frame.text() };
+  },
+};
+
+const consumerRequest: Fields<ConsumerRequest> = {
+  ...{ consumer: number, destination: text, prefetchMessages: number, prefetchBytes: number, window: number },
+  binding: nullable(struct({ topic: text, selector: text, notFrom: text })),
+  attributes: nullable(
+    struct<ConsumerAttributes>({
+      ...{ priority: float, exclusive: flag, maxDeliveries: floatOr(null), redeliveryDelayMs: floatOr(null) },
+      ...{ redeliveryBackoff: floatOr(null), selector: text, ackTimeoutMs: float },
+    }),
+  ),
+};
+const attachedConsumer = struct<AttachedConsumer>({ ...consumerRequest, held: numbers, heldInMemory: list(float) });
+const interest: Fields<TopicInterest> = { topic: text, consumers: number };
+const attachedTopic = struct(interest);
+
+const attributes = encoded(encodeAttributes, decodeAttributes, null);
+const published: Fields<PublishedMessage> = {
+  ...{ number, stored: number, destination: text, timestampMs: float },
+  message: struct<PublishedMessage['message']>({ envelope: byte, attributes, headerBlock: bytes, body: bytes }),
+};
+
+const event = encoded(encodeEvent, decodeEvent, { kind: 'Connection', destination: null, details: {} });
+
+/** By hand, because every SEND at a slave needs it. Both columns have the same length. */
+const propose: Field<Extract<NodeMessage, { type: 'propose' }>> = {
+  write(out, message) {
+    out.number(message.number);
+    out.number(message.lastCompleted);
+    commands.write(out, message.commands);
+    out.numbers(message.sessions);
+  },
+  read(frame) {
+    const [first, lastCompleted] = [frame.number(), frame.number()];
+    const [sent, sessions] = [commands.read(frame), frame.numbers()];
+    if (sessions.length !== sent.length) frame.invalidate(null);
+    return { type: 'propose', number: first, lastCompleted, commands: sent, sessions };
+  },
+};
+
+/** By hand, like `propose`. All columns have the same length. */
+const deliver: Field<Extract<MasterMessage, { type: 'deliver' }>> = {
+  write(out, { applied, consumers, positions, sizes, counts }) {
+    out.number(applied);
+    for (const column of [consumers, positions, sizes, counts]) out.numbers(column);
+  },
+  read(frame) {
+    const [applied, consumers, positions] = [frame.number(), frame.numbers(), frame.numbers()];
+    const [sizes, counts, rows] = [frame.numbers(), frame.numbers(), consumers.length];
+    if (positions.length !== rows || sizes.length !== rows || counts.length !== rows) frame.invalidate(null);
+    return { type: 'deliver', applied, consumers, positions, sizes, counts };
+  },
+};
+
+const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
+  open: [2, { run: text }],
+  propose: [4, propose],
+  settle: [5, { number, canWait: flag, groups }],
+  commit: [6, { number, session: number, sender: text, lastCompleted: number, commands, groups }],
+  subscribe: [7, consumerRequest],
+  unsubscribe: [8, { consumer: number }],
+  interest: [9, interest],
+  publish: [10, { from: number, sender: text, ...published }],
+  undeliverable: [11, { consumer: number, position: number as unknown as Field<LogPosition>, size: number }],
+  release: [12, { consumer: number, positions: numbers }],
+  sync: [13, { number }],
+  skip: [14, { number }],
+  settleInMemory: [15, { consumer: number, outcome, delayMs: floatOr(undefined), positions: list(float) }],
+  fact: [16, { fact: event }],
+  living: [17, { consumer: number }],
+  unbind: [20, { number, queue: text }],
+  confirmed: [61, { number }],
+  hurry: [62, {}],
+  refusalsConfirmed: [64, { number }],
+});
+
+const fromMaster = codecOf<MasterMessage>({
+  attached: [32, { applied: number, number, windowBytes: float, timeMs: float, leaseExpired: flag }],
+  stale: [33, {}],
+  subscribed: [34, { consumer: number, refusal }],
+  unsubscribed: [35, { consumer: number }],
+  interested: [36, { topic: text }],
+  deliver: [37, deliver],
+  publish: [38, { epoch: number, ...published }],
+  published: [39, { number, refusal }],
+  window: [40, { bytes: float, reason: text }],
+  synced: [41, { number, applied: number }],
+  deliverFromMemory: [42, { consumer: number, position: float, counts: number, epoch: number, ...published }],
+  memory: [43, { isFull: flag }],
+  advised: [44, { on: flag }],
+  contested: [45, { consumer: number }],
+  filled: [46, { queue: text }],
+  unbound: [50, { number, refusal }],
+  time: [51, { timeMs: float }],
+  confirm: [60, { number, applied: number }],
+  confirmRefusals: [63, { number }],
+});
+
 export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelHello, 'type'>): void {
-  out.begin(frame.hello);
+  out.begin(helloFrame);
   out.byte(channelVersion);
   out.text(node);
   out.text(run);
@@ -81,341 +189,103 @@ export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelH
 
 /** Returns null if the message has been written. Otherwise nothing else may be written to `out` until it has. */
 export function writeNodeMessage(out: ChannelFrameWriter, message: NodeMessage): SteppedTask<null> | null {
-  if (message.type === 'attach') return SteppedTask.start(writeAttachFrame(out, message));
-  out.begin(frame[message.type === 'publish' ? 'nodePublish' : message.type]);
-  writeNodeFields(out, message);
-  out.end();
-  return null;
-}
-
-function* writeAttachFrame(out: ChannelFrameWriter, message: Attach): Generator<void, null> {
-  out.begin(frame.attach);
-  yield* writeAttach(out, message);
-  out.end();
-  return null;
-}
-
-function writeNodeFields(out: ChannelFrameWriter, message: Exclude<NodeMessage, Attach>): void {
-  switch (message.type) {
-    case 'hurry':
-      return;
-    case 'open':
-      return out.text(message.run);
-    case 'propose':
-      out.number(message.number);
-      out.number(message.lastCompleted);
-      writeCommands(out, message.commands);
-      return out.numbers(message.sessions);
-    case 'settle':
-      out.number(message.number);
-      out.byte(message.canWait ? 1 : 0);
-      return writeGroups(out, message.groups);
-    case 'commit':
-      out.number(message.number);
-      out.number(message.session);
-      out.text(message.sender);
-      out.number(message.lastCompleted);
-      writeCommands(out, message.commands);
-      return writeGroups(out, message.groups);
-    case 'subscribe':
-      return writeConsumerRequest(out, message);
-    case 'unsubscribe':
-    case 'living':
-      return out.number(message.consumer);
-    case 'unbind':
-      out.number(message.number);
-      return out.text(message.queue);
-    case 'interest':
-      out.text(message.topic);
-      return out.number(message.consumers);
-    case 'release':
-      out.number(message.consumer);
-      return out.numbers(message.positions);
-    case 'publish':
-      out.number(message.from);
-      out.text(message.sender);
-      return writePublished(out, message);
-    case 'sync':
-    case 'confirmed':
-    case 'refusalsConfirmed':
-    case 'skip':
-      return out.number(message.number);
-    case 'settleInMemory':
-      out.number(message.consumer);
-      out.byte(outcomes.indexOf(message.outcome));
-      out.float(message.delayMs ?? ABSENT);
-      return out.floats(message.positions);
-    case 'fact':
-      return out.prefixed(encodeAdvisoryEvent(message.fact));
-    case 'undeliverable':
-      out.number(message.consumer);
-      out.number(message.position);
-      return out.number(message.size);
-  }
+  return message.type === 'attach' ? SteppedTask.start(writeAttach(out, message)) : fromNode.write(out, message);
 }
 
 /** Always writes the whole message and returns null. */
 export function writeMasterMessage(out: ChannelFrameWriter, message: MasterMessage): null {
-  out.begin(frame[message.type === 'publish' ? 'masterPublish' : message.type]);
-  writeMasterFields(out, message);
+  return fromMaster.write(out, message);
+}
+
+/** Returns null if the bytes are not a valid message of a node. */
+export function readNodeMessage(frame: ChannelFrameReader): ReadNodeMessage | SteppedTask<ReadNodeMessage> {
+  const type = frame.byte();
+  if (type === attachFrame) return SteppedTask.start(readAttach(frame));
+  if (type !== helloFrame) return fromNode.read(frame, type);
+  const [version, node, run] = [frame.byte(), frame.text(), frame.text()];
+  return version === channelVersion && frame.isComplete ? { type: 'hello', node, run } : null;
+}
+
+/** Returns null if the bytes are not a valid message of a master. */
+export function readMasterMessage(frame: ChannelFrameReader): MasterMessage | null {
+  return fromMaster.read(frame, frame.byte());
+}
+
+function codecOf<Message extends { readonly type: string }>(layouts: Layouts<Message>) {
+  const byType = new Map<string, { readonly first: number; readonly field: Field<Message> }>();
+  const byFirstByte = new Map<number, Field<Message>>();
+  const rows = Object.entries(layouts as Readonly<Record<string, readonly [number, object]>>);
+  for (const [type, [first, layout]] of rows) {
+    const name: Field<string> = { write() {}, read: () => type };
+    const field = ('read' in layout ? layout : struct({ type: name, ...layout })) as Field<Message>;
+    byType.set(type, { first, field });
+    byFirstByte.set(first, field);
+  }
+  return {
+    write(out: ChannelFrameWriter, message: Message): null {
+      const { first, field } = byType.get(message.type)!;
+      out.begin(first);
+      field.write(out, message);
+      out.end();
+      return null;
+    },
+    read(frame: ChannelFrameReader, first: number): Message | null {
+      const message = byFirstByte.get(first)?.read(frame) ?? null;
+      return frame.isComplete ? message : null;
+    },
+  };
+}
+
+/** A node with many clients has long lists, so each step runs in its own turn. */
+function* writeAttach(out: ChannelFrameWriter, message: Attach): Generator<void, null> {
+  out.begin(attachFrame);
+  out.number(message.epoch);
+  out.number(message.attachedAt);
+  yield* writeInSteps(out, attachedConsumer, message.consumers);
+  yield* writeInSteps(out, attachedTopic, message.topics);
   out.end();
   return null;
 }
 
-function writeMasterFields(out: ChannelFrameWriter, message: MasterMessage): void {
-  switch (message.type) {
-    case 'attached':
-      out.number(message.applied);
-      out.number(message.number);
-      out.float(message.windowBytes);
-      out.float(message.timeMs);
-      return out.byte(message.leaseExpired ? 1 : 0);
-    case 'time':
-      return out.float(message.timeMs);
-    case 'stale':
-      return;
-    case 'subscribed':
-      out.number(message.consumer);
-      return writeRefusal(out, message.refusal);
-    case 'unsubscribed':
-    case 'contested':
-      return out.number(message.consumer);
-    case 'unbound':
-      out.number(message.number);
-      return writeRefusal(out, message.refusal);
-    case 'interested':
-      return out.text(message.topic);
-    case 'filled':
-      return out.text(message.queue);
-    case 'confirmRefusals':
-      return out.number(message.number);
-    case 'synced':
-    case 'confirm':
-      out.number(message.number);
-      return out.number(message.applied);
-    case 'deliver':
-      out.number(message.applied);
-      out.numbers(message.consumers);
-      out.numbers(message.positions);
-      out.numbers(message.sizes);
-      return out.numbers(message.counts);
-    case 'publish':
-      out.number(message.epoch);
-      return writePublished(out, message);
-    case 'published':
-      out.number(message.number);
-      return writeRefusal(out, message.refusal);
-    case 'advised':
-      return out.byte(message.on ? 1 : 0);
-    case 'window':
-      out.float(message.bytes);
-      return out.text(message.reason);
-    case 'deliverFromMemory':
-      out.number(message.consumer);
-      out.float(message.position);
-      out.number(message.counts);
-      out.number(message.epoch);
-      return writePublished(out, message);
-    case 'memory':
-      return out.byte(message.isFull ? 1 : 0);
+function* writeInSteps<Item>(out: ChannelFrameWriter, field: Field<Item>, items: readonly Item[]): Generator<void> {
+  out.number(items.length);
+  for (const [index, item] of items.entries()) {
+    field.write(out, item);
+    if ((index + 1) % attachItemsPerTurn === 0) yield;
   }
 }
 
-function writeCommands(out: ChannelFrameWriter, commands: readonly Uint8Array[]): void {
-  out.number(commands.length);
-  for (const command of commands) out.prefixed(command);
+function* readAttach(frame: ChannelFrameReader): Generator<void, Attach | null> {
+  const [epoch, attachedAt] = [frame.number(), frame.number()];
+  const consumers = yield* frame.listInSteps(attachItemsPerTurn, () => attachedConsumer.read(frame));
+  const topics = yield* frame.listInSteps(attachItemsPerTurn, () => attachedTopic.read(frame));
+  return frame.isComplete ? { type: 'attach', epoch, attachedAt, consumers, topics } : null;
 }
 
-function writeGroups(out: ChannelFrameWriter, groups: readonly SettlementGroup[]): void {
-  out.number(groups.length);
-  for (const { consumer, destination, outcome, delayMs = 0, positions } of groups) {
-    out.number(consumer);
-    out.text(destination);
-    out.byte(outcomes.indexOf(outcome));
-    if (outcome === 'delay') out.number(delayMs);
-    out.numbers(positions);
+/** Uses JSON, because events are rare and have many forms. */
+function encodeEvent({ kind, destination, details }: AdvisoryEvent): Uint8Array {
+  return encodeText(JSON.stringify([kind, destination, Object.entries(details)]));
+}
+
+/** Returns undefined if the bytes are not a valid event. */
+function decodeEvent(bytes: Uint8Array): AdvisoryEvent | undefined {
+  let fields: unknown;
+  try {
+    fields = JSON.parse(decodeTextStrictly(bytes) ?? '');
+  } catch {
+    return undefined;
   }
+  if (!Array.isArray(fields)) return undefined;
+  const [kind, destination, details] = fields as readonly unknown[];
+  const isDestination = destination === null || typeof destination === 'string';
+  // Kinds of later versions are accepted, because their advisory topics exist as well.
+  if (typeof kind !== 'string' || !isDestination || !Array.isArray(details) || !details.every(isDetail))
+    return undefined;
+  return { kind: kind as AdvisoryEvent['kind'], destination, details: Object.fromEntries(details) };
 }
 
-function writePublished(out: ChannelFrameWriter, published: PublishedMessage): void {
-  const { number, stored, destination, timestampMs, message } = published;
-  out.number(number);
-  out.number(stored);
-  out.text(destination);
-  out.float(timestampMs);
-  out.byte(message.envelope);
-  out.prefixed(encodeAttributes(message.attributes));
-  out.prefixed(message.headerBlock);
-  out.prefixed(message.body);
-}
-
-/** Returns null if the bytes are not a valid message of a node. */
-export function readNodeMessage(fields: ChannelFrameReader): ReadNodeMessage | SteppedTask<ReadNodeMessage> {
-  const type = fields.byte();
-  if (type === frame.attach) return SteppedTask.start(readAttachFrame(fields));
-  const message = readNodeFields(fields, type);
-  return fields.isComplete ? message : null;
-}
-
-function* readAttachFrame(fields: ChannelFrameReader): Generator<void, Attach | null> {
-  const message = yield* readAttach(fields);
-  return fields.isComplete ? message : null;
-}
-
-function readNodeFields(fields: ChannelFrameReader, type: number): ReadNodeMessage {
-  switch (type) {
-    case frame.hello:
-      return fields.byte() === channelVersion ? { type: 'hello', node: fields.text(), run: fields.text() } : null;
-    case frame.open:
-      return { type: 'open', run: fields.text() };
-    case frame.propose:
-      return readPropose(fields);
-    case frame.settle:
-      return { type: 'settle', number: fields.number(), canWait: fields.byte() === 1, groups: readGroups(fields) };
-    case frame.commit:
-      return readCommit(fields);
-    case frame.subscribe:
-      return { type: 'subscribe', ...readConsumerRequest(fields) };
-    case frame.unsubscribe:
-      return { type: 'unsubscribe', consumer: fields.number() };
-    case frame.unbind:
-      return { type: 'unbind', number: fields.number(), queue: fields.text() };
-    case frame.living:
-      return { type: 'living', consumer: fields.number() };
-    case frame.interest:
-      return { type: 'interest', topic: fields.text(), consumers: fields.number() };
-    case frame.release:
-      return { type: 'release', consumer: fields.number(), positions: fields.numbers() };
-    case frame.nodePublish:
-      return { type: 'publish', from: fields.number(), sender: fields.text(), ...readPublished(fields) };
-    case frame.sync:
-      return { type: 'sync', number: fields.number() };
-    case frame.hurry:
-      return { type: 'hurry' };
-    case frame.confirmed:
-      return { type: 'confirmed', number: fields.number() };
-    case frame.refusalsConfirmed:
-      return { type: 'refusalsConfirmed', number: fields.number() };
-    case frame.skip:
-      return { type: 'skip', number: fields.number() };
-    case frame.settleInMemory: {
-      const [consumer, outcome, delayMs] = [fields.number(), fields.oneOf(outcomes), fields.float()];
-      const group = { consumer, outcome, positions: fields.list(() => fields.float()) };
-      return { type: 'settleInMemory', ...group, ...(delayMs === ABSENT ? {} : { delayMs }) };
-    }
-    case frame.fact:
-      return { type: 'fact', fact: fields.decoded(decodeAdvisoryEvent, unknownAdvisoryEvent) };
-    case frame.undeliverable: {
-      const [consumer, position, size] = [fields.number(), fields.number() as LogPosition, fields.number()];
-      return { type: 'undeliverable', consumer, position, size };
-    }
-    default:
-      return null;
-  }
-}
-
-/** Returns null if the bytes are not a valid message of a master. */
-export function readMasterMessage(fields: ChannelFrameReader): MasterMessage | null {
-  const message = readMasterFields(fields);
-  return fields.isComplete ? message : null;
-}
-
-function readMasterFields(fields: ChannelFrameReader): MasterMessage | null {
-  switch (fields.byte()) {
-    case frame.attached: {
-      const [applied, number, windowBytes] = [fields.number(), fields.number(), fields.float()];
-      const timeMs = fields.float();
-      return { type: 'attached', applied, number, windowBytes, timeMs, leaseExpired: fields.oneOf([false, true]) };
-    }
-    case frame.time:
-      return { type: 'time', timeMs: fields.float() };
-    case frame.stale:
-      return { type: 'stale' };
-    case frame.subscribed:
-      return { type: 'subscribed', consumer: fields.number(), refusal: readRefusal(fields) };
-    case frame.unsubscribed:
-      return { type: 'unsubscribed', consumer: fields.number() };
-    case frame.unbound:
-      return { type: 'unbound', number: fields.number(), refusal: readRefusal(fields) };
-    case frame.contested:
-      return { type: 'contested', consumer: fields.number() };
-    case frame.interested:
-      return { type: 'interested', topic: fields.text() };
-    case frame.filled:
-      return { type: 'filled', queue: fields.text() };
-    case frame.synced:
-      return { type: 'synced', number: fields.number(), applied: fields.number() };
-    case frame.confirm:
-      return { type: 'confirm', number: fields.number(), applied: fields.number() };
-    case frame.confirmRefusals:
-      return { type: 'confirmRefusals', number: fields.number() };
-    case frame.deliver:
-      return readDeliver(fields);
-    case frame.masterPublish:
-      return { type: 'publish', epoch: fields.number(), ...readPublished(fields) };
-    case frame.published:
-      return { type: 'published', number: fields.number(), refusal: readRefusal(fields) };
-    case frame.advised:
-      return { type: 'advised', on: fields.oneOf([false, true]) };
-    case frame.window:
-      return { type: 'window', bytes: fields.float(), reason: fields.text() };
-    case frame.deliverFromMemory: {
-      const [consumer, position, counts] = [fields.number(), fields.float(), fields.number()];
-      return {
-        type: 'deliverFromMemory',
-        consumer,
-        position,
-        counts,
-        epoch: fields.number(),
-        ...readPublished(fields),
-      };
-    }
-    case frame.memory:
-      return { type: 'memory', isFull: fields.oneOf([false, true]) };
-    default:
-      return null;
-  }
-}
-
-/** Both columns must have the same length. */
-function readPropose(fields: ChannelFrameReader): NodeMessage | null {
-  const [number, lastCompleted] = [fields.number(), fields.number()];
-  const [commands, sessions] = [readCommands(fields), fields.numbers()];
-  return sessions.length === commands.length ? { type: 'propose', number, lastCompleted, commands, sessions } : null;
-}
-
-function readCommit(fields: ChannelFrameReader): NodeMessage {
-  const [number, session, sender, lastCompleted] = [fields.number(), fields.number(), fields.text(), fields.number()];
-  const [commands, groups] = [readCommands(fields), readGroups(fields)];
-  return { type: 'commit', number, session, sender, lastCompleted, commands, groups };
-}
-
-function readCommands(fields: ChannelFrameReader): Uint8Array[] {
-  return fields.list(() => fields.prefixed());
-}
-
-function readGroups(fields: ChannelFrameReader): readonly SettlementGroup[] {
-  return fields.list(() => {
-    const [consumer, destination, outcome] = [fields.number(), fields.text(), fields.oneOf(outcomes)];
-    if (outcome !== 'delay') return { consumer, destination, outcome, positions: fields.numbers() };
-    return { consumer, destination, outcome, delayMs: fields.number(), positions: fields.numbers() };
-  });
-}
-
-/** All columns must have the same length. */
-function readDeliver(fields: ChannelFrameReader): MasterMessage | null {
-  const applied = fields.number();
-  const [consumers, positions] = [fields.numbers(), fields.numbers()];
-  const [sizes, counts] = [fields.numbers(), fields.numbers()];
-  const rows = consumers.length;
-  if (positions.length !== rows || sizes.length !== rows || counts.length !== rows) return null;
-  return { type: 'deliver', applied, consumers, positions, sizes, counts };
-}
-
-function readPublished(fields: ChannelFrameReader): PublishedMessage {
-  const [number, stored] = [fields.number(), fields.number()];
-  const [destination, timestampMs] = [fields.text(), fields.float()];
-  const [envelope, attributes] = [fields.byte(), fields.decoded(decodeAttributes, null)];
-  const [headerBlock, body] = [fields.prefixed(), fields.prefixed()];
-  return { number, stored, destination, timestampMs, message: { envelope, headerBlock, body, attributes } };
+function isDetail(entry: unknown): entry is readonly [string, string | number | boolean | null] {
+  if (!Array.isArray(entry) || entry.length !== 2) return false;
+  const [name, value] = entry as readonly unknown[];
+  return typeof name === 'string' && (value === null || typeof value !== 'object');
 }

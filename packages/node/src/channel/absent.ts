@@ -1,2 +1,0 @@
-/** Encodes a missing number. None of the encoded numbers is negative. */
-export const ABSENT = -1;

@@ -1,0 +1,120 @@
+import type { MasterMessage, NodeMessage } from '@lockstep/core';
+import type { LogPosition } from '@lockstep/kernel';
+import t from 'tap';
+
+import { ChannelFrameReader } from '../../src/channel/channel-frame-reader.ts';
+import { ChannelFrameWriter } from '../../src/channel/channel-frame-writer.ts';
+import {
+  readMasterMessage,
+  readNodeMessage,
+  writeMasterMessage,
+  writeNodeMessage,
+} from '../../src/channel/message-codec.ts';
+
+const bytes = Uint8Array.of(7, 8);
+const refusal = { code: 'store-full', message: 'f' } as const;
+const request = { consumer: 1, destination: 'q', prefetchMessages: 2, prefetchBytes: 300, window: 4 };
+const binding = { topic: 't', selector: 's', notFrom: 'n' };
+const attributes = {
+  ...{ priority: 1, exclusive: true, maxDeliveries: 2, redeliveryDelayMs: null, redeliveryBackoff: 4 },
+  ...{ selector: 's', ackTimeoutMs: 5 },
+};
+const attached = { ...request, binding: null, attributes: null, held: [5], heldInMemory: [-2] };
+const group = { consumer: 1, destination: 'q', positions: [2, 3] };
+const groups = [
+  { ...group, outcome: 'return' },
+  { ...group, outcome: 'delay', delayMs: 4 },
+] as const;
+const message = { envelope: 1, attributes: null, headerBlock: Uint8Array.of(6), body: bytes };
+const published = { number: 2, stored: 3, destination: 't', timestampMs: 4, message };
+
+/** Each message with its frame as earlier versions write it, without the length. */
+const fromNode: readonly [NodeMessage, string][] = [
+  [{ type: 'open', run: 'r' }, '020172'],
+  [
+    { type: 'attach', epoch: 1, attachedAt: 2, consumers: [attached], topics: [{ topic: 't', consumers: 3 }] },
+    '0301020101017102ac02040000010501c00000000000000001017403',
+  ],
+  [{ type: 'propose', number: 1, lastCompleted: 2, commands: [bytes], sessions: [3] }, '040102010207080103'],
+  [{ type: 'settle', number: 2, canWait: true, groups }, '05020102010171040202030101710504020203'],
+  [
+    { type: 'commit', number: 1, session: 2, sender: 's', lastCompleted: 3, commands: [bytes], groups: [] },
+    '0601020173030102070800',
+  ],
+  [
+    { type: 'subscribe', ...request, binding, attributes },
+    '0701017102ac02040101740173016e013ff0000000000000014000000000000000bff0000000000000401000000000000001734014000000000000',
+  ],
+  [{ type: 'unsubscribe', consumer: 1 }, '0801'],
+  [{ type: 'interest', topic: 't', consumers: 1 }, '09017401'],
+  [{ type: 'publish', from: 1, sender: 's', ...published }, '0a01017302030174401000000000000001000106020708'],
+  [{ type: 'undeliverable', consumer: 1, position: 2 as LogPosition, size: 3 }, '0b010203'],
+  [{ type: 'release', consumer: 1, positions: [2] }, '0c010102'],
+  [{ type: 'sync', number: 1 }, '0d01'],
+  [{ type: 'skip', number: 1 }, '0e01'],
+  [
+    { type: 'settleInMemory', consumer: 1, outcome: 'delay', delayMs: 2, positions: [-3] },
+    '0f0105400000000000000001c008000000000000',
+  ],
+  [
+    { type: 'fact', fact: { kind: 'FULL', destination: 'q', details: { a: 1 } } },
+    '10165b2246554c4c222c2271222c5b5b2261222c315d5d5d',
+  ],
+  [{ type: 'living', consumer: 1 }, '1101'],
+  [{ type: 'unbind', number: 1, queue: 'q' }, '14010171'],
+  [{ type: 'confirmed', number: 1 }, '3d01'],
+  [{ type: 'hurry' }, '3e'],
+  [{ type: 'refusalsConfirmed', number: 1 }, '4001'],
+];
+const fromMaster: readonly [MasterMessage, string][] = [
+  [
+    { type: 'attached', applied: 1, number: 2, windowBytes: 3, timeMs: 4, leaseExpired: true },
+    '2001024008000000000000401000000000000001',
+  ],
+  [{ type: 'stale' }, '21'],
+  [{ type: 'subscribed', consumer: 1, refusal }, '2201010166'],
+  [{ type: 'unsubscribed', consumer: 1 }, '2301'],
+  [{ type: 'interested', topic: 't' }, '240174'],
+  [{ type: 'deliver', applied: 1, consumers: [2], positions: [3], sizes: [4], counts: [5] }, '25010102010301040105'],
+  [{ type: 'publish', epoch: 1, ...published }, '260102030174401000000000000001000106020708'],
+  [{ type: 'published', number: 1, refusal: null }, '270100'],
+  [{ type: 'window', bytes: 1, reason: 'r' }, '283ff00000000000000172'],
+  [{ type: 'synced', number: 1, applied: 2 }, '290102'],
+  [
+    { type: 'deliverFromMemory', consumer: 5, position: -6, counts: 7, epoch: 8, ...published },
+    '2a05c018000000000000070802030174401000000000000001000106020708',
+  ],
+  [{ type: 'memory', isFull: true }, '2b01'],
+  [{ type: 'advised', on: true }, '2c01'],
+  [{ type: 'contested', consumer: 1 }, '2d01'],
+  [{ type: 'filled', queue: 'q' }, '2e0171'],
+  [{ type: 'unbound', number: 1, refusal }, '3201010166'],
+  [{ type: 'time', timeMs: 1 }, '333ff0000000000000'],
+  [{ type: 'confirm', number: 1, applied: 2 }, '3c0102'],
+  [{ type: 'confirmRefusals', number: 1 }, '3f01'],
+];
+
+function written(write: (out: ChannelFrameWriter) => unknown): string {
+  const out = new ChannelFrameWriter();
+  write(out);
+  return Buffer.concat(out.take()).subarray(4).toString('hex');
+}
+
+function frameOf(hex: string): ChannelFrameReader {
+  return new ChannelFrameReader(Uint8Array.from(Buffer.from(hex, 'hex')));
+}
+
+t.test('messages have the bytes that nodes of earlier versions write and read', async (t) => {
+  for (const [sent, hex] of fromNode)
+    t.strictSame(
+      [written((out) => writeNodeMessage(out, sent)), readNodeMessage(frameOf(hex))],
+      [hex, sent],
+      sent.type,
+    );
+  for (const [sent, hex] of fromMaster)
+    t.strictSame(
+      [written((out) => writeMasterMessage(out, sent)), readMasterMessage(frameOf(hex))],
+      [hex, sent],
+      sent.type,
+    );
+});
