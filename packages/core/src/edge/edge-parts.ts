@@ -13,6 +13,7 @@ import { ProposalStream } from './proposal-stream.ts';
 import { QueueCapacity } from './queue-capacity.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
+import { SettlementBatch } from './settlement-batch.ts';
 import { SlowSubscribers } from './slow-subscribers.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
@@ -30,6 +31,7 @@ export interface EdgeParts {
   readonly outbox: NodeOutbox;
   readonly stream: ProposalStream;
   readonly capacity: QueueCapacity;
+  readonly settlements: SettlementBatch;
   readonly consumers: QueueSubscriptions;
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;
@@ -56,7 +58,8 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   });
   const capacity = new QueueCapacity(names, options);
   const stream = new ProposalStream(names, outbox, options, capacity);
-  const consumers = new QueueSubscriptions(outbox);
+  const settlements = new SettlementBatch(stream, outbox, (queue) => capacity.isLimited(queue));
+  const consumers = new QueueSubscriptions(outbox, settlements);
   const topicRequests = new PendingTopicRequests(outbox);
   const localCopies = new LocalCopySubscriptions(outbox, turns, turnBudget);
   const unbindings = new DurableUnsubscribes(outbox);
@@ -70,6 +73,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   const advisories = new AdvisoryEvents(outbox);
   const subscriptions = new SessionSubscriptions({
     names,
+    settlements,
     consumers,
     topics,
     topicRequests,
@@ -90,7 +94,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
       consumers,
       subscriptions,
       state,
-      isLimited: (queue) => capacity.isLimited(queue),
+      settlements,
       onSessionEnded: (session) => advisories.endSession(session),
     },
     options,
@@ -102,6 +106,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
     outbox,
     stream,
     capacity,
+    settlements,
     consumers,
     topics,
     topicMessages: new TopicMessages(topics, stream, state),

@@ -65,8 +65,7 @@ export class Edge {
       outbox.send({ type: 'release', consumer: key, positions: [position] });
       return false;
     }
-    consumer.recordWritten(priority, position, deliveryCount);
-    consumer.parent?.recordWritten(delivery.tag, consumer, position);
+    consumer.recordWritten(delivery.tag, position, deliveryCount, priority);
     return true;
   }
 
@@ -148,8 +147,8 @@ export class Edge {
 
   /** Requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
-    const { stream, sessions, multiQueue } = this.#parts;
-    return stream.outstanding.size + stream.publications.size + sessions.gatheredRequests + multiQueue.unfinishedTasks;
+    const { stream, settlements, multiQueue } = this.#parts;
+    return stream.outstanding.size + stream.publications.size + settlements.requests + multiQueue.unfinishedTasks;
   }
 
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
@@ -180,9 +179,9 @@ export class Edge {
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */
   flush(effects: BrokerEffect[]): void {
-    const { turns, sessions, consumers, stream, outbox } = this.#parts;
+    const { turns, settlements, consumers, stream, outbox } = this.#parts;
     turns.run(effects);
-    sessions.proposeSettlements();
+    settlements.propose();
     consumers.sendUnsubscribes();
     if (stream.publications.takeAwaited() && this.#options.featureLevel() >= 3) outbox.send({ type: 'hurry' });
   }

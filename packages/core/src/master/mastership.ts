@@ -70,11 +70,10 @@ export class Mastership {
     this.#proposeStart();
   }
 
-  /** Ends the mastership: stops listening to the state and removes the messages that only the master had. */
+  /** Ends the mastership: stops listening to the state. */
   close(): void {
     this.#parts.state.onRareChange = null;
     this.#links?.close();
-    this.#parts.memory.close();
     this.#parts.dispatcher.close();
     this.#parts.overflow.close();
   }
@@ -184,7 +183,6 @@ export class Mastership {
     // Limits come from the configuration, which reports no changes.
     if (this.#hasQueueLimits()) this.#turns.add(overflow);
     this.#turns.run(mayDispatch);
-    this.#parts.sendLimits.updateMemory(this.#parts.memory.bytes);
     if (!mayDispatch) return;
     this.#links?.beforeDispatch();
     if (dispatcher.hasWork) {
