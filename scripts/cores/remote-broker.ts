@@ -1,3 +1,4 @@
+import { defaultPolicy } from '@lockstep/core';
 import { deserialize, serialize } from 'node:v8';
 
 import { NodeClock } from '@lockstep/broker';
@@ -42,6 +43,7 @@ export class RemoteBroker implements BrokerPort {
   readonly blockedReason = '';
   readonly appliedPosition = 0;
   readonly hasQueueLimits = false;
+  readonly policyOf = (): typeof defaultPolicy => defaultPolicy;
   readonly #writer: TurnWriter;
   readonly #sessions: SessionId[] = [];
   readonly #endpoints: SessionEndpoint[] = [];

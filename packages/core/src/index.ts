@@ -148,3 +148,4 @@ export { parseSelector, Selector, selectorLengthMax } from './model/selector/sel
 export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';
+export type { Collector } from './model/destinations/records.ts';

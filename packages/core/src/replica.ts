@@ -2,7 +2,8 @@ import type { LogPosition } from '@lockstep/kernel';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { isDeclared, isExclusive } from './model/destinations/declared-queue.ts';
-import { isOwnerRecord } from './model/destinations/durable-owner.ts';
+import { isCollectorRecord, isRecord, receivingQueue } from './model/destinations/records.ts';
+import type { Collector } from './model/destinations/records.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
@@ -175,12 +176,26 @@ export class Replica {
     return this.#state.queues.has(name);
   }
 
-  /** Queues bound to topics, in no particular order. */
+  /** Queues that clients have bound to topics, in no particular order. */
   bindings(): readonly Binding[] {
-    return [...this.#state.bindings.all()].filter((binding) => !isDeclared(binding) && !isOwnerRecord(binding.queue));
+    return [...this.#state.bindings.all()].filter((binding) => !isDeclared(binding) && !isRecord(binding.queue));
   }
 
-  /** The topic to which the queue is bound; null: none. */
+  /** All queues that receive the messages of a topic. */
+  boundQueues(): readonly string[] {
+    return [...this.bindings().map(({ queue }) => queue), ...this.#state.bindings.collectors.keys()];
+  }
+
+  /** What a queue collects, or which queues collect a topic. */
+  collectorsOf(destination: string): readonly Collector[] {
+    const { bindings } = this.#state;
+    const records = [...(bindings.collectors.get(destination) ?? bindings.of(destination))];
+    return records.flatMap(({ queue, topic, selector }) =>
+      isCollectorRecord(queue) ? [{ queue: receivingQueue(queue), topic, selector }] : [],
+    );
+  }
+
+  /** The topics whose messages the queue receives, as one destination; null: none. */
   topicOf(queue: string): string | null {
     return this.#state.bindings.topicOf(queue);
   }

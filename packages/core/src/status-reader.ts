@@ -1,6 +1,6 @@
 import type { Master } from './master/master.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
-import { isOwnerRecord } from './model/destinations/durable-owner.ts';
+import { isRecord } from './model/destinations/records.ts';
 import { readMessage } from './model/read-message.ts';
 import type { RecordPort } from './model/record-port.ts';
 import type {
@@ -81,10 +81,11 @@ export class StatusReader {
     const bound = links.describeBound();
     for (const { name, list, paused } of queues.values()) {
       if (isInternal(name)) continue;
-      const isKept = list.total > 0 || paused || bound.has(name) || bindings.get(name) !== undefined;
+      const isKept = list.total > 0 || paused || bound.has(name) || bindings.keeps(name);
       if (isKept || this.#consumersOf(name).consumers > 0) yield name;
     }
-    for (const { queue } of bindings.all()) if (!queues.has(queue) && !isOwnerRecord(queue)) yield queue;
+    for (const { queue } of bindings.all()) if (!queues.has(queue) && !isRecord(queue)) yield queue;
+    for (const queue of bindings.collectors.keys()) if (!queues.has(queue) && !bindings.get(queue)) yield queue;
   }
 
   /** Returns a function that describes a queue by name. It may be used for a short time. */
@@ -193,5 +194,5 @@ export class StatusReader {
 }
 
 function isInternal(queue: string): boolean {
-  return isClientDestination(queue) || isOwnerRecord(queue) || queue === jobQueue;
+  return isClientDestination(queue) || isRecord(queue) || queue === jobQueue;
 }

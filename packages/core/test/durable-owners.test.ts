@@ -1,5 +1,5 @@
 import t from 'tap';
-import { ownerRecord } from '../src/model/destinations/durable-owner.ts';
+import { ownerRecord } from '../src/model/destinations/records.ts';
 import { ByteWriter } from '../src/model/commands/byte-writer.ts';
 import { writeBind } from '../src/model/commands/topics.ts';
 import type { SubscriptionOptions } from '../src/index.ts';

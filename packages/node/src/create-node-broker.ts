@@ -23,7 +23,7 @@ export interface NodeBrokerPorts {
 export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPorts): Broker {
   const { clock, destinations, duplicates } = options;
   const { run, rules, limits, openedLog, log, host } = ports;
-  return new Broker({
+  const broker = new Broker({
     ...defaultBrokerOptions,
     ...{ node: options.node, run, rules },
     wallMs: () => clock.wallMs(),
@@ -44,6 +44,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     mayRead: (session, queue) => host().sessions.mayRead(session, queue),
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicy,
+    collectors: () => destinations?.collectors ?? [],
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
     ...limits.broker,
     sendsRefused: () => {
@@ -53,4 +54,11 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     servingNodes: () => [options.node, ...(openedLog()?.otherStateHolders ?? [])],
     topicBacklogBytesMax: options.limits.topicBacklogBytes,
   });
+  if (destinations === undefined) return broker;
+  destinations.onReload = () => {
+    if (!broker.master.isActive) return;
+    broker.master.updateCollectors();
+    host().wake();
+  };
+  return broker;
 }

@@ -1,5 +1,5 @@
 import { defaultPolicy, DestinationPattern } from '@lockstep/core';
-import type { DestinationPolicy } from '@lockstep/core';
+import type { Collector, DestinationPolicy } from '@lockstep/core';
 
 /** The configured policy for all destinations that match a pattern. */
 export interface DestinationRule {
@@ -22,6 +22,9 @@ export interface DestinationRule {
   readonly retain: number;
   readonly slowSubscriber: DestinationPolicy['whenSlow'];
   readonly sharedSubscriptions: boolean;
+  /** Topics or patterns whose messages the queue in `match` collects, if `selector` selects them. */
+  readonly topics?: readonly string[] | undefined;
+  readonly selector?: string | undefined;
 }
 
 /** Number of destinations whose policy is cached. */
@@ -31,6 +34,8 @@ const cachedMax = 10_000;
 export class DestinationPolicies {
   #rules: readonly (readonly [DestinationPattern, DestinationRule])[] = [];
   #limitsQueues = false;
+  /** Called after each `reload`. */
+  onReload: (() => void) | null = null;
   readonly #cache = new Map<string, DestinationPolicy>();
 
   /** @throws Error for an invalid pattern; the configuration has been validated before. */
@@ -43,6 +48,14 @@ export class DestinationPolicies {
     this.#rules = rules.map((rule) => [parsePattern(rule), rule]);
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#cache.clear();
+    this.onReload?.();
+  }
+
+  /** The queues that collect topics. Here every rule counts, not only the first one that matches. */
+  get collectors(): readonly Collector[] {
+    return this.#rules.flatMap(([, { match: queue, topics = [], selector = '' }]) =>
+      topics.map((topic) => ({ queue, topic, selector })),
+    );
   }
 
   /** Whether any queue may have a limit. */

@@ -45,7 +45,10 @@ export interface BrokerNodeOptions {
   /** Whether a slave accepts clients. With `refuse`, its listeners are closed. */
   readonly slaveClients: 'serve' | 'refuse';
   /** Absent: no destination has a policy of its own. */
-  readonly destinations?: Pick<DestinationPolicies, 'policyOf' | 'limitsQueues' | 'isForDeadLetters'>;
+  readonly destinations?: Pick<
+    DestinationPolicies,
+    'policyOf' | 'limitsQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
+  >;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
   /** Absent: core's defaults. */

@@ -1,4 +1,11 @@
-import type { AdvisoryEvent, Broker, BrokerEffect, DestinationSendStatus, Request } from '@lockstep/core';
+import type {
+  AdvisoryEvent,
+  Broker,
+  BrokerEffect,
+  DestinationPolicy,
+  DestinationSendStatus,
+  Request,
+} from '@lockstep/core';
 import type { Clock, Connection, LogPosition, Logger, NodeId, SessionId } from '@lockstep/kernel';
 import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
 import type { BrokerPort, InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
@@ -165,6 +172,10 @@ export class SessionHost implements BrokerPort {
 
   get appliedPosition(): number {
     return this.#broker.replica.applied;
+  }
+
+  policyOf(destination: string): DestinationPolicy {
+    return this.#broker.edge.policyOf(destination);
   }
 
   get hasQueueLimits(): boolean {

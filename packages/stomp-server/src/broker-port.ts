@@ -1,4 +1,4 @@
-import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
+import type { DestinationPolicy, DestinationSendStatus, Effect, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
 /** Receives the broker's effects for a connection. */
@@ -67,6 +67,8 @@ export interface BrokerPort {
    * has none.
    */
   durableChange(request: SubscribeRequest, clientId: string): DurableChange;
+  /** The policy in force on this node. */
+  policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */
   callWhenNotFull(endpoint: SessionEndpoint, destination: string): void;
 }

@@ -103,26 +103,19 @@ t.test('prefetch-count:0 removes the prefetch limit if the client acknowledges m
   t.match(prefetch({}), { prefetchMessages: 1000 });
 });
 
-t.test('each queue argument of RabbitMQ is applied, ignored because it is not needed, or refused', async (t) => {
-  for (const name of ['x-max-priority', 'x-expires', 'x-queue-mode', 'x-auth-token']) {
-    t.equal(attributesOf({ [name]: '5' }), null, name);
-  }
-  t.match(attributesOf({ 'x-single-active-consumer': 'true' }), { exclusive: true });
-  const refused = (headers: Headers): string => {
-    const [frame = ''] = SessionBench.connected('1.2')
-      .client('SEND', { destination: '/queue/a', ...headers })
-      .written();
-    return errorOf([frame]) ?? '';
-  };
-  for (const name of ['x-max-length', 'x-dead-letter-exchange']) {
-    t.equal(refused({ [name]: '5' }), `SEND: queue argument ${name} is not supported in this version`);
-    t.equal(attributesOf({ [name]: '5' }), `SUBSCRIBE: queue argument ${name} is not supported in this version`);
-  }
-  const [sent] = SessionBench.connected('1.2')
-    .client('SEND', { destination: '/queue/a', 'x-message-ttl': '5' })
-    .requests();
-  t.match(sent, { message: { attributes: { ttlMs: 5 } } });
-});
+t.test(
+  'queue arguments of RabbitMQ that need no policy are applied, or ignored because they are not needed',
+  async (t) => {
+    for (const name of ['x-max-priority', 'x-expires', 'x-queue-mode', 'x-auth-token']) {
+      t.equal(attributesOf({ [name]: '5' }), null, name);
+    }
+    t.match(attributesOf({ 'x-single-active-consumer': 'true' }), { exclusive: true });
+    const [sent] = SessionBench.connected('1.2')
+      .client('SEND', { destination: '/queue/a', 'x-message-ttl': '5' })
+      .requests();
+    t.match(sent, { message: { attributes: { ttlMs: 5 } } });
+  },
+);
 
 t.test('a SUBSCRIBE can declare a queue exclusive or auto-delete, as in RabbitMQ', async (t) => {
   const declared = (headers: Headers): unknown => {

@@ -432,7 +432,7 @@ const otherBrokersForms: readonly Behaviour[] = [
         client.say('SUBSCRIBE', { id: 1, destination: context.queue(), [name]: value });
         return client.describeReaction();
       },
-      note: 'Lockstep defines queue policies in its configuration. It refuses arguments of RabbitMQ that it cannot apply, and the ERROR names the corresponding setting.',
+      note: 'Lockstep accepts an argument that the policy of the queue fulfils. Otherwise the ERROR names the command that sets the policy.',
     }),
   ),
   {

@@ -1,3 +1,4 @@
+import { defaultPolicy } from '@lockstep/core';
 import { DestinationPattern, splitComposite } from '@lockstep/core';
 import { messageFilter } from '@lockstep/stomp-server';
 import { SUM, sumOf } from './grammar.ts';
@@ -8,7 +9,7 @@ import type { SimRandom } from '@lockstep/testkit';
 import type { Delivered } from './grammar.ts';
 
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
-type Answerable = Exclude<Request, { type: 'endSession' | 'living' | 'hurry' }>;
+type Answerable = Exclude<Request, { type: 'endSession' | 'living' | 'hurry' | 'expireQueue' }>;
 
 interface Consumer {
   readonly session: SessionId;
@@ -96,6 +97,10 @@ export class FuzzBroker implements BrokerPort {
     this.#isFull = false;
   }
 
+  policyOf(): typeof defaultPolicy {
+    return defaultPolicy;
+  }
+
   durableChange(): 'new' | 'none' | 'replaced' {
     return this.#random.pick(['new', 'none', 'replaced']);
   }
@@ -117,7 +122,7 @@ export class FuzzBroker implements BrokerPort {
       for (const consumer of client.consumers.values()) this.#putBack(consumer);
       return;
     }
-    if (request.type === 'living' || request.type === 'hurry') return;
+    if (request.type === 'living' || request.type === 'hurry' || request.type === 'expireQueue') return;
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);

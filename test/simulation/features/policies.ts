@@ -13,6 +13,8 @@ export const retained = 5;
  */
 export function featurePolicies(features: readonly FeatureName[]): NonNullable<BrokerNodeOptions['destinations']> {
   return {
+    collectors: [],
+    onReload: null,
     isForDeadLetters: () => false,
     limitsQueues: features.includes('full queues'),
     policyOf: (destination) => {

@@ -1,9 +1,18 @@
-import { defaultBrokerOptions, defaultPolicy, DestinationPattern } from '@lockstep/core';
+import {
+  advisoryPrefix,
+  defaultBrokerOptions,
+  defaultPolicy,
+  DestinationPattern,
+  explainSelectorError,
+  hasInnerMultiLevelWildcard,
+  parseSelector,
+  Selector,
+} from '@lockstep/core';
 import type { z } from 'zod';
 
 import { durationKey, flagKey, valueKey, choiceKey, textKey, textOrNumberKey, timeKey } from './leaves.ts';
 import { parseBytes } from './quantities.ts';
-import { sectionKey } from './section-key.ts';
+import { listKey, sectionKey } from './section-key.ts';
 
 export const patternAllowed =
   "'>' for all destinations, or a pattern such as /queue/orders.> or /topic/*.prices; * matches one level, > all further levels";
@@ -45,6 +54,29 @@ function queue(description: string): z.ZodType<string> {
     return named === null ? undefined : `/queue/${named[1]}`;
   });
 }
+
+const topicAllowed =
+  'a topic or a pattern, such as /topic/orders or /topic/orders.>, with > only at the end; advisories are not stored';
+
+const topic = valueKey(textKey(topicAllowed), topicAllowed, '', (given) => {
+  const name = String(given);
+  const isTopic = /^\/topic\/[^,\p{Cc}]{1,255}$/u.test(name) && !name.startsWith(advisoryPrefix);
+  return isTopic && !hasInnerMultiLevelWildcard(name) ? name : undefined;
+});
+
+const selectorAllowed = "a selector, such as `region = 'eu'`";
+
+const selector = textKey(selectorAllowed)
+  .superRefine((given, context) => {
+    const parsed = parseSelector(String(given));
+    if (parsed instanceof Selector) return;
+    const [problem] = explainSelectorError(String(given), parsed).split('\n');
+    context.addIssue({ code: 'custom', message: `must be ${selectorAllowed} (${problem})` });
+  })
+  .meta({
+    description: 'With `topics`: the queue collects only the messages that this selects.',
+    allowed: selectorAllowed,
+  });
 
 export const destinationKey: z.ZodObject = sectionKey('', {
   match: patternKey('The destinations to which this entry applies.'),
@@ -102,6 +134,12 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   sharedSubscriptions: flagKey(
     'For topics: let several subscribers use a durable subscription at the same time and share its messages. With `false`, only the first one can use it, and the others get an ERROR.',
   ).prefault(defaultPolicy.sharesDurable),
+  topics: listKey(
+    topic,
+    '[/topic/orders.>]',
+    'The queue that `match` names receives each message of these topics once, also without consumers. This key applies even if an earlier entry matches the queue.',
+  ).optional(),
+  selector: selector.optional(),
 });
 
 export interface DuplicateValues {

@@ -44,7 +44,10 @@ function patterns({ permissions, destinations, links }: ConfigValues): readonly 
       link[key].map((pattern, j) => ({ path: ['links', i, key, j], pattern, ...(key === 'drain' ? { link } : {}) })),
     ),
   );
-  return [...matches('permissions', permissions), ...matches('destinations', destinations), ...ofLinks];
+  const collected = (destinations ?? []).flatMap(({ topics = [] }, i) =>
+    topics.map((pattern, j) => ({ path: ['destinations', i, 'topics', j], pattern })),
+  );
+  return [...matches('permissions', permissions), ...matches('destinations', destinations), ...collected, ...ofLinks];
 }
 
 /** Returns a warning about wildcards that match nothing or only themselves, or null. */

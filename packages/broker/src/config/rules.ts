@@ -43,6 +43,19 @@ function beyondLoopback(values: ConfigValues): Finding[] {
   return findings;
 }
 
+function collectedTopics({ destinations = [] }: ConfigValues): Finding[] {
+  return destinations.flatMap(({ match, topics = [], selector }, index): Finding[] => {
+    const path = ['destinations', index];
+    if (topics.length === 0) {
+      const allowed = 'needs `topics`: it selects among the messages that a queue collects from topics';
+      return selector === undefined ? [] : [{ path: [...path, 'selector'], given: quoteValue(selector), allowed }];
+    }
+    if (/^\/queue\/[^,\p{Cc}]{1,255}$/u.test(match) && !hasWildcard(match)) return [];
+    const allowed = 'must name one queue without wildcards, such as /queue/audit, if the entry has `topics`';
+    return [{ path: [...path, 'match'], given: quoteValue(match), allowed }];
+  });
+}
+
 function adminTls({ admin, tls }: ConfigValues): Finding[] {
   if (admin?.tls !== true || tls !== undefined) return [];
   return [{ path: ['admin', 'tls'], given: 'true', allowed: 'needs a certificate: see tls' }];
@@ -280,6 +293,7 @@ export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => s
     adminTls,
     listeners,
     access,
+    collectedTopics,
     links,
     membership,
     provenMembers,

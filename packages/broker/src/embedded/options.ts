@@ -382,6 +382,20 @@ export interface CreateBrokerOptions {
      * Default: `false`.
      */
     sharedSubscriptions?: boolean;
+    /**
+     * The queue that `match` names receives each message of these topics once, also without consumers. This key applies even if an earlier entry matches the queue.
+     *
+     * Allowed: a list, such as [/topic/orders.>].
+     *
+     * Items: Allowed: a topic or a pattern, such as /topic/orders or /topic/orders.>, with > only at the end; advisories are not stored.
+     */
+    topics?: string[];
+    /**
+     * With `topics`: the queue collects only the messages that this selects.
+     *
+     * Allowed: a selector, such as `region = 'eu'`.
+     */
+    selector?: string;
   }[];
   /**
    * Detection of duplicates. If a SEND has the same `duplicate-id` as an earlier one to the same destination, it gets its RECEIPT and has no other effect. The values of the master apply.

@@ -183,7 +183,26 @@ const cases: readonly Case[] = [
       'l.yaml:2:24: destinations.0.maxDeliveries: -1: must be a whole number; 0 means no limit',
       "l.yaml:3:19: destinations.1.deadLetter: 'own': must be one of shared, individual, none",
       "l.yaml:3:36: destinations.1.deadLetterQueue: '/topic/t': must be a queue: /queue/NAME, or only NAME",
-      'l.yaml:3:63: destinations.1.maxDelivery: there is no such key; known keys: match, maxDeliveries, deadLetter, deadLetterQueue, redeliveryDelay, redeliveryBackoff, redeliveryDelayMax, timeToLive, expired, maxMessages, maxBytes, whenFull, deleteIdle, retain, slowSubscriber, sharedSubscriptions',
+      'l.yaml:3:63: destinations.1.maxDelivery: there is no such key; known keys: match, maxDeliveries, deadLetter, deadLetterQueue, redeliveryDelay, redeliveryBackoff, redeliveryDelayMax, timeToLive, expired, maxMessages, maxBytes, whenFull, deleteIdle, retain, slowSubscriber, sharedSubscriptions, topics, selector',
+    ],
+  },
+  {
+    name: 'a queue collects only topics, with a valid selector',
+    input: { yaml: 'destinations:\n  - { match: /queue/a, topics: [/queue/b, /topic/a.>.b], selector: "a =" }' },
+    errors: [
+      "l.yaml:2:33: destinations.0.topics.0: '/queue/b': must be a topic or a pattern, such as /topic/orders or /topic/orders.>, with > only at the end; advisories are not stored",
+      "l.yaml:2:43: destinations.0.topics.1: '/topic/a.>.b': must be a topic or a pattern, such as /topic/orders or /topic/orders.>, with > only at the end; advisories are not stored",
+      "l.yaml:2:58: destinations.0.selector: 'a =': must be a selector, such as `region = 'eu'` (selector, column 4: expected a name or a value, found the end)",
+    ],
+  },
+  {
+    name: 'topics need a single queue, and a selector needs topics',
+    input: {
+      yaml: 'destinations:\n  - { match: /queue/a.*, topics: [/topic/b] }\n  - { match: /queue/a, selector: a = 1 }',
+    },
+    errors: [
+      "l.yaml:2:7: destinations.0.match: '/queue/a.*': must name one queue without wildcards, such as /queue/audit, if the entry has `topics`",
+      "l.yaml:3:24: destinations.1.selector: 'a = 1': needs `topics`: it selects among the messages that a queue collects from topics",
     ],
   },
   {

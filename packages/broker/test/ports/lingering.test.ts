@@ -1,3 +1,4 @@
+import { defaultPolicy } from '@lockstep/core';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { silentLogger } from '@lockstep/kernel';
@@ -34,6 +35,9 @@ class EndedSessions implements BrokerPort {
     return null;
   }
   callWhenNotFull(): void {}
+  policyOf(): typeof defaultPolicy {
+    return defaultPolicy;
+  }
   durableChange(): 'new' {
     return 'new';
   }

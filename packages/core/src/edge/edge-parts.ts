@@ -67,6 +67,7 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
     state,
     lastPublished: () => stream.publications.lastNumber,
     now: wallMs,
+    featureLevel: options.featureLevel,
     filterOf,
     policyOf,
     mayRead,

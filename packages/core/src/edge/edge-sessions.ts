@@ -87,6 +87,8 @@ export class EdgeSessions {
       case 'claim':
         session.client = request.clientId;
         return this.#parts.subscriptions.claim(session, request);
+      case 'expireQueue':
+        return this.#parts.subscriptions.expireQueue(session, request);
       case 'living':
         return this.#parts.subscriptions.confirmClient(session);
       case 'subscribe':

@@ -1,3 +1,4 @@
+import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories/fact.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -125,6 +126,11 @@ export class Edge {
   /** The reason why the node does not accept messages, as text for operators. */
   get blockedReason(): string {
     return this.#attachment.blockedReason;
+  }
+
+  /** See `BrokerOptions.policyOf`. */
+  policyOf(destination: string): DestinationPolicy {
+    return this.#options.policyOf(destination);
   }
 
   /** See `BrokerOptions.hasQueueLimits`. */

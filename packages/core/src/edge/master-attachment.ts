@@ -1,5 +1,5 @@
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
+import { isRecord } from '../model/destinations/records.ts';
 import { withCopiedBytes } from '../model/copy-bytes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
@@ -256,7 +256,7 @@ export class MasterAttachment {
       if (message.refusal === null && isClientDestination(consumer.destination)) localCopies.answerWhenSynced(consumer);
       sessions.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
-      else if (isOwnerRecord(consumer.destination)) consumers.end(consumer, 'clean', state);
+      else if (isRecord(consumer.destination)) consumers.end(consumer, 'clean', state);
     }
   }
 

@@ -1,6 +1,6 @@
 import { outcomeCode } from '../model/commands/format.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
+import { isRecord } from '../model/destinations/records.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { unpackDelivery } from '../model/packed-delivery.ts';
 import type { Settlement } from '../model/requests.ts';
@@ -32,7 +32,7 @@ const outcomes = (['ack', 'requeue', 'dead-letter', 'discard', 'return'] as cons
 /** The parts of the replicated state that consumers read. */
 export interface QueueLookup {
   readonly applied: number;
-  readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'ownersOf'>;
+  readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'keeps' | 'ownersOf'>;
   readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
   readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
   /** `filledQueues`: null if no subscription needs them. */
@@ -332,7 +332,7 @@ export class QueueSubscriptions {
     for (const consumer of this.#byKey.values()) {
       const { destination, isOpen, key, session, subscription } = consumer;
       if ((queue !== null && destination !== queue) || !isOpen) continue;
-      if (isClientDestination(destination) || isOwnerRecord(destination)) continue;
+      if (isClientDestination(destination) || isRecord(destination)) continue;
       const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
       const about = { session: session.id, destination, subscription, consumer: key };
       yield { ...about, unsettled: consumer.unacknowledged.length, ...waiting };

@@ -4,7 +4,8 @@ import { clientDestination, ownerAttributes } from '../model/destinations/client
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { declaredBinding, isExclusive, isLockedFor } from '../model/destinations/declared-queue.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import { ownerRecord } from '../model/destinations/durable-owner.ts';
+import type { BindingOptions } from '../state/bindings.ts';
+import { expiryBinding, expiryRecord, ownerRecord, recordsLevel } from '../model/destinations/records.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
@@ -49,6 +50,7 @@ export interface SessionSubscriptionsParts {
   readonly filterOf: (selector: string) => MessageFilter;
   /** See `BrokerOptions`. */
   readonly mayRead: (session: SessionId, queue: string) => boolean;
+  readonly featureLevel: () => number;
 }
 
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
@@ -161,11 +163,22 @@ export class SessionSubscriptions {
     if (bindings.ownersOf(durable).length > 0) return;
     // An earlier version, which stored no owners, made the subscription: it may belong to a user.
     if (owner === '' && bindings.get(durable) !== undefined) return;
-    const binding = { topic: durable, selector: '', notFrom: owner };
+    this.#storeRecord(session, ownerRecord(durable, owner), { topic: durable, selector: '', notFrom: owner });
+  }
+
+  /** Stores the time after which an unused queue is deleted. A producer cannot doom the messages of others with it. */
+  expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
+    const { bindings, queues } = this.#parts.state();
+    const exists = queues.has(queue) || bindings.keeps(queue) || bindings.keeps(expiryRecord(queue));
+    if ((onlyIfNew && exists) || isLockedFor(session.owner, bindings.get(queue))) return;
+    if (this.#parts.featureLevel() >= recordsLevel)
+      this.#storeRecord(session, expiryRecord(queue), expiryBinding(unusedMs));
+  }
+
+  /** Has the master store a record, by a subscription that ends as soon as the master has answered. */
+  #storeRecord(session: EdgeSession, destination: string, binding: BindingOptions): void {
     const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    const consumerRequest = { destination: ownerRecord(durable, owner), ...window, attributes: null, binding };
-    // The subscription ends as soon as the master has answered.
-    this.#parts.consumers.add(session, consumerRequest, ownSubscription);
+    this.#parts.consumers.add(session, { destination, ...window, attributes: null, binding }, ownSubscription);
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */

@@ -2,7 +2,7 @@ import { advisoryTopic, matchesAdvisories } from '../model/advisories/fact.ts';
 import type { AdvisoryEvent } from '../model/advisories/fact.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
+import { isRecord } from '../model/destinations/records.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { jobQueue } from '../schedule/job.ts';
@@ -136,5 +136,5 @@ export class Advisories {
 /** Excludes advisories about advisories, which would never end, and destinations that clients do not know. */
 function isPublic(destination: string): boolean {
   if (matchesAdvisories(destination) || destination === jobQueue) return false;
-  return !isClientDestination(destination) && !isOwnerRecord(destination);
+  return !isClientDestination(destination) && !isRecord(destination);
 }

@@ -2,6 +2,7 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeBind, writeUnbind } from '../model/commands/topics.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
+import { expiryRecord } from '../model/destinations/records.ts';
 import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
 import type { Binding, BindingOptions } from '../state/bindings.ts';
@@ -107,9 +108,11 @@ export class BindingChanges {
     this.#settlements.propose(queue, oldest, null);
   }
 
-  /** Removes the binding together with the ownership records of a durable subscription. */
+  /** Removes the binding together with the records of its queue's owner and expiry. */
   #removeBinding(binding: Binding): boolean {
-    const removed = [binding, ...this.#state.bindings.ownersOf(binding.queue)];
+    const { bindings } = this.#state;
+    const expiry = bindings.get(expiryRecord(binding.queue));
+    const removed = [binding, ...bindings.ownersOf(binding.queue), ...(expiry === undefined ? [] : [expiry])];
     const commands = removed.map((record) => {
       const out = new ByteWriter(0);
       writeUnbind(out, record);

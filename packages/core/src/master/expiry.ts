@@ -49,6 +49,17 @@ export class Expiry {
     if (!this.#isTimerSet && this.#ports.state.messages.counts.expiring > 0) this.#startTimer(passIntervalMs);
   }
 
+  /** Removes the queue's oldest messages as expired. True: those were all of them. */
+  expireAll(name: string): boolean {
+    const queue = this.#ports.state.queues.get(name);
+    if (queue === undefined) return true;
+    const { list } = queue;
+    const positions: number[] = [];
+    for (let from = 0; positions.length < removedPerRun && list.findFrom(from); from = list.position + 1)
+      positions.push(list.position);
+    return this.#remove(queue, positions) && positions.length < removedPerRun;
+  }
+
   #startTimer(ms: number): void {
     this.#isTimerSet = true;
     this.#ports.timers.after(ms, () => this.#run());

@@ -1,6 +1,6 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { isAutoDelete, isExclusive } from '../model/destinations/declared-queue.ts';
-import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
+import { expiringQueue, expiryRecord, isCollectorRecord, isOwnerRecord } from '../model/destinations/records.ts';
 import { endsWithConsumers, isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { Binding } from '../state/bindings.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -8,6 +8,9 @@ import type { Timers } from '../time/timers.ts';
 import type { BindingChanges } from './binding-changes.ts';
 
 const checkIntervalMs = 1000;
+/** The pause between two steps in which queues are expired, and the queues of a step. */
+const expiryPauseMs = 10;
+const expiredAtOnceMax = 20;
 /** Use is logged after this fraction of the permitted idle time, so the log may be that much behind. */
 const loggedFraction = 0.25;
 /** Bindings whose last use is corrected in one check. After a time change, all of them need it at once. */
@@ -25,23 +28,36 @@ export interface IdleBindingExpiryPorts {
   readonly isUsed: (queue: string) => boolean;
   /** See `Timekeeping.idleFromMs`. */
   readonly idleFromMs: () => number;
+  /** Expires messages of the queue. True: none is left, and the queue is being deleted with its records. */
+  readonly expireQueue: (queue: string) => boolean;
 }
 
 /**
  * Deletes durable subscriptions and virtual-topic queues that were unused for the time in their policy (`deleteIdle`),
- * and queues that end with their consumers.
+ * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
+ * consumers.
  */
 export class IdleBindingExpiry {
   readonly #ports: IdleBindingExpiryPorts;
-  /** The last time at which this master saw a consumer, by queue. */
+  /** The last time at which this master saw a consumer, by the name of the queue's binding or expiry record. */
   readonly #seen = new Map<string, number>();
   /** Queues that end with their consumers and had none at the last check. */
   #unused = new Set<string>();
   #isTimerSet = false;
   #corrected = 0;
+  /** Expiry records whose time was over at the last check. */
+  #due: Binding[] = [];
 
   constructor(ports: IdleBindingExpiryPorts) {
     this.#ports = ports;
+  }
+
+  /** A consumer has left the queue. It may have come after the last check. */
+  recordUse(queue: string): void {
+    const { state, now } = this.#ports;
+    if (state.bindings.size === 0) return;
+    for (const name of [queue, expiryRecord(queue)])
+      if (state.bindings.get(name) !== undefined) this.#seen.set(name, now());
   }
 
   /** Call at the end of each turn. */
@@ -53,16 +69,44 @@ export class IdleBindingExpiry {
       const nowMs = this.#ports.now();
       const { bindings } = this.#ports.state;
       this.#corrected = 0;
-      if (this.#seen.size > bindings.size)
-        for (const queue of this.#seen.keys()) if (bindings.get(queue) === undefined) this.#seen.delete(queue);
+      const wasExpiring = this.#due.length > 0;
+      this.#due = [];
+      for (const queue of this.#seen.keys()) if (bindings.get(queue) === undefined) this.#seen.delete(queue);
       const before = this.#unused;
       this.#unused = new Set();
       for (const binding of [...bindings.all()]) {
-        if (isOwnerRecord(binding.queue)) this.#removeOrphanedRecord(binding, before);
+        if (isCollectorRecord(binding.queue)) continue;
+        if (expiringQueue(binding.queue) !== null) {
+          if (this.#isDue(binding)) this.#due.push(binding);
+        } else if (isOwnerRecord(binding.queue)) this.#removeOrphanedRecord(binding, before);
         else if (endsWithConsumers(binding.queue) || isAutoDelete(binding)) this.#removeUnused(binding, before);
         else if (!isExclusive(binding)) this.#checkIdleTime(binding, nowMs);
       }
+      if (!wasExpiring) this.#expireDue();
     });
+  }
+
+  /** The time begins anew with each master, and after the broker's time was set. */
+  #isDue(record: Binding): boolean {
+    const { state, changes, isUsed, now, idleFromMs } = this.#ports;
+    if (state.bindings.get(record.queue) !== record || changes.isInFlight(record.queue)) return false;
+    const queue = expiringQueue(record.queue)!;
+    const seenMs = this.#seen.get(record.queue) ?? -Infinity;
+    if (!isUsed(queue) && seenMs >= idleFromMs() && seenMs <= now())
+      return now() - seenMs >= Number(record.notFrom) && !changes.isInFlight(queue);
+    this.#seen.set(record.queue, now());
+    return false;
+  }
+
+  /** Expires queues in steps. A consumer that arrives in between keeps the rest. */
+  #expireDue(): void {
+    const { expireQueue, timers } = this.#ports;
+    for (let i = 0; i < expiredAtOnceMax && this.#due.length > 0; i++) {
+      const record = this.#due.at(-1)!;
+      if (this.#isDue(record) && !expireQueue(expiringQueue(record.queue)!)) break;
+      this.#due.pop();
+    }
+    if (this.#due.length > 0) timers.after(expiryPauseMs, () => this.#expireDue());
   }
 
   /**
@@ -95,14 +139,12 @@ export class IdleBindingExpiry {
       if (this.#corrected++ < correctedMax) changes.bind(queue, binding);
       return;
     }
-    if (isUsed(queue)) {
-      this.#seen.set(queue, nowMs);
-      if (nowMs - usedMs >= deleteIdleMs * loggedFraction) changes.bind(queue, binding);
-      return;
-    }
+    if (isUsed(queue)) this.#seen.set(queue, nowMs);
+    const seenMs = this.#seen.get(queue);
+    if (seenMs !== undefined && seenMs - usedMs >= deleteIdleMs * loggedFraction)
+      return void changes.bind(queue, binding);
     // The last use that an earlier master logged may be that much too early.
-    const lastMs = this.#seen.get(queue) ?? usedMs + deleteIdleMs * loggedFraction;
-    if (nowMs - lastMs < deleteIdleMs) return;
+    if (nowMs - (seenMs ?? usedMs + deleteIdleMs * loggedFraction) < deleteIdleMs) return;
     this.#seen.delete(queue);
     changes.unbind(binding);
   }

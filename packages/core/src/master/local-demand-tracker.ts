@@ -1,4 +1,5 @@
 import { advisoryPrefix } from '../model/advisories/fact.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
@@ -35,7 +36,7 @@ export class LocalDemandTracker {
     this.#connections = connections;
     for (const { topics, formerTopics } of connections())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
-    for (const { topic } of state.bindings.all()) this.#changed.add(topic);
+    for (const { topic } of state.bindings.all()) for (const part of splitComposite(topic)) this.#changed.add(part);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
     this.#recordChanges();
   }
@@ -59,14 +60,16 @@ export class LocalDemandTracker {
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
     if (destination.startsWith('/topic/')) {
-      const bound = [...this.#state.bindings.of(destination)].some(({ topic }) => topic === destination);
+      const bound = [...this.#state.bindings.of(destination)].some(({ topic }) =>
+        splitComposite(topic).includes(destination),
+      );
       const isAwaited = [...this.#connections()].some(({ formerTopics }) => formerTopics.has(destination));
       if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) return null;
       return { credit: null, durable: bound, selectors: null };
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
     // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
-    if (this.#state.bindings.get(destination) !== undefined) return null;
+    if (this.#state.bindings.keeps(destination)) return null;
     if (hasWildcard(destination)) {
       const count = this.#countSubscribers(destination);
       if (count === 0) this.#filledQueues.delete(destination);

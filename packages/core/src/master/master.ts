@@ -156,6 +156,11 @@ export class Master {
     this.#mastership?.setWindow(bytes, reason);
   }
 
+  /** `BrokerOptions.collectors` has changed. Another turn must follow. */
+  updateCollectors(): void {
+    this.#mastership?.updateCollectors();
+  }
+
   /** Returns the messages for each node since the last call, in order. */
   takeMessages(): ReadonlyMap<string, readonly MasterMessage[]> {
     return this.#mastership?.takeMessages() ?? noMessages;

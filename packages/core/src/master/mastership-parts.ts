@@ -97,14 +97,16 @@ export function createMastershipParts(
     hasLeaseExpired: (name) => leaseExpiry.hasExpired(name),
     subscribe: (attachedNode, request) => attachments.subscribe(attachedNode, request),
     idleFromMs: () => timekeeping.idleFromMs,
+    expireQueue: (queue) => timekeeping.expiry.expireAll(queue) && queueAdmin.forget(queue) !== null,
   });
-  const { router } = topicBacklogs;
+  const { router, changes } = topicBacklogs;
   const writer = new SettlementWriter(state, names, policyOf, now);
   const timed = { node, records, policyOf, expired, duplicateAgeMs, canDispatch, starts, writer, router, gap };
   const timekeeping = new Timekeeping({ ...shared, ...timed });
+  const queueAdmin: QueueAdmin = new QueueAdmin(state, dispatcher, names, proposer, memory, changes, starts);
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, memory, marks, attachments },
-    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping },
+    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping, queueAdmin, leaseExpiry },
     proposals: new StreamProposals(rules, proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
       send: (name, message) => connectionOf(name).send(message),
@@ -112,11 +114,9 @@ export function createMastershipParts(
       consumersOf: (destination) => dispatcher.consumersOf(destination),
       removeClaim: ({ receiver, key }) => attachments.unsubscribe(receiver as AttachedNode, key),
     }),
-    leaseExpiry,
     sendLimits: new SendLimits(options, connections),
     copier: new RecordCopier(state, proposer, options),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
-    queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, memory, topicBacklogs.changes, starts),
     createLinks: (startPosition) =>
       new MasterLinkPort({
         ...{ ...shared, router, startPosition },

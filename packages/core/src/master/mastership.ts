@@ -120,6 +120,11 @@ export class Mastership {
     this.#parts.sendLimits.setWindow(bytes, reason);
   }
 
+  /** See `Master.updateCollectors`. */
+  updateCollectors(): void {
+    this.#parts.topicBacklogs.collectors.invalidate();
+  }
+
   /** Updates the limits after a command has been applied. */
   applied(command: Uint8Array): void {
     this.#parts.limits.recordApplied(command);

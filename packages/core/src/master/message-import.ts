@@ -1,7 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
-import { ownerRecord } from '../model/destinations/durable-owner.ts';
+import { ownerRecord } from '../model/destinations/records.ts';
 import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
 import type { BindingOptions } from '../state/bindings.ts';

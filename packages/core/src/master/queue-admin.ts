@@ -5,6 +5,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
+import { expiryRecord } from '../model/destinations/records.ts';
 import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
@@ -209,7 +210,7 @@ export class QueueAdmin {
    * binding to a topic is removed as well, which ends a durable subscription.
    */
   forget(queue: string): ProposedAdminWork | null {
-    const binding = this.#state.bindings.get(queue);
+    const binding = this.#state.bindings.get(queue) ?? this.#state.bindings.get(expiryRecord(queue));
     const hasConsumers = this.#dispatcher.countConsumers(queue).consumers > 0;
     if (binding !== undefined && !hasConsumers && !this.#bindings.unbind(binding)) return null;
     const out = new ByteWriter(0);

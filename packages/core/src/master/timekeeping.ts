@@ -36,7 +36,7 @@ export interface TimekeepingPorts extends ExpiryPorts, SchedulesPorts, TimeBroad
  * the broker's time was set.
  */
 export class Timekeeping {
-  readonly #expiry: Expiry;
+  readonly expiry: Expiry;
   readonly #overdue: AckTimeoutExpiry;
   readonly #schedules: Schedules;
   readonly #broadcast: TimeBroadcast;
@@ -53,7 +53,7 @@ export class Timekeeping {
   #mustLogStart = false;
 
   constructor(ports: TimekeepingPorts) {
-    this.#expiry = new Expiry(ports);
+    this.expiry = new Expiry(ports);
     this.#overdue = new AckTimeoutExpiry(ports.dispatcher, ports.memory, ports.writer, ports.proposer);
     this.#schedules = new Schedules(ports);
     this.#broadcast = new TimeBroadcast(ports);
@@ -127,7 +127,7 @@ export class Timekeeping {
   /** Call in each turn. */
   runPeriodic(): void {
     if (this.#mustLogStart) this.#mustLogStart = this.#starts.propose(this.#now()) === null;
-    this.#expiry.schedulePass();
+    this.expiry.schedulePass();
   }
 
   /** Call in each turn with a dispatch: `beforeDispatch` before it, and `afterDispatch` after it. */

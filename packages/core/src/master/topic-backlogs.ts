@@ -15,6 +15,7 @@ import { JobRemoval } from './job-removal.ts';
 import type { MemoryMessages } from './memory-messages.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { StoreLimits } from './store-limits.ts';
+import { TopicCollectors } from './topic-collectors.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
 import { TopicReceiver } from './topic-receiver.ts';
@@ -31,6 +32,8 @@ export interface TopicBacklogsParts {
   readonly now: () => number;
   /** See `Timekeeping.idleFromMs`. */
   readonly idleFromMs: () => number;
+  /** See `IdleBindingExpiryPorts`. */
+  readonly expireQueue: (queue: string) => boolean;
   readonly dispatcher: Dispatcher;
   readonly settlements: MasterSettlements;
   readonly limits: StoreLimits;
@@ -52,6 +55,7 @@ export class TopicBacklogs {
   readonly receiver: TopicReceiver;
   readonly consumers: BoundConsumers;
   readonly declared: DeclaredQueues;
+  readonly collectors: TopicCollectors;
   readonly #retention: TopicRetention;
   readonly #idle: IdleBindingExpiry;
 
@@ -60,7 +64,10 @@ export class TopicBacklogs {
     const { policyOf, filterOf } = options;
     const changes = new BindingChanges(state, proposer, settlements, now);
     this.changes = changes;
-    this.router = new TopicRouter(state, changes, names, filterOf, (queue) => limits.hasCapacity(queue));
+    this.collectors = new TopicCollectors(state, changes, options, timers);
+    this.router = new TopicRouter(state, changes, this.collectors, names, filterOf, (queue) =>
+      limits.hasCapacity(queue),
+    );
     this.#retention = new TopicRetention(state, changes, settlements, policyOf);
     const removeJobs = (message: NewMessage): JobRemoval | null => {
       const jobs = options.jobsEndedBy(message);
@@ -69,7 +76,7 @@ export class TopicBacklogs {
     this.receiver = new TopicReceiver({ ...parts, router: this.router, retention: this.#retention, removeJobs });
     const isUsed = (queue: string): boolean =>
       dispatcher.countConsumers(queue).consumers > 0 || parts.awaitedFor(queue).length > 0;
-    const { isAttached, hasLeaseExpired } = parts;
+    const { isAttached, hasLeaseExpired, idleFromMs, expireQueue } = parts;
     this.declared = new DeclaredQueues({ state, changes, isUsed, isAttached, hasLeaseExpired });
     this.consumers = new BoundConsumers({
       declared: this.declared,
@@ -81,11 +88,13 @@ export class TopicBacklogs {
       timers,
       subscribe: parts.subscribe,
     });
-    this.#idle = new IdleBindingExpiry({ state, changes, policyOf, now, timers, isUsed, idleFromMs: parts.idleFromMs });
+    this.#idle = new IdleBindingExpiry({ state, changes, policyOf, now, timers, isUsed, idleFromMs, expireQueue });
+    dispatcher.onUnsubscribed = (queue) => this.#idle.recordUse(queue);
   }
 
   /** Ends a turn. `mayForward`: a majority has answered recently. */
   flush(mayForward: boolean): void {
+    this.collectors.update();
     this.receiver.flush(mayForward);
     this.#retention.flush();
     this.changes.flush();

@@ -5,6 +5,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
+import { receivingQueue } from '../model/destinations/records.ts';
 import {
   isRetainedQueue,
   isTopic,
@@ -20,6 +21,7 @@ import type { Binding } from '../state/bindings.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeMessage } from '../stream/messages.ts';
 import type { BindingChanges } from './binding-changes.ts';
+import type { TopicCollectors } from './topic-collectors.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 
 type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'commands' | 'sender'>;
@@ -39,6 +41,7 @@ export class TopicRouter {
   readonly turnBudget: TurnBudget = new TurnBudget(comparisonsPerTurn);
   readonly #state: ReplicatedState;
   readonly #changes: BindingChanges;
+  readonly #collectors: TopicCollectors;
   readonly #names: DestinationNames;
   readonly #filterOf: (selector: string) => MessageFilter;
   /** A full queue misses the message, unless its policy removes old ones. */
@@ -49,6 +52,7 @@ export class TopicRouter {
   constructor(
     state: ReplicatedState,
     changes: BindingChanges,
+    collectors: TopicCollectors,
     names: DestinationNames,
     filterOf: (selector: string) => MessageFilter,
     hasRoom: (queue: string) => boolean,
@@ -56,6 +60,7 @@ export class TopicRouter {
     this.#hasRoom = hasRoom;
     this.#state = state;
     this.#changes = changes;
+    this.#collectors = collectors;
     this.#names = names;
     this.#filterOf = filterOf;
     this.#reader = new StreamedMessageReader(names);
@@ -68,7 +73,7 @@ export class TopicRouter {
 
   /** See `BindingChanges.affectsTopic`. */
   isRouteUncertain(topic: string): boolean {
-    return this.#changes.affectsTopic(topic);
+    return !this.#collectors.update() || this.#changes.affectsTopic(topic);
   }
 
   /**
@@ -80,9 +85,16 @@ export class TopicRouter {
     if (bound.size === 0) return null;
     this.turnBudget.spend(bound.size);
     const selected: string[] = [];
-    const rejected: string[] = [];
-    for (const binding of bound) (this.#selects(binding, message, sender) ? selected : rejected).push(binding.queue);
-    return selected.length === 0 ? null : encodeTopicRoute(topic, selected, rejected);
+    let rejected: string[] = [];
+    for (const binding of bound)
+      (this.#selects(binding, message, sender) ? selected : rejected).push(receivingQueue(binding.queue));
+    if (selected.length === 0) return null;
+    if (rejected.length > 0 && this.#state.bindings.collectors.size > 0) {
+      // A collecting queue can have several bindings, and one that selects the message suffices.
+      const receiving = new Set(selected);
+      rejected = rejected.filter((queue) => !receiving.has(queue));
+    }
+    return encodeTopicRoute(topic, selected, rejected);
   }
 
   /** Returns the parts of a transaction, with routes for topics; null: a later turn must decide. */
@@ -116,7 +128,7 @@ export class TopicRouter {
     // `TopicRetention` removes old messages from these queues.
     if (isRetainedQueue(binding.queue) && binding.queue === retainedQueueName(binding.topic))
       return message.attributes?.persistence !== 'no';
-    if (!this.#hasRoom(binding.queue)) return false;
+    if (!this.#hasRoom(receivingQueue(binding.queue))) return false;
     if (binding.selector === '') return true;
     let filter = this.#filters.get(binding);
     if (filter === undefined) this.#filters.set(binding, (filter = this.#filterOf(binding.selector)));

@@ -4,6 +4,7 @@ import type { Advisory } from './advisories/fact.ts';
 import type { NewMessage } from './requests.ts';
 import { defaultPolicy } from './destination-policy.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
+import type { Collector } from './destinations/records.ts';
 import type { MessageFilter } from './message-filter.ts';
 import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
@@ -27,6 +28,8 @@ export interface BrokerOptions {
   readonly rules?: StreamRules;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
+  /** The queues that collect topics by their policy. After a change, call `Master.updateCollectors`. */
+  readonly collectors: () => readonly Collector[];
   /**
    * True if the session's client may read a queue that matches a pattern of its subscription. Called when the queue
    * receives messages, and after `Edge.recheckAccess`.
@@ -96,6 +99,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   monotonicMs: () => 0,
   featureLevel: () => Infinity,
   policyOf: () => defaultPolicy,
+  collectors: () => [],
   mayRead: () => true,
   hasQueueLimits: () => false,
   filterOf: () => ({ matches: () => true }),

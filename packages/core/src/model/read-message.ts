@@ -7,7 +7,7 @@ import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
 import { innerType, jobOf } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
-import { isTopicBacklog, isVirtualTopicQueue, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
+import { isTopicBacklog, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
 
 const input = new ByteReader();
 const letterT = 't'.charCodeAt(0);
@@ -51,7 +51,7 @@ class StoredMessage implements Message {
     // The last and the second letter distinguish notes and topics from queues cheaply.
     const noted = record[this.#routeTo - 1] === noteEnd ? readNotedTopic(this.route) : null;
     const hasTopic = noted !== null || record[routeFrom + 1] === letterT;
-    const isFromTopic = !isOfTopic && hasTopic && isVirtualTopicQueue(destination);
+    const isFromTopic = !isOfTopic && hasTopic && destination.startsWith('/queue/');
     const topic = isOfTopic || isFromTopic ? (noted ?? readRouteTopic(this.route)) : '';
     this.topic = isFromTopic ? topic : null;
     this.destination = isTopicBacklog(destination) ? topic : destination;

@@ -114,6 +114,17 @@ export type Request =
       readonly settlement: Settlement;
       readonly canWait?: boolean;
     }
+  /**
+   * The queue is deleted once it has had no consumer for that time, and its messages expire. `onlyIfNew`: a queue that
+   * exists stays as it is.
+   */
+  | {
+      readonly type: 'expireQueue';
+      readonly session: SessionId;
+      readonly queue: string;
+      readonly unusedMs: number;
+      readonly onlyIfNew: boolean;
+    }
   /** The client now waits for the results of the session's earlier requests, also of those with `canWait`. */
   | { readonly type: 'hurry'; readonly session: SessionId }
   /** A transaction: takes effect in one step or is refused completely. Its sends keep their order. */

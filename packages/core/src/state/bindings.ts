@@ -1,7 +1,7 @@
-import { splitComposite } from '../model/destinations/composite.ts';
+import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { isDeclared, isExclusive } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
-import { isOwnerRecord } from '../model/destinations/durable-owner.ts';
+import { isCollectorRecord, isOwnerRecord, receivingQueue } from '../model/destinations/records.ts';
 
 /**
  * The messages that a bound queue receives from a topic. For declared queues it stores the declaration
@@ -30,6 +30,8 @@ export class Bindings {
   readonly #byQueue = new Map<string, Binding>();
   readonly #byTopic = new DestinationIndex<Binding>();
   readonly #exclusive = new Set<Binding>();
+  /** The records of collectors, by the queue that they fill. */
+  readonly #collectors = new Map<string, Set<Binding>>();
   #exclusiveCount = 0;
 
   get size(): number {
@@ -55,10 +57,31 @@ export class Bindings {
     return this.#exclusiveCount;
   }
 
-  /** The topic to which the queue is bound; null: none. */
+  /** The records of `Collector`s, by the queue that they fill. */
+  get collectors(): ReadonlyMap<string, ReadonlySet<Binding>> {
+    return this.#collectors;
+  }
+
+  /** A binding keeps the queue in existence, also while it is empty. */
+  keeps(queue: string): boolean {
+    return this.#byQueue.has(queue) || this.#collectors.has(queue);
+  }
+
+  /** The topics whose messages the queue receives, as one destination; null: none. */
   topicOf(queue: string): string | null {
     const binding = this.#byQueue.get(queue);
-    return binding === undefined || isDeclared(binding) ? null : binding.topic;
+    const topic = binding === undefined || isDeclared(binding) ? null : binding.topic;
+    const collectors = this.#collectors.get(queue);
+    if (collectors === undefined) return topic;
+    const topics = new Set([...(topic === null ? [] : [topic]), ...Array.from(collectors, (one) => one.topic)]);
+    return joinComposite([...topics].toSorted());
+  }
+
+  /** The queues that receive the topic's messages, each once. */
+  queuesOf(topic: string): readonly string[] {
+    const bound = this.of(topic);
+    if (this.#collectors.size === 0) return Array.from(bound, ({ queue }) => queue);
+    return [...new Set(Array.from(bound, ({ queue }) => receivingQueue(queue)))];
   }
 
   /** Bindings that match the topic. Valid until a binding changes. */
@@ -80,6 +103,10 @@ export class Bindings {
       this.#exclusive.add(binding);
       this.#exclusiveCount++;
     }
+    if (isCollectorRecord(binding.queue)) {
+      const queue = receivingQueue(binding.queue);
+      this.#collectors.set(queue, (this.#collectors.get(queue) ?? new Set<Binding>()).add(binding));
+    }
     for (const topic of splitComposite(binding.topic)) this.#byTopic.add(topic, binding);
   }
 
@@ -88,6 +115,8 @@ export class Bindings {
     if (binding === undefined) return;
     this.#byQueue.delete(queue);
     this.#exclusive.delete(binding);
+    const collectors = this.#collectors.get(receivingQueue(queue));
+    if (collectors?.delete(binding) === true && collectors.size === 0) this.#collectors.delete(receivingQueue(queue));
     for (const topic of splitComposite(binding.topic)) this.#byTopic.delete(topic, binding);
   }
 }

@@ -2,14 +2,12 @@ import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { selectRoutedQueues, isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
-import type { Binding } from './bindings.ts';
 import type { PendingForward } from './replicated-link-state.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 const noNames: readonly string[] = [];
-const queueOf = ({ queue }: Binding): string => queue;
 
 /**
  * Adds a new message to its queue, or to each queue of a composite destination or topic, and to the brokers with demand
@@ -71,8 +69,7 @@ export function addForward({ links, messages }: ReplicatedState, forward: Pendin
 
 /** Returns the bound queues that receive a message with that route. */
 export function boundQueues({ bindings }: ReplicatedState, route: string): readonly string[] {
-  const bound = bindings.of(readRouteTopic(route));
-  return bound.size === 0 ? noNames : selectRoutedQueues(route, Array.from(bound, queueOf));
+  return selectRoutedQueues(route, bindings.queuesOf(readRouteTopic(route)));
 }
 
 /** The entry that stores a message also determines the brokers that receive it, independent of later masters. */

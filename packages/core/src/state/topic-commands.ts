@@ -1,7 +1,10 @@
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType } from '../model/commands/format.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
+import { receivingQueue } from '../model/destinations/records.ts';
 import { isSameBinding } from './bindings.ts';
+import type { Binding } from './bindings.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 /** Applies the commands that bind queues to topics and delete bindings. Part of the replicated state. */
@@ -41,23 +44,24 @@ export class TopicCommands {
       if (isSameBinding(known, binding)) return this.#state.bindings.set({ ...known, usedMs });
       this.#unbind(queue);
     }
-    this.#state.links.changes?.topics.add(topic);
+    this.#recordChangedDemand(binding);
     this.#state.bindings.set(binding);
   }
 
   #unbind(name: string): void {
-    const topic = this.#state.bindings.get(name)?.topic;
-    this.#state.bindings.delete(name);
-    if (topic !== undefined) this.#updateDemand(topic);
+    const { bindings, links } = this.#state;
+    const binding = bindings.get(name)!;
+    bindings.delete(name);
+    this.#recordChangedDemand(binding);
+    if (bindings.of(binding.topic).size === 0) links.recordEndedTopic(binding.topic);
     const queue = this.#state.queues.get(name);
     if (queue === undefined) return;
     while (queue.list.findFrom(0)) this.#state.messages.dropFound(queue);
   }
 
-  #updateDemand(topic: string): void {
-    const { links, bindings } = this.#state;
-    links.changes?.topics.add(topic);
-    if (bindings.of(topic).size === 0) links.recordEndedTopic(topic);
+  /** Other brokers are asked for the topics of a binding, and not for the messages of its queue. */
+  #recordChangedDemand({ queue, topic }: Binding): void {
+    for (const name of [...splitComposite(topic), receivingQueue(queue)]) this.#state.links.changes?.topics.add(name);
   }
 
   #readName(input: ByteReader): string {

@@ -10,6 +10,7 @@ import type {
   BrokerEffect,
   BrokerOptions,
   ForwardedMessage,
+  Collector,
   ConsumerAttributes,
   DestinationPolicy,
   Effect,
@@ -73,7 +74,8 @@ export class Site implements ConnectionHost {
   given: string[] = [];
   /** The last of them. */
   last: Delivery | null = null;
-  featureLevel = 3;
+  featureLevel = 4;
+  collectors: readonly Collector[] = [];
   broker: Broker;
   links: MasterLinks | null = null;
   applied = 0;
@@ -99,6 +101,7 @@ export class Site implements ConnectionHost {
     const limits = {
       featureLevel: () => this.featureLevel,
       policyOf,
+      collectors: () => this.collectors,
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,
     };

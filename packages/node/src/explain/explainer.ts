@@ -22,14 +22,14 @@ import { scheduledReason } from './scheduled-jobs.ts';
 import type { JobPorts } from './scheduled-jobs.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
-import { nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
+import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
 import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
 
 export interface ExplainerPorts {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: {
-    readonly replica: Pick<Replica, 'applied' | 'scheduledJobs' | 'transfersOf'>;
+    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'scheduledJobs' | 'transfersOf'>;
     readonly edge: Pick<Edge, 'subscriptions' | 'waitsForApply' | 'isAccepting' | 'blockedReason'>;
     readonly status: Pick<StatusReader, 'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames'>;
   };
@@ -84,7 +84,8 @@ export class Explainer {
     const question: ExplainQuestion = { explain: subject.name };
     const answered = await this.#ports.questions.askLeader(question);
     const explanation = parseExplanation(answered?.answer) ?? (await this.#explainWithoutMaster(subject));
-    const reasons = explanation.reasons.map((reason) => {
+    const visible = explanation.reasons.filter(({ code, queue }) => code !== 'collects' || isVisible(String(queue)));
+    const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
       // The master has searched all queues for a similar name.
       if (code !== 'unknown-destination' || typeof nearest !== 'string' || isVisible(nearest)) return reason;
@@ -154,12 +155,17 @@ export class Explainer {
     const { broker, topicBacklogBytes, policyOf } = this.#ports;
     const { name } = subject;
     const nodeProblems = nodeReasons(facts);
+    const collected = collectorReasons(broker.replica.collectorsOf(name));
     if (subject.kind === 'queue') {
       const { summary, reasons } = this.#describeQueue(name, facts);
-      return { subject: name, kind: 'queue', summary, reasons: [...nodeProblems, ...reasons] };
+      return { subject: name, kind: 'queue', summary, reasons: [...nodeProblems, ...reasons, ...collected] };
     }
     if (subject.kind === 'topic') {
-      const reasons = [...nodeProblems, ...topicReasons(name, facts, topicBacklogBytes, policyOf(name).whenSlow)];
+      const reasons = [
+        ...nodeProblems,
+        ...topicReasons(name, facts, topicBacklogBytes, policyOf(name).whenSlow),
+        ...collected,
+      ];
       return { subject: name, kind: 'topic', summary: summarizeTopic(facts, where), reasons };
     }
     const { kind, position } = subject;

@@ -1,4 +1,4 @@
-import type { DestinationPolicy } from '@lockstep/core';
+import type { Collector, DestinationPolicy } from '@lockstep/core';
 
 import { slowBytes, formatClient } from './consumer-text.ts';
 import type { ExplainInput } from './explain-input.ts';
@@ -58,6 +58,15 @@ export function topicReasons(
     return behind.slice(0, subscribersMax).map((one) => behindReason(one, backlogBytesMax, whenSlow));
   const text = `nothing blocks the topic: ${formatQuantity(subscribers.length, 'subscriber')} ${subscribers.length === 1 ? 'has' : 'have'} received all messages since subscribing; earlier messages are not kept`;
   return [{ code: 'moving', text, subscribers: subscribers.length }];
+}
+
+/** Names the queues that collect a topic by their policy, or the topics that a queue collects. */
+export function collectorReasons(collectors: readonly Collector[]): readonly Reason[] {
+  return collectors.slice(0, subscribersMax).map(({ queue, topic, selector }) => {
+    const which = selector === '' ? 'all messages' : `the messages with ${selector}`;
+    const text = `${queue} collects ${which} of ${topic}, as \`topics\` in its policy says`;
+    return { code: 'collects', text, queue, topic, selector };
+  });
 }
 
 function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: WhenSlow): Reason {

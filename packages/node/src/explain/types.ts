@@ -40,6 +40,7 @@ export const reasonCodes = [
   'unknown-destination',
   'empty',
   'no-subscriber',
+  'collects',
   'subscriber-behind',
   'slow-socket',
   'queue-full',

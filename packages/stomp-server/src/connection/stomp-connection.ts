@@ -73,6 +73,7 @@ export class StompConnection implements SessionEndpoint {
       submit: (request: Request) => port.submit(request),
       appliedPosition: () => port.appliedPosition,
       durableChange: (request, clientId) => port.durableChange(request, clientId),
+      policyOf: (destination) => port.policyOf(destination),
       blockedReasonOf: (destination) => port.sendStatusOf(destination)?.reason ?? null,
       onRefused: (code) => options.producers.countRefusal(code),
       ...(options.onLink === undefined ? {} : { onLink: (link) => this.#becomeLink(link) }),

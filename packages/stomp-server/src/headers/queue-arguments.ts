@@ -1,62 +1,159 @@
-import { unsupportedFeature } from '../session/frame-error.ts';
+import { defaultPolicy, splitComposite } from '@lockstep/core';
+import type { DestinationPolicy } from '@lockstep/core';
+import { quoteForError, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeaderSource } from './header-rule.ts';
+
+/** Returns the value of an argument; undefined if it is absent or empty. */
+type Arguments = (name: string) => string | undefined;
+
+/** What an argument asks of the destination's policy. */
+interface Demand {
+  readonly isMetBy: (policy: DestinationPolicy) => boolean;
+  /** The keys and values that meet it, as `lockstep policies set` takes them. */
+  readonly settings: readonly string[];
+}
 
 /** An argument of RabbitMQ's queue declaration. Other headers with the prefix `x-` belong to the application. */
 export interface QueueArgument {
   readonly name: string;
-  /** Whether the frame is refused. Otherwise every queue already behaves as the argument requests. */
-  readonly isRefused: boolean;
-  /** The alternative, or how every queue behaves. */
+  readonly treatment: 'accepted' | 'accepted if the policy agrees' | 'refused';
+  /** The corresponding policy, the alternative, or how every queue behaves. */
   readonly hint: string;
+  /** Null: no policy meets this value. */
+  readonly demand?: (value: string, others: Arguments) => Demand | null;
 }
 
-/** An argument that can't be honoured, because the configuration sets this property for the whole broker. */
+function byPolicy(name: string, hint: string, demand: NonNullable<QueueArgument['demand']>): QueueArgument {
+  return { name, treatment: 'accepted if the policy agrees', hint, demand };
+}
+
 function refused(name: string, hint: string): QueueArgument {
-  return { name, isRefused: true, hint };
+  return { name, treatment: 'refused', hint, demand: () => null };
 }
 
-function fulfilled(name: string, hint: string): QueueArgument {
-  return { name, isRefused: false, hint };
+function accepted(name: string, hint: string): QueueArgument {
+  return { name, treatment: 'accepted', hint };
+}
+
+/** A limit of 0 means "none" in a policy, so 0 has no equivalent. */
+function positiveNumber(value: string): number | null {
+  return /^\d{1,15}$/.test(value) && Number(value) > 0 ? Number(value) : null;
+}
+
+/** RabbitMQ removes the oldest messages of a full queue, unless `x-overflow` says otherwise. */
+function dropHead(others: Arguments): string {
+  const hasDeadLetters = (others('x-dead-letter-exchange') ?? others('x-dead-letter-routing-key')) !== undefined;
+  return `whenFull=${hasDeadLetters ? 'dead-letter' : 'drop-oldest'}`;
+}
+
+function limit(name: string, key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'): QueueArgument {
+  return byPolicy(name, `The policy must have this number, above 0, as ${key}.`, (value, others) => {
+    const wanted = positiveNumber(value);
+    if (wanted === null) return null;
+    const whenFull = field === 'timeToLiveMs' || others('x-overflow') !== undefined ? [] : [dropHead(others)];
+    return { isMetBy: (policy) => policy[field] === wanted, settings: [`${key}=${wanted}`, ...whenFull] };
+  });
+}
+
+function overflow(value: string, others: Arguments): Demand | null {
+  if (value === 'reject-publish')
+    return { isMetBy: ({ whenFull }) => whenFull === 'reject', settings: ['whenFull=reject'] };
+  if (value !== 'drop-head') return null;
+  const isMetBy = ({ whenFull }: DestinationPolicy): boolean =>
+    whenFull === 'drop-oldest' || whenFull === 'dead-letter';
+  return { isMetBy, settings: [dropHead(others)] };
+}
+
+/** Without an exchange, the routing key names a queue. An exchange stands for the queue that the operator chose. */
+function deadLetters(_value: string, others: Arguments): Demand {
+  const [exchange, key] = [others('x-dead-letter-exchange'), others('x-dead-letter-routing-key')];
+  const queue = `/queue/${key ?? exchange}`;
+  return {
+    isMetBy: ({ deadLetterQueue: to }) =>
+      to === queue || (exchange !== undefined && to !== null && to !== defaultPolicy.deadLetterQueue),
+    settings: ['deadLetter=shared', `deadLetterQueue=${queue}`, 'expired=dead-letter'],
+  };
+}
+
+/** RabbitMQ counts the returns of a message, and `maxDeliveries` its deliveries. Both readings are accepted. */
+function deliveryLimit(value: string): Demand | null {
+  if (value !== '-1' && !/^\d{1,8}$/.test(value)) return null;
+  const returns = value === '-1' ? Infinity : Number(value);
+  const isMetBy = ({ maxDeliveries: max }: DestinationPolicy): boolean => max === returns + 1 || max === returns;
+  return { isMetBy, settings: [`maxDeliveries=${Number(value) + 1}`] };
 }
 
 export const queueArguments: readonly QueueArgument[] = [
-  refused('x-message-ttl', 'Use ttl of each SEND, or timeToLive of the destination in the configuration.'),
-  refused('x-max-length', 'Use maxMessages of the destination in the configuration.'),
-  refused('x-max-length-bytes', 'Use maxBytes of the destination in the configuration.'),
-  refused('x-overflow', 'Use whenFull of the destination in the configuration.'),
-  refused('x-dead-letter-exchange', 'Use deadLetter of the destination in the configuration.'),
-  refused('x-dead-letter-routing-key', 'Use deadLetter of the destination in the configuration.'),
-  refused(
-    'x-delivery-limit',
-    'Use max-deliveries of SUBSCRIBE, or maxDeliveries of the destination in the configuration.',
+  limit('x-message-ttl', 'timeToLive', 'timeToLiveMs'),
+  limit('x-max-length', 'maxMessages', 'messagesMax'),
+  limit('x-max-length-bytes', 'maxBytes', 'bytesMax'),
+  byPolicy(
+    'x-overflow',
+    'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject.',
+    overflow,
   ),
-  refused('x-max-age', 'Use timeToLive of the destination in the configuration.'),
+  byPolicy('x-dead-letter-exchange', 'The policy must have a dead letter queue other than the default.', deadLetters),
+  byPolicy('x-dead-letter-routing-key', 'Without an exchange, it must name the deadLetterQueue.', deadLetters),
+  byPolicy(
+    'x-delivery-limit',
+    'maxDeliveries must be this number or, since it also counts the first delivery, one more.',
+    deliveryLimit,
+  ),
+  refused('x-max-age', 'There are no streams. Use timeToLive in the policy of the destination.'),
   refused('x-stream-offset', 'There are no streams. Use a durable subscription to a topic.'),
   refused('x-stream-filter', 'There are no streams. Use selector.'),
-  fulfilled('x-max-priority', 'Every queue has the priorities 0 to 9. Higher ones are treated as 9.'),
-  fulfilled(
+  accepted(
     'x-expires',
-    'An unused queue is deleted when it is empty. To expire its messages, use timeToLive of the destination in the configuration.',
+    'The queue or durable subscription is deleted after that many milliseconds without consumers, and its messages expire.',
   ),
-  fulfilled('x-queue-mode', 'Messages are on disk, and also in memory if there is capacity.'),
-  fulfilled('x-queue-version', 'There is one version.'),
-  fulfilled('x-queue-master-locator', 'All queues have the same master.'),
-  fulfilled('x-queue-leader-locator', 'All queues have the same master.'),
-  fulfilled('x-initial-cluster-size', 'Every node has every queue.'),
-  fulfilled('x-quorum-initial-group-size', 'Every node has every queue.'),
-  fulfilled('x-dead-letter-strategy', 'No dead letter is lost on its way.'),
+  accepted('x-max-priority', 'Every queue has the priorities 0 to 9. Higher ones are treated as 9.'),
+  accepted('x-queue-mode', 'Messages are on disk, and also in memory if there is capacity.'),
+  accepted('x-queue-version', 'There is one version.'),
+  accepted('x-queue-master-locator', 'All queues have the same master.'),
+  accepted('x-queue-leader-locator', 'All queues have the same master.'),
+  accepted('x-initial-cluster-size', 'Every node has every queue.'),
+  accepted('x-quorum-initial-group-size', 'Every node has every queue.'),
+  accepted('x-dead-letter-strategy', 'No dead letter is lost on its way.'),
 ];
 
 /**
- * Why a SEND or SUBSCRIBE with an unsupported argument is refused; otherwise null. On a SEND, `x-message-ttl` is
- * allowed: it sets the lifetime of the message.
+ * Returns why a SEND or SUBSCRIBE is refused for an argument that the destination's policy does not fulfil; otherwise
+ * null. On a SEND, `x-message-ttl` sets the lifetime of the message and needs no policy.
  */
-export function refuseQueueArguments(source: HeaderSource): FrameError | null {
-  for (const { name, isRefused, hint } of queueArguments) {
-    if (!isRefused || source.header(name) === undefined) continue;
-    if (name === 'x-message-ttl' && source.command === 'SEND') continue;
-    return unsupportedFeature(source.command, `queue argument ${name}`, hint);
+export function refuseQueueArguments(
+  source: HeaderSource,
+  destination: string,
+  policyOf: (destination: string) => DestinationPolicy,
+): FrameError | null {
+  const { command } = source;
+  const given: Arguments = (name) =>
+    name === 'x-message-ttl' && command === 'SEND' ? undefined : source.header(name) || undefined;
+  const demands: (Demand & { readonly argument: string })[] = [];
+  for (const { name, hint, demand } of queueArguments) {
+    const value = given(name);
+    if (value === undefined || demand === undefined) continue;
+    const demanded = demand(value, given);
+    if (demanded === null) return unsupportedFeature(command, `queue argument ${name}:${quoteForError(value)}`, hint);
+    demands.push({ ...demanded, argument: `${name}:${quoteForError(value)}` });
+  }
+  for (const part of demands.length === 0 ? [] : splitComposite(destination)) {
+    const unmet = demands.filter(({ isMetBy }) => !isMetBy(policyOf(part)));
+    if (unmet.length === 0) continue;
+    const message = `${command}: queue argument ${unmet[0]!.argument} differs from the policy of ${quoteForError(part)}`;
+    if (!/^\/(?:queue|topic)\//.test(part)) return { message, hint: 'Leave the argument out for this destination.' };
+    const words = [part, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
+    return { message, hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}` };
   }
   return null;
+}
+
+/** The milliseconds of `x-expires`; null: it is absent, or no time above 0. */
+export function readQueueExpiry(source: HeaderSource): number | null {
+  return positiveNumber(source.header('x-expires') ?? '');
+}
+
+/** An operator copies the command into a shell, and its words come from a client. */
+function quoteForShell(word: string): string {
+  return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
 }

@@ -53,12 +53,8 @@ function clientTable(headers: readonly HeaderRule<unknown>[]): string {
 }
 
 function argumentTable(): string {
-  const rows = queueArguments.map(({ name, isRefused, hint }) => [
-    code(name),
-    isRefused ? 'refused' : 'accepted',
-    hint,
-  ]);
-  return table(['argument', 'SUBSCRIBE is', 'reason'], rows);
+  const rows = queueArguments.map(({ name, treatment, hint }) => [code(name), treatment, hint]);
+  return table(['argument', 'the frame is', 'details'], rows);
 }
 
 function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

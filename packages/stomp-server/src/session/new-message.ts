@@ -7,8 +7,12 @@ import type { FrameError } from './frame-error.ts';
 import type { ReplySubscriptions } from './reply-subscriptions.ts';
 
 /** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
-export function readNewMessage(frame: Frame, replies: ReplySubscriptions): NewMessage | FrameError {
-  const attributes = readSendHeaders(frame);
+export function readNewMessage(
+  frame: Frame,
+  replies: ReplySubscriptions,
+  declare: (frame: Frame) => FrameError | null,
+): NewMessage | FrameError {
+  const attributes = readSendHeaders(frame, declare);
   if (attributes !== null && 'message' in attributes) return attributes;
   const notStored = attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES;
   const headerBlock = stripHeaders(frame, notStored);

@@ -61,7 +61,7 @@ export class SendHandler {
     if (refused !== null) return refused;
     const sender = frame.header('user-id');
     if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
-    const message = readNewMessage(frame, this.#replies);
+    const message = readNewMessage(frame, this.#replies, this.#declareQueue);
     if ('message' in message) return message;
     if (
       message.attributes !== null &&
@@ -91,6 +91,13 @@ export class SendHandler {
     frame.releaseBody();
     return null;
   }
+
+  /** RabbitMQ's clients can declare a queue with each SEND. */
+  readonly #declareQueue = (frame: Frame): FrameError | null => {
+    const refused = this.#context.refuseQueueArguments(frame, this.#lastResolved);
+    if (refused === null) this.#context.declareExpiry(frame, this.#lastResolved);
+    return refused;
+  };
 
   #resolveDestinations(frame: Frame, written: string): readonly string[] | FrameError {
     const asked = readHeaders(frame, routingHeaders);

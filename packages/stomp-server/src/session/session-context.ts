@@ -3,7 +3,10 @@ import { OpenTransactions } from './open-transactions.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import { fullAccess } from '../access.ts';
-import type { Request } from '@lockstep/core';
+import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
+import { defaultPolicy, hasWildcard, isVirtualTopicQueue, splitComposite } from '@lockstep/core';
+import type { FrameError } from './frame-error.ts';
+import type { DestinationPolicy, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import type { Access, Admission, ConnectCredentials } from '../access.ts';
 import type { DurableChange, SubscribeRequest } from '../broker-port.ts';
@@ -35,6 +38,8 @@ export interface SessionSink {
   appliedPosition?(): number;
   /** See `BrokerPort.durableChange`. Absent: there are no durable subscriptions. */
   durableChange?(request: SubscribeRequest, clientId: string): DurableChange;
+  /** See `BrokerPort.policyOf`. Absent: all destinations have the default policy. */
+  policyOf?(destination: string): DestinationPolicy;
   /** Why producers for that destination are currently blocked; null or absent: they are not. */
   blockedReasonOf?(destination: string): string | null;
   /** The broker has refused one of the client's requests. */
@@ -86,6 +91,21 @@ export class SessionContext {
   /** The version for parsing the next frames. */
   get version(): StompVersion {
     return this.writer.version;
+  }
+
+  /** Returns the error if the frame declares its queue with arguments that the policy does not fulfil. */
+  refuseQueueArguments(frame: Frame, destination: string): FrameError | null {
+    return refuseQueueArguments(frame, destination, (part) => this.sink.policyOf?.(part) ?? defaultPolicy);
+  }
+
+  /** Passes the frame's `x-expires` on, for each single queue or durable subscription in the destination. */
+  declareExpiry(frame: Frame, destination: string): void {
+    const unusedMs = readQueueExpiry(frame);
+    if (unusedMs === null) return;
+    for (const queue of splitComposite(destination)) {
+      if (!/^\/(?:queue|dsub)\//.test(queue) || (hasWildcard(queue) && !isVirtualTopicQueue(queue))) continue;
+      this.sink.submit({ type: 'expireQueue', session: this.id, queue, unusedMs, onlyIfNew: frame.command === 'SEND' });
+    }
   }
 
   /** Records a request that sends messages. Returns its token. */

@@ -1,7 +1,7 @@
 import { persistentAttributes } from '@lockstep/core';
 import { matchesAscii } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
-import { queueArguments, refuseQueueArguments } from '../headers/queue-arguments.ts';
+import { queueArguments } from '../headers/queue-arguments.ts';
 import { sendHeaders } from '../headers/send-headers.ts';
 import { readSendAttributes } from './attributes.ts';
 import type { MessageAttributes } from '@lockstep/core';
@@ -48,14 +48,17 @@ const PERSISTENT = 'persistent:true';
 
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
-  ...queueArguments.filter(({ isRefused }) => isRefused).map(({ name }) => name),
+  ...queueArguments.map(({ name }) => name),
 ]);
 
 /**
  * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if there are
- * none.
+ * none. `declare` is called if the frame may have queue arguments.
  */
-export function readSendHeaders(frame: Frame): MessageAttributes | null | FrameError {
+export function readSendHeaders(
+  frame: Frame,
+  declare: (frame: Frame) => FrameError | null,
+): MessageAttributes | null | FrameError {
   const { bytes, base, lines, hasBackslash } = frame.head;
   let hasRequests = hasBackslash;
   let isPersistent = false;
@@ -65,5 +68,5 @@ export function readSendHeaders(frame: Frame): MessageAttributes | null | FrameE
     else hasRequests = requestingNames.hasBytes(bytes, start, base + lines[i + 1]!);
   }
   if (!hasRequests) return isPersistent ? persistentAttributes : null;
-  return (frame.command === 'SEND' ? refuseQueueArguments(frame) : null) ?? readSendAttributes(frame);
+  return declare(frame) ?? readSendAttributes(frame);
 }

@@ -37,9 +37,16 @@ export class SubscribeHandler {
   subscribe(frame: Frame): FrameError | null {
     const request = readSubscribe(frame, this.#context.temporary, this.#context.clientId);
     if ('message' in request) return request;
-    const replySubscription = this.#replySubscriptions.get(request.destination);
+    const { destination, options } = request;
+    const refused = this.#context.refuseQueueArguments(frame, destination);
+    if (refused !== null) return refused;
+    const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
-    return this.#addSubscription(request, frame.header('receipt'));
+    const fault = this.#addSubscription(request, frame.header('receipt'));
+    // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
+    if (fault !== null || options?.browser === true || destination.includes('/dsub/')) return fault;
+    this.#context.declareExpiry(frame, options?.durableName ? `/dsub/${options.durableName}` : destination);
+    return null;
   }
 
   /**

@@ -1,5 +1,4 @@
 import { readHeaders } from '../headers/header-rule.ts';
-import { refuseQueueArguments } from '../headers/queue-arguments.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestinations, toSendDestination } from './composite.ts';
@@ -64,8 +63,7 @@ export function readSubscribe(
   if (declares !== null && 'message' in declares) return declares;
   const options = toSubscriptionOptions(asked, durableName, declares, destination);
   if (options !== null && 'message' in options) return options;
-  const fault = refuseQueueArguments(source);
-  return fault ?? { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options };
+  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options };
 }
 
 function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {

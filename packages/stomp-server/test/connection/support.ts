@@ -1,3 +1,4 @@
+import { defaultPolicy } from '@lockstep/core';
 import { encodeText, silentLogger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
 import { ConnectionCount, StompListener } from '../../src/connection/stomp-listener.ts';
@@ -36,6 +37,10 @@ export class ScriptedBroker implements BrokerPort {
   appliedPosition = 0;
   /** The effect of each SUBSCRIBE on the durable subscription that it names. */
   change: DurableChange = 'new';
+
+  policyOf(): typeof defaultPolicy {
+    return defaultPolicy;
+  }
 
   durableChange(): DurableChange {
     return this.change;

@@ -75,12 +75,6 @@ t.test('SUBSCRIBE accepts the ack modes auto, client and client-individual, and 
   t.equal(errorOf(subscribe({ id: 's', ack: 'batch' }).written()), 'SUBSCRIBE: bad ack: batch');
 });
 
-t.test('a SUBSCRIBE with an unsupported queue argument is refused, with advice', async () => {
-  const [error = ''] = subscribe({ id: 's', 'x-message-ttl': '1' }).written();
-  t.equal(errorOf([error]), 'SUBSCRIBE: queue argument x-message-ttl is not supported in this version');
-  t.match(error, 'Use ttl of each SEND, or timeToLive');
-});
-
 t.test('the ERROR for an invalid selector shows the place of the fault', async () => {
   const bench = subscribe({ id: 's', selector: "price > AND region = 'eu'" });
   const [error = ''] = bench.written();

@@ -4,8 +4,8 @@ import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/cod
 import { InputBudget } from '../../src/input-budget.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { Session } from '../../src/session/session.ts';
-import { noAttributes } from '@lockstep/core';
-import type { Effect, Message, MessageAttributes, Refusal, Request } from '@lockstep/core';
+import { defaultPolicy, noAttributes } from '@lockstep/core';
+import type { DestinationPolicy, Effect, Message, MessageAttributes, Refusal, Request } from '@lockstep/core';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials } from '../../src/access.ts';
 import type { Command, StompVersion } from '../../src/codec/index.ts';
@@ -86,6 +86,7 @@ export class SessionBench {
   /** The permissions that the client gets with its CONNECT. */
   access: Access = fullAccess;
   appliedPosition = 0;
+  policy: Partial<DestinationPolicy> = {};
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
   onRequest: () => void = () => {};
@@ -104,6 +105,7 @@ export class SessionBench {
     this.session = new Session(this.id, self, { ...defaultStompLimits, ...limits }, budget, this.#writer, {
       onConnected: () => this.opened++,
       appliedPosition: () => this.appliedPosition,
+      policyOf: () => ({ ...defaultPolicy, ...this.policy }),
       admit: (claim) => {
         this.onClaim(claim);
         return { outcome: 'admitted', access: this.access };
@@ -200,6 +202,8 @@ export function summary(request: Request): string {
     }
     case 'claim':
       return `claim ${request.clientId}`;
+    case 'expireQueue':
+      return `expireQueue ${request.queue} ${request.unusedMs}${request.onlyIfNew ? ' if new' : ''}`;
     case 'living':
     case 'hurry':
       return request.type;

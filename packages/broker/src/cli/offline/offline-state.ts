@@ -107,7 +107,7 @@ function isSettled({ replica }: Broker, lost: LogPosition): boolean {
   const queues = [...replica.removedLostFrom(lost)];
   // A message to a topic is in several queues. The lost entry does not show in which.
   const isOfTopic = queues.length > 0 && queues.every((queue) => replica.topicOf(queue) !== null);
-  return isOfTopic ? replica.bindings().every(({ queue }) => queues.includes(queue)) : queues.length > 0;
+  return isOfTopic ? replica.boundQueues().every((queue) => queues.includes(queue)) : queues.length > 0;
 }
 
 /** Returns whether no intact record follows the damage. */

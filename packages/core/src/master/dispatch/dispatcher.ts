@@ -68,6 +68,8 @@ export class Dispatcher implements DispatchContext {
   /** Queues that were created or deleted; the reader clears the set. Null: not recorded. */
   changedQueues: Set<string> | null = null;
   changedCapacity: Set<string> | null = null;
+  /** Is told of each consumer that leaves a queue. */
+  onUnsubscribed: ((queue: string) => void) | null = null;
   #lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
@@ -139,6 +141,7 @@ export class Dispatcher implements DispatchContext {
     consumer.queue.remove(consumer);
     consumer.window.close();
     consumer.ackTimeout?.close();
+    this.onUnsubscribed?.(consumer.queue.queue.name);
     if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;
     else {
       this.changedDestinations?.add(consumer.queue.queue.name);

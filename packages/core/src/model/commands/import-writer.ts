@@ -4,7 +4,7 @@ import { writeEnqueue, writeImportEnd, writeMastershipStart } from './encoder.ts
 import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
 import { writeBind } from './topics.ts';
-import { ownerRecord } from '../destinations/durable-owner.ts';
+import { ownerRecord } from '../destinations/records.ts';
 import { encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
 import type { NewMessage } from '../requests.ts';

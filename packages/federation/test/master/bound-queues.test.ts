@@ -1,0 +1,41 @@
+// Queues that are bound to topics ask other brokers for these topics.
+import t from 'tap';
+
+import { Net } from './sites.ts';
+
+t.test('a collecting queue gets the topics of another broker once, even if both brokers have the policy', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  b.subscribe('c', '/queue/q');
+  net.run();
+  for (const site of [a, b]) {
+    site.collectors = ['/topic/x.>', '/topic/x.y'].map((topic) => ({ queue: '/queue/q', topic, selector: '' }));
+    site.broker.master.updateCollectors();
+  }
+  net.run();
+  a.publish('/topic/x.y', '1');
+  a.publish('/topic/x.z', '2');
+  net.run();
+  t.same(b.given, ['c 1', 'c 2']);
+  t.equal(a.broker.status.describeQueue('/queue/q').depth, 2);
+  t.end();
+});
+
+t.test('a durable subscription to several topics gets each of them from another broker', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  const options = { browser: false, noLocal: false, retroactive: false, durableName: 'n' };
+  const window = { prefetchMessages: 10, prefetchBytes: 1 << 20, attributes: null };
+  b.ask({ type: 'subscribe', session: 'c', subscription: 1, destination: '/topic/x,/topic/y', ...window, options });
+  net.run();
+  a.publish('/topic/x', '1');
+  net.run();
+  b.changeMaster(false);
+  net.run(5000);
+  a.publish('/topic/y', '2');
+  net.run();
+  t.same(b.given, ['c 1', 'c 2']);
+  t.end();
+});
