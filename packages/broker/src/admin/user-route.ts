@@ -11,6 +11,9 @@ const user: z.ZodType<UserView> = z
     hasPassword: z
       .boolean()
       .meta({ description: 'Whether the user has a password; otherwise only a certificate is accepted' }),
+    hasRabbitMqHash: z
+      .boolean()
+      .meta({ description: 'Whether the password still has the weaker hash that it had at RabbitMQ' }),
     link: z.boolean().meta({ description: 'Whether other brokers may log in as this user' }),
     permissions: z
       .array(z.object({ match: z.string(), may: z.array(z.enum(['read', 'write', 'create', 'admin'])) }))

@@ -97,7 +97,7 @@ export const user: z.ZodObject = sectionKey('', {
   password: valueKey(
     textKey(passwordAllowed),
     passwordAllowed,
-    'Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only.',
+    'Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only. A hash of RabbitMQ is accepted, too: see docs/operate/security.md.',
     (given) => (parsePasswordHash(String(given)) === undefined ? undefined : String(given)),
   ).optional(),
   groups: listKey(name(''), '[ops, shop]', 'Groups of the user. `permissions` are given to groups.').prefault([]),

@@ -1,6 +1,7 @@
-import { DestinationPattern, virtualTopicOf } from '@lockstep/core';
+import { DestinationIndex, DestinationPattern, virtualTopicOf } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 
+import { isRabbitMqHash } from '../security/password-hash.ts';
 import { formatProblem } from './config-error.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { wronglyEncoded } from './odd-characters.ts';
@@ -17,6 +18,15 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
       ? []
       : [{ where: merged.origin(path), key: path.join('.'), given: `'${pattern}'`, allowed }];
   });
+  for (const key of ['permissions', 'destinations'] as const) {
+    for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      const path = [key, index, 'match'];
+      warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
+    }
+  }
+  const weakHashes = describeRabbitMqHashes(values.users ?? []);
+  if (weakHashes !== null)
+    warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
   for (const { path } of wronglyEncoded(file?.scalars ?? [])) {
     const allowed = 'contains characters that are not UTF-8 and cannot be read: save the file as UTF-8';
     warnings.push({ where: merged.origin(path), key: path.join('.'), given: null, allowed });
@@ -27,6 +37,45 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     warnings.push({ where: file.name, key: '', given: null, allowed });
   }
   return warnings.map(formatProblem);
+}
+
+/** An entry of `permissions` or `destinations` that never applies. */
+interface CoveredEntry {
+  readonly index: number;
+  readonly match: string;
+  /** Names the earlier entry and the remedy. */
+  readonly reason: string;
+}
+
+/** Finds the entries that never apply, because an earlier entry matches all of their destinations. */
+export function findCoveredEntries(entries: readonly { readonly match: string }[]): readonly CoveredEntry[] {
+  const earlier = new DestinationIndex<string>();
+  const covered: CoveredEntry[] = [];
+  let hasCatchAll = false;
+  for (const [index, { match }] of entries.entries()) {
+    // The index takes the wildcards of `match` for names, so it finds more entries than those that cover it.
+    const wider = hasCatchAll
+      ? '>'
+      : [...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match));
+    if (wider === undefined) {
+      if (match === '>') hasCatchAll = true;
+      else earlier.add(match, match);
+      continue;
+    }
+    const remedy = wider === match ? 'merge the two entries' : 'put this entry before it';
+    const reason = `never applies, because only the first matching entry counts and '${wider}' comes first: ${remedy}`;
+    covered.push({ index, match, reason });
+  }
+  return covered;
+}
+
+/** Returns a warning that names the users whose hash comes from RabbitMQ, or null. */
+export function describeRabbitMqHashes(
+  users: readonly { readonly name: string; readonly password?: string | null | undefined }[],
+): string | null {
+  const names = users.filter(({ password }) => isRabbitMqHash(password)).map(({ name }) => name);
+  if (names.length === 0) return null;
+  return `RabbitMQ's password hashes are weaker than scrypt: set the password again for ${names.join(', ')}`;
 }
 
 interface PlacedPattern {

@@ -171,7 +171,7 @@ export interface CreateBrokerOptions {
      */
     name: string;
     /**
-     * Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only.
+     * Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only. A hash of RabbitMQ is accepted, too: see docs/operate/security.md.
      *
      * Allowed: a hash printed by `lockstep passwd USER`: scrypt$….
      */

@@ -1,15 +1,24 @@
-import { createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 
 import { formatPasswordHash, HASH_BYTES, PASSWORD_COST, SALT_BYTES } from '../security/password-hash.ts';
-import type { PasswordHash } from '../security/password-hash.ts';
+import type { PasswordHash, ScryptHash } from '../security/password-hash.ts';
 import type { PasswordHasher } from '../security/password-queue.ts';
 
 type Derived = (error: Error | null, key: Buffer) => void;
 
-function derive(password: string, parameters: Omit<PasswordHash, 'hash'>, length: number, done: Derived): void {
+function derive(password: string, parameters: Omit<ScryptHash, 'hash'>, length: number, done: Derived): void {
   const { logCost, blockSize, parallel, salt } = parameters;
   const cost = 2 ** logCost;
   scrypt(password, salt, length, { N: cost, r: blockSize, p: parallel, maxmem: 2 * 128 * cost * blockSize }, done);
+}
+
+function hasDigest(password: string, digest: string, salt: Uint8Array, expected: Uint8Array): boolean {
+  try {
+    return timingSafeEqual(createHash(digest).update(salt).update(password).digest(), expected);
+  } catch {
+    // OpenSSL has no MD5 in FIPS mode.
+    return false;
+  }
 }
 
 /** Computes scrypt hashes on a worker thread. */
@@ -17,6 +26,13 @@ export class ScryptHasher implements PasswordHasher {
   readonly #key = randomBytes(32);
 
   matches(password: string, hash: PasswordHash, done: (matches: boolean) => void): void {
+    if ('digest' in hash) {
+      // RabbitMQ refuses an empty password, whatever the hash is.
+      const matches = password !== '' && hasDigest(password, hash.digest, hash.salt, hash.hash);
+      // The unused scrypt hash makes a guess as slow as for other users, and for users that do not exist.
+      derive(password, { ...PASSWORD_COST, salt: hash.salt }, HASH_BYTES, () => done(matches));
+      return;
+    }
     // If the hash cannot be computed, the password does not match.
     derive(password, hash, hash.hash.length, (error, key) => done(error === null && timingSafeEqual(key, hash.hash)));
   }

@@ -16,7 +16,7 @@ import { digestUsers } from './digest-users.ts';
 import { formatList, noDirectory } from '@lockstep/node';
 import type { DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
 import { LoginCache } from './login-cache.ts';
-import { parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
+import { isRabbitMqHash, parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
 import type { PasswordHash } from './password-hash.ts';
 import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
@@ -147,6 +147,7 @@ export class NodeSecurity implements NodeAccess {
       name,
       groups,
       hasPassword: password !== null,
+      hasRabbitMqHash: isRabbitMqHash(password),
       link,
       permissions: this.#rules?.permissionsOf(groups) ?? all,
     }));

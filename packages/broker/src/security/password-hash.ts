@@ -1,11 +1,23 @@
+/** A password hash in one of the formats of the configuration. */
+export type PasswordHash = ScryptHash | RabbitMqHash;
+
 /**
- * A password hash in the format of the configuration: `scrypt$ln=14,r=8,p=1$SALT$HASH`, with salt and hash in base64
- * without padding. The cost of scrypt is 2^ln (RFC 7914).
+ * `scrypt$ln=14,r=8,p=1$SALT$HASH`, with salt and hash in base64 without padding. The cost of scrypt is 2^ln (RFC 7914).
  */
-export interface PasswordHash {
+export interface ScryptHash {
   readonly logCost: number;
   readonly blockSize: number;
   readonly parallel: number;
+  readonly salt: Uint8Array;
+  readonly hash: Uint8Array;
+}
+
+/**
+ * `rabbit_password_hashing_sha256$HASH`: `hashing_algorithm` and `password_hash` of a user in RabbitMQ's definitions.
+ * HASH is the salt and then the digest of salt and password, in base64.
+ */
+interface RabbitMqHash {
+  readonly digest: string;
   readonly salt: Uint8Array;
   readonly hash: Uint8Array;
 }
@@ -21,8 +33,26 @@ const PARALLEL_MAX = 16;
 
 const HASH_FORMAT = /^scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{11,86})\$([A-Za-z0-9+/]{22,86})$/;
 
+const RABBITMQ_PREFIX = 'rabbit_password_hashing_';
+const RABBITMQ_FORMAT = /^rabbit_password_hashing_(sha256|sha512|md5)\$([A-Za-z0-9+/]{27,91})={0,2}$/;
+const RABBITMQ_SALT_BYTES = 4;
+const DIGEST_BYTES: Readonly<Record<string, number>> = { sha256: 32, sha512: 64, md5: 16 };
+
+/** Whether the hash comes from RabbitMQ. Such a hash is fast to compute, so a stolen one reveals a weak password. */
+export function isRabbitMqHash(password: string | null | undefined): boolean {
+  return password?.startsWith(RABBITMQ_PREFIX) === true;
+}
+
+function parseRabbitMqHash(text: string): RabbitMqHash | undefined {
+  const [, digest = '', encoded = ''] = RABBITMQ_FORMAT.exec(text) ?? [];
+  const bytes = Buffer.from(encoded, 'base64');
+  if (bytes.length - RABBITMQ_SALT_BYTES !== DIGEST_BYTES[digest]) return undefined;
+  return { digest, salt: bytes.subarray(0, RABBITMQ_SALT_BYTES), hash: bytes.subarray(RABBITMQ_SALT_BYTES) };
+}
+
 /** Returns undefined if the text is not a valid hash. */
 export function parsePasswordHash(text: string): PasswordHash | undefined {
+  if (isRabbitMqHash(text)) return parseRabbitMqHash(text);
   const match = HASH_FORMAT.exec(text);
   if (match === null) return undefined;
   const [logCost, blockSize, parallel] = [Number(match[1]), Number(match[2]), Number(match[3])];
@@ -37,7 +67,7 @@ export function parsePasswordHash(text: string): PasswordHash | undefined {
   };
 }
 
-export function formatPasswordHash({ logCost, blockSize, parallel, salt, hash }: PasswordHash): string {
+export function formatPasswordHash({ logCost, blockSize, parallel, salt, hash }: ScryptHash): string {
   const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64').replace(/=+$/, '');
   return `scrypt$ln=${logCost},r=${blockSize},p=${parallel}$${text(salt)}$${text(hash)}`;
 }

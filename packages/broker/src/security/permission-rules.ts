@@ -18,6 +18,7 @@ export interface UserView {
   readonly name: string;
   readonly groups: readonly string[];
   readonly hasPassword: boolean;
+  readonly hasRabbitMqHash: boolean;
   readonly link: boolean;
   readonly permissions: readonly GrantedPermission[];
 }

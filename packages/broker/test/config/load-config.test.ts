@@ -14,6 +14,8 @@ function defaultListener(
   return { kind, listen, advertise, ...others };
 }
 
+const rabbitUser = 'ann:rabbit_password_hashing_sha256$kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR';
+
 t.test('without settings, a node is a broker of its own on loopback with an admin port', (t) => {
   const settings = load({});
   t.equal(settings.broker, 'lockstep');
@@ -201,5 +203,26 @@ t.test('a link that gets messages of virtual topics twice from ActiveMQ causes a
   t.same(warnings('drain: [/queue/orders.>]'), []);
   t.match(warnings('drain: [/queue/orders*]'), [/matches only a destination with exactly this name/]);
   t.same(warnings(`drain: [${queue}]`, 'stomp'), []);
+  t.end();
+});
+
+t.test('entries that an earlier one covers cause warnings', (t) => {
+  const covered = (key: string, ...matches: string[]): readonly string[] =>
+    load({
+      yaml: `${key}: ${JSON.stringify(matches.map((match) => ({ match })))}`,
+      environment: { LOCKSTEP_USERS: rabbitUser },
+    }).warnings.flatMap(
+      (line) => /(\w+\.\d+)\.match: .* never applies, .* '(.*)' comes first/.exec(line)?.slice(1) ?? [],
+    );
+  t.same(covered('permissions', '/queue/>', '/topic/a', '/queue/a.*'), ['permissions.2', '/queue/>']);
+  t.same(covered('permissions', '/queue/a', '/queue/a'), ['permissions.1', '/queue/a']);
+  t.same(covered('permissions', '>', '>'), ['permissions.1', '>']);
+  t.same(covered('destinations', '/queue/a.>.z', '/queue/a.*.z'), ['destinations.1', '/queue/a.>.z']);
+  t.same(covered('permissions', '/queue/a.b', '/queue/a.*', '/queue/a.>', '/queue/>', '/topic/>', '>'), []);
+  t.end();
+});
+
+t.test('a warning names the users who have a hash of RabbitMQ', (t) => {
+  t.match(load({ environment: { LOCKSTEP_USERS: rabbitUser } }).warnings, [/hashes are weaker .* again for ann$/]);
   t.end();
 });

@@ -1,3 +1,5 @@
+import { createHash } from 'node:crypto';
+
 import t from 'tap';
 
 import { hashPassword, ScryptHasher } from '../../src/ports/scrypt-hasher.ts';
@@ -26,6 +28,27 @@ t.test('the test vector of RFC 7914, §12, matches its password', async (t) => {
       .replace(/=+$/, '')}`,
   )!;
   t.ok(await matches('pleaseletmein', hash));
+});
+
+t.test('a hash of RabbitMQ matches its password and no other', async (t) => {
+  const rabbit = (digest: string, password: string): string => {
+    const salt = Buffer.from('908dc60a', 'hex');
+    const hash = Buffer.concat([salt, createHash(digest).update(salt).update(password).digest()]);
+    return `rabbit_password_hashing_${digest}$${hash.toString('base64')}`;
+  };
+  // The example in RabbitMQ's guide to passwords.
+  t.equal(
+    rabbit('sha256', 'test12'),
+    'rabbit_password_hashing_sha256$kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR',
+  );
+  for (const digest of ['sha256', 'sha512', 'md5']) {
+    const hash = parsePasswordHash(rabbit(digest, 'sécret'))!;
+    t.ok(await matches('sécret', hash), digest);
+    t.notOk(await matches('secret', hash), digest);
+  }
+  t.notOk(await matches('', parsePasswordHash(rabbit('sha256', ''))!), 'RabbitMQ refuses an empty password');
+  t.equal(parsePasswordHash(rabbit('sha256', 'a').replace('sha256', 'sha512')), undefined, 'a hash of another length');
+  t.equal(parsePasswordHash('rabbit_password_hashing_sha256$'), undefined);
 });
 
 t.test('a fingerprint depends on the login, the password and the hasher', (t) => {

@@ -4,7 +4,7 @@ import t from 'tap';
 
 import { NodeSecurity } from '../../src/security/node-security.ts';
 import { formatPasswordHash, parsePasswordHash, PASSWORD_COST } from '../../src/security/password-hash.ts';
-import type { PasswordHash } from '../../src/security/password-hash.ts';
+import type { PasswordHash, ScryptHash } from '../../src/security/password-hash.ts';
 import type { PasswordHasher, PasswordQueueLimits } from '../../src/security/password-queue.ts';
 import type { SecuritySettings } from '../../src/security/security-settings.ts';
 
@@ -279,7 +279,7 @@ t.test('a login is refused if its password changes during the comparison', (t) =
 t.test('invalid and too expensive password hashes are rejected', (t) => {
   const good = hashOf('x');
   t.ok(parsePasswordHash(good));
-  t.equal(formatPasswordHash(parsePasswordHash(good)!), good);
+  t.equal(formatPasswordHash(parsePasswordHash(good) as ScryptHash), good);
   for (const bad of [
     'secret',
     good.replace('ln=14', 'ln=30'),

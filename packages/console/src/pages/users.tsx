@@ -21,7 +21,8 @@ const columns: readonly Column<UserView>[] = [
     key: 'entry',
     title: 'Logs in with',
     isMinor: true,
-    cell: ({ hasPassword, link }) => `${hasPassword ? 'passcode' : 'certificate'}${link ? ', also links' : ''}`,
+    cell: ({ hasPassword, hasRabbitMqHash, link }) =>
+      `${hasPassword ? 'passcode' : 'certificate'}${hasRabbitMqHash ? ' (hash of RabbitMQ)' : ''}${link ? ', also links' : ''}`,
   },
   { key: 'may', title: 'May', isWide: true, cell: ({ permissions }) => <Permissions permissions={permissions} /> },
 ];
