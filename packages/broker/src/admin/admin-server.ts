@@ -3,7 +3,6 @@ import type { FastifyServerOptions } from 'fastify';
 import { z } from 'zod';
 
 import type { AuditEvent } from '../logging/audit-trail.ts';
-import type { RunningNode } from '@lockstep/node';
 import { httpTimeouts } from '../ports/https-listener.ts';
 import { nodeStatusSchema, readinessSchema } from './answers/members.ts';
 import { auditChanges } from './audit-changes.ts';
@@ -26,7 +25,8 @@ import type { AdminAuthenticator } from './login/admin-authenticator.ts';
 import { addLinkRoutes } from './link-routes.ts';
 import { addMemberRoutes } from './member-routes.ts';
 import { addMetricsRoute } from './metrics.ts';
-import type { MeasuredProcess, ProcessTimes } from './metrics.ts';
+import type { MeasuredProcess } from './metrics.ts';
+import type { ProcessTimes } from './format-histograms.ts';
 import { addOpenApiRoutes } from './openapi/openapi-routes.ts';
 import { checkInput } from './openapi/check-input.ts';
 import type { TypedServer, ZodTypes } from './openapi/typed-server.ts';
@@ -34,35 +34,10 @@ import { addPublishRoutes } from './publish-routes.ts';
 import { sendProblemDetails } from './problems.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { requireNode, stillStarting } from './require-node.ts';
+import type { AdminNode } from './require-node.ts';
 import { addUserRoute } from './user-route.ts';
 import { addReloadRoute } from './reload-route.ts';
 import type { ReloadOutcome } from './reload-route.ts';
-
-/** The parts of a node that the admin port uses. */
-export type AdminNode = Pick<
-  RunningNode,
-  | 'status'
-  | 'logStatus'
-  | 'queues'
-  | 'queueAdmin'
-  | 'clients'
-  | 'backups'
-  | 'imports'
-  | 'clocks'
-  | 'jobs'
-  | 'links'
-  | 'backlogs'
-  | 'publisher'
-  | 'alarms'
-  | 'measurements'
-  | 'events'
-  | 'history'
-  | 'explain'
-  | 'readiness'
-  | 'members'
-  | 'changeMembers'
-  | 'transfer'
->;
 
 /** A file of the console. */
 export interface ConsoleFile {

@@ -1,5 +1,13 @@
 import type { DurationCounts, TrafficTimes } from '@lockstep/node';
-import type { ProcessTimes } from './metrics.ts';
+import type { DelayHistogram } from './process-metrics.ts';
+
+/** Times measured since the process started. */
+export interface ProcessTimes {
+  /** Duration of fsync. */
+  readonly sync: DurationCounts;
+  /** See `EventLoopDelay`. */
+  readonly eventLoop: DurationCounts & { readonly recent: DelayHistogram };
+}
 
 /** Durations by label value; null for a histogram without a label. */
 type Series = readonly (readonly [label: string | null, durations: DurationCounts])[];

@@ -6,7 +6,6 @@ import type { LinkDetails } from '@lockstep/federation';
 import type {
   Alarm,
   ConnectionView,
-  DurationCounts,
   ListQuery,
   NodeStatus,
   Page,
@@ -15,19 +14,12 @@ import type {
   TrafficCounts,
 } from '@lockstep/node';
 import { formatHistograms } from './format-histograms.ts';
+import type { ProcessTimes } from './format-histograms.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
-import { createProcessRegistry, type DelayHistogram } from './process-metrics.ts';
+import { createProcessRegistry } from './process-metrics.ts';
 
 /** The parts of a node that metrics use. They describe only this node and send no requests to others. */
 export type MeasuredNode = Pick<RunningNode, 'status' | 'queueAdmin' | 'clients' | 'links' | 'alarms' | 'measurements'>;
-
-/** Times measured since the process started. */
-export interface ProcessTimes {
-  /** Duration of fsync. */
-  readonly sync: DurationCounts;
-  /** See `EventLoopDelay`. */
-  readonly eventLoop: DurationCounts & { readonly recent: DelayHistogram };
-}
 
 export interface MeasuredProcess {
   /** Total since the process started. */

@@ -1,5 +1,31 @@
-import type { AdminNode } from './admin-server.ts';
+import type { RunningNode } from '@lockstep/node';
 import type { TypedServer } from './openapi/typed-server.ts';
+
+/** The parts of a node that the admin port uses. */
+export type AdminNode = Pick<
+  RunningNode,
+  | 'status'
+  | 'logStatus'
+  | 'queues'
+  | 'queueAdmin'
+  | 'clients'
+  | 'backups'
+  | 'imports'
+  | 'clocks'
+  | 'jobs'
+  | 'links'
+  | 'backlogs'
+  | 'publisher'
+  | 'alarms'
+  | 'measurements'
+  | 'events'
+  | 'history'
+  | 'explain'
+  | 'readiness'
+  | 'members'
+  | 'changeMembers'
+  | 'transfer'
+>;
 
 declare module 'fastify' {
   interface FastifyRequest {

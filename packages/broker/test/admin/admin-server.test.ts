@@ -1,7 +1,8 @@
 import t from 'tap';
 
 import { adminServer } from '../../src/admin/admin-server.ts';
-import type { AdminOptions, AdminNode } from '../../src/admin/admin-server.ts';
+import type { AdminOptions } from '../../src/admin/admin-server.ts';
+import type { AdminNode } from '../../src/admin/require-node.ts';
 import { consoleFiles } from '../../src/cli/console-files.ts';
 import { FakeNode } from '../fake-node.ts';
 
