@@ -104,7 +104,7 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'a committed entry is applied twice',
     edits: [
       {
-        file: 'raft-log/build/src/driver/applier.js',
+        file: 'raft-log/build/src/driver/loop/applier.js',
         from: 'const from = this.#appliedIndex + 1;',
         to: 'const from = this.#appliedIndex % 50 === 49 ? this.#appliedIndex : this.#appliedIndex + 1;',
       },
@@ -114,7 +114,7 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'a read is answered before its entries are applied',
     edits: [
       {
-        file: 'raft-log/build/src/driver/pending-reads.js',
+        file: 'raft-log/build/src/driver/loop/pending-reads.js',
         from: 'this.#confirmed.push({ index, resolve });',
         to: 'resolve(true);',
       },
@@ -196,7 +196,7 @@ export const sourceMutants: readonly Mutant[] = [
     isSteady: true,
     edits: [
       {
-        file: 'raft-log/build/src/driver/log-trimmer.js',
+        file: 'raft-log/build/src/driver/snapshots/log-trimmer.js',
         from: 'taker.takeIfDue(',
         to: 'if (this.#ports.node.persistedIndex >= this.#ports.applier.appliedIndex) taker.takeIfDue(',
       },

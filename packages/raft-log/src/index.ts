@@ -15,17 +15,17 @@ export type {
   ReplicatedLogStatus,
 } from './driver/replicated-log-options.ts';
 export { ReplicatedLog } from './driver/replicated-log.ts';
-export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/member-changes.ts';
+export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/operator-requests.ts';
 export type { AnswerQuestion, MemberQuestions } from './driver/membership/application-questions.ts';
 export { configurationLevel, supportedLevels } from './driver/levels.ts';
-export type { MemberRole } from './driver/membership/membership.ts';
-export type { ChannelHandler } from './driver/cluster-driver.ts';
-export type { LeaderTerm } from './driver/leader-history.ts';
+export type { MemberRole } from './driver/membership/member-directory.ts';
+export type { ChannelHandler } from './driver/cluster/cluster-driver.ts';
+export type { LeaderTerm } from './driver/loop/leader-history.ts';
 export type { DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
 export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
-export { LogDamageError } from './driver/log-damage.ts';
+export { LogDamageError } from './driver/loop/log-damage.ts';
 export { DivergenceError } from './node/index.ts';
-export type { PayloadRead } from './driver/payload-reader.ts';
+export type { PayloadRead } from './driver/records/payload-reader.ts';
 export { certifies } from './driver/peers/certificate-name.ts';
 export { FrameReader } from './driver/peers/frames.ts';
 export type { ChannelKind } from './driver/peers/peer-hello.ts';

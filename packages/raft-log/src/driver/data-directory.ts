@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { chooseStateMachine } from './begin-member.ts';
+import { chooseStateMachine } from './loop/begin-member.ts';
 import { ReservedDisk } from './disk-limits/reserved-disk.ts';
 import { capLevels } from './levels.ts';
 import { LiveSet } from './live-set.ts';

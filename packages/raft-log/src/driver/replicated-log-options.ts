@@ -1,9 +1,9 @@
 import type { Address, Clock, Disk, Logger, MutualTls, Network, NodeId, Random } from '@lockstep/kernel';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { RaftOptions, RaftStatus, Standing } from '../node/types.ts';
-import type { MemberRole } from './membership/membership.ts';
+import type { MemberRole } from './membership/member-directory.ts';
 import type { MemberState } from './peers/peer-hello.ts';
-import type { OnReplicated } from './replication-times.ts';
+import type { OnReplicated } from './loop/replication-times.ts';
 import type { StateMachine } from './types.ts';
 
 export interface MemberAddress {

@@ -3,7 +3,7 @@ import { isJoint } from './configuration.ts';
 import { LeaderHeartbeats } from './leader-heartbeats.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
 import type { Member } from './member.ts';
-import { MembershipChanger } from './membership-changer.ts';
+import { JointConsensus } from './joint-consensus.ts';
 import type { AppendReply, HeartbeatReply } from './messages.ts';
 import { Peers } from './peers.ts';
 import type { FollowerProgress } from './follower-progress.ts';
@@ -43,7 +43,7 @@ export class LeaderState {
   readonly #reads: ReadIndexRequests;
   readonly #transfer: LeadershipTransfer;
   readonly #heartbeats: LeaderHeartbeats;
-  readonly #membershipChanger: MembershipChanger;
+  readonly #jointConsensus: JointConsensus;
   /**
    * Index of the leader's first entry. Once it is committed, so is everything that earlier leaders have left (Raft §8).
    */
@@ -61,7 +61,7 @@ export class LeaderState {
     this.#peers = new Peers(member, voters);
     this.#transfer = new LeadershipTransfer(member, this.#peers);
     this.#heartbeats = new LeaderHeartbeats(member, this.#peers);
-    this.#membershipChanger = new MembershipChanger(member, this.#peers, (entry) => this.#append(entry));
+    this.#jointConsensus = new JointConsensus(member, this.#peers, (entry) => this.#append(entry));
     const { log, options } = member;
     this.#firstOwnIndex = log.lastIndex + 1;
     log.append(options.makeEntry(this.#firstOwnIndex, member.term, entryKind.noop, new Uint8Array(0)));
@@ -108,7 +108,7 @@ export class LeaderState {
 
   /** Returns the index of the first entry of the change. */
   changeMembership(change: MembershipChange): number | ChangeRefusal {
-    return this.#refusal ?? this.#membershipChanger.begin(change, this.ownTermCommitted);
+    return this.#refusal ?? this.#jointConsensus.begin(change, this.ownTermCommitted);
   }
 
   /** See `RaftNode.isInContact`. */
@@ -133,7 +133,7 @@ export class LeaderState {
     if (this.#isWitness) this.#transfer.start(null);
     this.#reads.expire();
     this.#peers.dropRemoved();
-    for (const peer of this.#peers.all) this.#membershipChanger.checkCaughtUp(peer);
+    for (const peer of this.#peers.all) this.#jointConsensus.checkCaughtUp(peer);
     this.#continueChange();
     this.#heartbeats.elapse(ticks);
     if (this.#heartbeats.isRoundDue) this.#beginRound();
@@ -176,7 +176,7 @@ export class LeaderState {
   onAppendReply(reply: AppendReply): void {
     const peer = this.#recordReply(reply.from, reply.standing);
     if (peer === null || !this.#replication.onReply(peer, reply)) return;
-    this.#membershipChanger.checkCaughtUp(peer);
+    this.#jointConsensus.checkCaughtUp(peer);
     this.commit();
   }
 
@@ -268,7 +268,7 @@ export class LeaderState {
   #continueChange(): void {
     const member = this.#member;
     if (!member.isConfigurationCommitted || !this.ownTermCommitted || this.#isEnding) return;
-    if (this.#membershipChanger.takeNextStep() || member.isVoter(member.id)) return;
+    if (this.#jointConsensus.takeNextStep() || member.isVoter(member.id)) return;
     this.#isRetiring = true;
     this.#transfer.start(null);
   }

@@ -1,5 +1,5 @@
 import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep/kernel';
-import { makeClusterId } from '../driver/cluster-bootstrap.ts';
+import { makeClusterId } from '../driver/cluster/cluster-bootstrap.ts';
 import { supportedLevels } from '../driver/levels.ts';
 import { LiveSet } from '../driver/live-set.ts';
 import { loadState } from '../driver/snapshots/load-state.ts';

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { supportedLevels } from '../../src/driver/levels.ts';
-import type { MemberChangeResult } from '../../src/driver/membership/member-changes.ts';
+import type { MemberChangeResult } from '../../src/driver/membership/operator-requests.ts';
 import type { MemberQuestions } from '../../src/driver/membership/application-questions.ts';
 import type { ReplicatedLogOptions } from '../../src/driver/replicated-log-options.ts';
 import type { MembershipChange } from '../../src/node/index.ts';

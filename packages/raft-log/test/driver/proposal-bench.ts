@@ -1,6 +1,6 @@
 import { SimRandom, SimWorld } from '@lockstep/testkit';
 
-import { ProposalDelay } from '../../src/driver/proposal-delay.ts';
+import { ProposalDelay } from '../../src/driver/loop/proposal-delay.ts';
 
 /** Time in which the leader collects proposals and replies before it acts on them. */
 const turnMs = 0.02;

@@ -7,10 +7,10 @@ import type { RequestMessage } from '../peers/messages.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { decodeConfiguration, encodeConfiguration } from './configuration-codec.ts';
 import { LevelLogger } from './level-logger.ts';
-import { MemberChanges } from './member-changes.ts';
+import { OperatorRequests } from './operator-requests.ts';
 import { PeerLevels } from './peer-levels.ts';
-import { Membership } from './membership.ts';
-import type { MembershipOptions, KnownMember } from './membership.ts';
+import { MemberDirectory } from './member-directory.ts';
+import type { MemberDirectoryOptions, KnownMember } from './member-directory.ts';
 
 export interface MembershipDriverPorts {
   readonly clock: Clock;
@@ -38,11 +38,11 @@ const upgradeEveryMs = 500;
 const duplicateMs = 5000;
 
 /**
- * Connects the parts of membership with the driver: `Membership` tracks the members, and `MemberChanges` changes them.
+ * Connects the parts of membership with the driver: `MemberDirectory` tracks the members, and `OperatorRequests` changes them.
  */
 export class MembershipDriver {
-  readonly membership: Membership;
-  readonly changes: MemberChanges;
+  readonly membership: MemberDirectory;
+  readonly changes: OperatorRequests;
   readonly levelLogger: LevelLogger;
   readonly #node: NodeId;
   readonly #levels: FeatureLevelRange;
@@ -63,14 +63,14 @@ export class MembershipDriver {
   #committedAt = 0;
   #upgradeAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: MembershipOptions, levels: FeatureLevelRange, ports: MembershipDriverPorts) {
+  constructor(options: MemberDirectoryOptions, levels: FeatureLevelRange, ports: MembershipDriverPorts) {
     this.#node = options.node;
     this.#levels = levels;
     this.#ports = ports;
-    this.membership = new Membership(options, ports);
+    this.membership = new MemberDirectory(options, ports);
     this.#recentLevels = new PeerLevels(ports.clock);
     this.levelLogger = new LevelLogger(ports.log, levels.max, (id) => this.#announcedLevels.get(id)?.max ?? null);
-    this.changes = new MemberChanges({
+    this.changes = new OperatorRequests({
       ...ports,
       node: options.node,
       level: () => this.membership.level,

@@ -1,6 +1,6 @@
 import type { Clock } from '@lockstep/kernel';
 import type { LivePositions } from '../live-set.ts';
-import type { RepairOutcome } from '../payload-reader.ts';
+import type { RepairOutcome } from './payload-reader.ts';
 import type { RecordDamage } from '../storage-types.ts';
 import { findMissingRecords } from './find-missing-records.ts';
 import { missingRecord } from './record-damage.ts';

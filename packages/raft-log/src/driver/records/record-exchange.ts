@@ -1,5 +1,5 @@
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
-import type { RepairOutcome } from '../payload-reader.ts';
+import type { RepairOutcome } from './payload-reader.ts';
 import type { RecordDamage } from '../storage-types.ts';
 import type { RecordsMessage } from '../peers/messages.ts';
 import type { RecordAccess } from './record-access.ts';

@@ -2,7 +2,7 @@ import { isOutOfSpace } from '@lockstep/kernel';
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 import type { Entry } from '../../node/types.ts';
 import type { Records, RecordsWant } from '../peers/messages.ts';
-import type { RepairOutcome } from '../payload-reader.ts';
+import type { RepairOutcome } from './payload-reader.ts';
 import type { RecordDamage } from '../storage-types.ts';
 import { parseAnswerRecords } from './cut-records.ts';
 import { UnavailableRecords } from './unavailable-records.ts';

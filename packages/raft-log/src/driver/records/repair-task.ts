@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { RepairOutcome } from '../payload-reader.ts';
+import type { RepairOutcome } from './payload-reader.ts';
 import type { RecordDamage } from '../storage-types.ts';
 
 /** The repair of one damaged record, over all attempts. */

@@ -1,5 +1,5 @@
 import type { Entry } from '../../node/types.ts';
-import type { Applier } from '../applier.ts';
+import type { Applier } from '../loop/applier.ts';
 import type { Storage } from '../storage-types.ts';
 import type { LiveRecordBatch, RecordAccess } from './record-access.ts';
 

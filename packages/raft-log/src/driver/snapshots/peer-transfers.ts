@@ -1,5 +1,5 @@
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
-import type { RepairOutcome } from '../payload-reader.ts';
+import type { RepairOutcome } from '../records/payload-reader.ts';
 import type { RecordDamage } from '../storage-types.ts';
 import type { PeerMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
 import type { RecordAccess } from '../records/record-access.ts';

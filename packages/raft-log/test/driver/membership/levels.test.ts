@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { MemberChangeResult } from '../../../src/driver/membership/member-changes.ts';
+import type { MemberChangeResult } from '../../../src/driver/membership/operator-requests.ts';
 import { PeerLevels } from '../../../src/driver/membership/peer-levels.ts';
 import type { MemberStatus } from '../../../src/driver/replicated-log-options.ts';
 import type { MembershipChange } from '../../../src/node/index.ts';

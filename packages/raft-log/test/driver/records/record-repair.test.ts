@@ -2,7 +2,7 @@ import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { RepairOutcome } from '../../../src/driver/payload-reader.ts';
+import type { RepairOutcome } from '../../../src/driver/records/payload-reader.ts';
 import type { Records, RecordsWant } from '../../../src/driver/peers/messages.ts';
 import { checksumOf } from '../../../src/driver/records/cut-records.ts';
 import { RecordRepair } from '../../../src/driver/records/record-repair.ts';

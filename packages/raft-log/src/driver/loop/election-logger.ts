@@ -1,0 +1,103 @@
+import type { Logger, NodeId } from '@lockstep/kernel';
+import type { RaftMessage, VoteRequest } from '../../node/messages.ts';
+import type { RaftRole } from '../../node/types.ts';
+import type { LeaderHistory } from './leader-history.ts';
+
+export interface ElectionView {
+  readonly role: RaftRole;
+  readonly term: number;
+  readonly leader: NodeId | null;
+}
+
+/** Logs each change of leader with its reason: one line per change, not per election attempt. */
+export class ElectionLogger {
+  readonly #log: Logger;
+  readonly #node: NodeId;
+  readonly #voterCount: () => number;
+  readonly #history: LeaderHistory;
+  #logged: ElectionView = { role: 'follower', term: 0, leader: null };
+  readonly #votes: Set<NodeId> = new Set();
+  #votesTerm = 0;
+  /** The leader has asked this node to stand for election (a leadership transfer). */
+  #isAskedToStand = false;
+  /** The latest vote request. */
+  #candidate: VoteRequest | null = null;
+  readonly #down: Set<NodeId> = new Set();
+  readonly #seen: Set<NodeId> = new Set();
+
+  constructor(log: Logger, node: NodeId, voterCount: () => number, history: LeaderHistory) {
+    this.#log = log;
+    this.#node = node;
+    this.#voterCount = voterCount;
+    this.#history = history;
+  }
+
+  observe(message: RaftMessage): void {
+    if (message.type === 'timeoutNow') this.#isAskedToStand = true;
+    if (message.type === 'voteRequest') this.#candidate = message;
+    if (message.type !== 'voteReply' || !message.granted) return;
+    if (message.term !== this.#votesTerm) {
+      this.#votes.clear();
+      this.#votesTerm = message.term;
+    }
+    this.#votes.add(message.from);
+  }
+
+  peerDown(peer: NodeId): void {
+    this.#down.add(peer);
+    if (peer === this.#logged.leader) return;
+    const state = this.#seen.has(peer) ? 'is down' : 'has not started yet';
+    this.#log.info(`node ${peer} ${state}: nothing listens at its address`);
+  }
+
+  peerUp(peer: NodeId): void {
+    const wasSeen = this.#seen.has(peer);
+    this.#seen.add(peer);
+    if (this.#down.delete(peer)) this.#log.info(`node ${peer} is ${wasSeen ? 'back' : 'up'}`);
+  }
+
+  /** Called at the end of each turn. */
+  logChange(now: ElectionView): void {
+    const previous = this.#logged;
+    if (previous.role === now.role && previous.term === now.term && previous.leader === now.leader) return;
+    this.#logged = { role: now.role, term: now.term, leader: now.leader };
+    const ledBefore = previous.leader === this.#node;
+    if (now.leader === this.#node && (!ledBefore || previous.term !== now.term)) {
+      this.#history.recordStart(this.#node, now.term);
+      const votes = this.#votesTerm === now.term ? this.#votes.size + 1 : 1;
+      this.#log.info(`node ${this.#node} leads (term ${now.term}, ${votes} of ${this.#voterCount()} votes)`);
+    } else if (now.leader !== null && now.leader !== previous.leader) {
+      this.#history.recordStart(now.leader, now.term);
+      const text = ledBefore ? 'no longer leads: it follows' : 'follows';
+      this.#log.info(`node ${this.#node} ${text} node ${now.leader} (term ${now.term})`);
+    } else if (now.leader === null && previous.leader !== null) {
+      this.#logLostLeader(previous.leader, now.term > previous.term && now.role === 'follower' ? now.term : null);
+    }
+    this.#isAskedToStand = false;
+  }
+
+  #describeElection(term: number): string {
+    if (this.#candidate?.term !== term) return 'another node stood for election';
+    const { from, transfer } = this.#candidate;
+    return transfer ? `it transferred leadership to node ${from}` : `node ${from} had lost contact with it`;
+  }
+
+  /** `calledTerm`: the term for which another member asked for votes; null: none did. */
+  #logLostLeader(leader: NodeId, calledTerm: number | null): void {
+    if (this.#isAskedToStand) {
+      this.#history.recordEnd(`it transferred leadership to node ${this.#node}`);
+      this.#log.info(`node ${leader} transfers leadership to node ${this.#node}`);
+    } else if (calledTerm !== null) {
+      this.#history.recordEnd(this.#describeElection(calledTerm));
+      const text = leader === this.#node ? `node ${leader} no longer leads` : `node ${leader} is no longer followed`;
+      this.#log.info(`${text}: another member stands for election (term ${calledTerm})`);
+    } else if (leader === this.#node) {
+      this.#history.recordEnd('it had not heard from a majority for too long');
+      this.#log.warn(`node ${leader} no longer leads: it has not heard from a majority for too long`);
+    } else {
+      const why = this.#down.has(leader) ? 'its process has ended' : 'it has been silent for too long';
+      this.#history.recordEnd(why);
+      this.#log.warn(`lost contact with the master, node ${leader}: ${why}; starting an election`);
+    }
+  }
+}

@@ -1,0 +1,358 @@
+import { formatAddress } from '@lockstep/kernel';
+import type { Address, Clock, Logger, NodeId } from '@lockstep/kernel';
+import { isJoint, membersOf } from '../../node/index.ts';
+import type { Configuration, MembershipChange, RaftStatus } from '../../node/index.ts';
+import { configurationLevel } from '../levels.ts';
+import type { FeatureLevelRange } from '../levels.ts';
+import type { MemberAddress } from '../replicated-log-options.ts';
+
+/** Parses the output of `formatAddress`; null when the text is not an address. */
+function parsePeerAddress(text: string): Address | null {
+  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
+  const host = match?.[1] ?? match?.[2];
+  const port = Number(match?.[3]);
+  return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
+}
+
+export interface MemberDirectoryPorts {
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Sets the peers to which this node keeps connections. */
+  readonly setPeers: (peers: ReadonlyMap<NodeId, Address>) => void;
+}
+
+export interface MemberDirectoryOptions {
+  readonly node: NodeId;
+  /**
+   * Members in the operator's configuration. They are used to find a cluster, and for members without an address in the
+   * log.
+   */
+  readonly configured: readonly MemberAddress[];
+  /** Whether other members can reach this node at its address in `configured`. */
+  readonly listens: boolean;
+}
+
+/**
+ * Role of a member in the cluster. `joining`: it gets a vote when it has caught up. `leaving`: until the change is
+ * complete.
+ */
+export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving';
+
+export interface KnownMember {
+  readonly id: NodeId;
+  /** Null: unknown. */
+  readonly address: Address | null;
+  readonly part: MemberRole;
+}
+
+/** See the getters of `MemberDirectory`. */
+interface KnownMembers {
+  readonly members: readonly KnownMember[];
+  readonly holders: readonly NodeId[];
+  readonly witnesses: readonly NodeId[];
+  readonly peers: ReadonlyMap<NodeId, Address>;
+}
+
+/** How long connections to a removed member stay open, so that it learns of its removal. */
+const partingMs = 5000;
+
+/** How long to try one address of a member before its other one. */
+const tryOthersMs = 500;
+
+/**
+ * The members of the cluster, and thereby the peers of this node. They come from the configuration in use. Without one,
+ * they come from the operator and from the members of the cluster that this node joins.
+ */
+export class MemberDirectory {
+  readonly #options: MemberDirectoryOptions;
+  readonly #ports: MemberDirectoryPorts;
+  readonly #configured: ReadonlyMap<NodeId, Address>;
+  /**
+   * Addresses announced by other members: of a cluster to join, or of members that were added while this node was down.
+   */
+  readonly #hinted: Map<NodeId, Address> = new Map();
+  #configuration: Configuration | null = null;
+  readonly #parting: Map<NodeId, { readonly address: Address; readonly sinceMs: number }> = new Map();
+  /** Members that did not accept connections at their logged address, so that the operator's address is being tried. */
+  readonly #asConfigured: Set<NodeId> = new Set();
+  readonly #refused: Set<NodeId> = new Set();
+  /** Changes only in `#update`, because every write to the log needs it. */
+  #known: KnownMembers;
+  #triedOthersAtMs = Number.NEGATIVE_INFINITY;
+  #removed = false;
+  /** Whether any configuration in use since the start contained this node. */
+  #wasMember = false;
+  /** Whether the configuration in use contains this node. */
+  #isMember = true;
+  /** Whether the configuration in use is known to be committed. */
+  #isCommitted = false;
+
+  constructor(options: MemberDirectoryOptions, ports: MemberDirectoryPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#configured = new Map(options.configured.map(({ id, address }) => [id, address]));
+    this.#known = this.#findKnown();
+  }
+
+  /** Null: there is no configuration with members yet. */
+  get configuration(): Configuration | null {
+    return this.#configuration;
+  }
+
+  /** Whether the removal of this node is committed. */
+  get removed(): boolean {
+    return this.#removed;
+  }
+
+  get level(): number {
+    return this.#configuration?.level ?? 1;
+  }
+
+  get voterCount(): number {
+    return this.#configuration?.voters.length ?? this.#options.configured.length;
+  }
+
+  /** The other members that store live records. */
+  get holders(): readonly NodeId[] {
+    return this.#known.holders;
+  }
+
+  /** The other members that are witnesses. They keep entries only until all members with a state have them. */
+  get witnesses(): readonly NodeId[] {
+    return this.#known.witnesses;
+  }
+
+  /** Sorted by id. */
+  get members(): readonly KnownMember[] {
+    return this.#known.members;
+  }
+
+  /** The other members whose addresses are known. */
+  get peers(): ReadonlyMap<NodeId, Address> {
+    return this.#known.peers;
+  }
+
+  addressOf(id: NodeId): Address | null {
+    const configured = this.#configured.get(id);
+    if (configured !== undefined && this.#asConfigured.has(id)) return configured;
+    const said = this.#configuration?.addresses[id];
+    return (
+      (said === undefined ? null : parsePeerAddress(said)) ?? this.#configured.get(id) ?? this.#hinted.get(id) ?? null
+    );
+  }
+
+  /**
+   * Handles a refused connection to the member. If all members got new addresses while they were down, there is no
+   * leader that could log them, and the members can find each other only by the operators' configuration.
+   */
+  connectionRefused(id: NodeId): void {
+    if (this.#configuration !== null && this.#configured.has(id)) this.#refused.add(id);
+  }
+
+  /** Switches refused members to their other address. Call it regularly. */
+  tryOtherAddresses(): void {
+    const now = this.#ports.clock.monotonicMs();
+    if (this.#refused.size === 0 || now - this.#triedOthersAtMs < tryOthersMs) return;
+    this.#triedOthersAtMs = now;
+    for (const id of this.#refused) if (!this.#asConfigured.delete(id)) this.#asConfigured.add(id);
+    this.#refused.clear();
+    this.#update();
+  }
+
+  /**
+   * Whether the node is a peer only so that its open connections tell it of its removal. A new connection is refused,
+   * which tells a node that was down meanwhile.
+   */
+  hasLeft(id: NodeId): boolean {
+    return this.#isCommitted && this.#parting.has(id) && !this.#hinted.has(id);
+  }
+
+  /** Sets the configuration in use. */
+  use(configuration: Configuration): void {
+    this.#isCommitted = false;
+    const sinceMs = this.#ports.clock.monotonicMs();
+    const before = this.#configuration === null ? [] : membersOf(this.#configuration);
+    for (const id of before) {
+      const address = this.addressOf(id);
+      if (membersOf(configuration).includes(id)) continue;
+      this.#hinted.delete(id);
+      if (address !== null) this.#parting.set(id, { address, sinceMs });
+    }
+    for (const id of membersOf(configuration)) this.#parting.delete(id);
+    this.#configuration = configuration.voters.length === 0 ? null : configuration;
+    const isMember = membersOf(configuration).includes(this.#options.node);
+    this.#isMember = isMember || this.#configuration === null;
+    if (isMember) this.#wasMember = true;
+    this.#update();
+  }
+
+  /**
+   * Handles a configuration announced by another member. The leader may have joined while this node was down, and this
+   * node must accept its entries although its own configuration lacks the leader (thesis §4.2.2). Once this node has a
+   * configuration, it ignores those that do not contain this node, and those from a removed member.
+   */
+  hint(configuration: Configuration, from: NodeId): void {
+    if (this.#parting.has(from) && !this.#hinted.has(from)) return;
+    if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
+    for (const [id, text] of Object.entries(configuration.addresses)) {
+      const address = parsePeerAddress(text);
+      if (address !== null) this.#hinted.set(id as NodeId, address);
+    }
+    this.#update();
+  }
+
+  tick(raft: RaftStatus | null): void {
+    if (this.#parting.size > 0) this.#part();
+    if (raft === null) return;
+    this.#isCommitted = raft.configurationCommitted;
+    this.#judgeRemoval(raft);
+  }
+
+  /** Call it after each change. */
+  #update(): void {
+    this.#known = this.#findKnown();
+    this.#ports.setPeers(this.#known.peers);
+  }
+
+  #findKnown(): KnownMembers {
+    const { node } = this.#options;
+    const members = this.#findMembers();
+    const others = members.map(({ id }) => id).filter((id) => id !== node);
+    const { witnesses = [] } = this.#configuration ?? {};
+    return {
+      members,
+      holders: others.filter((id) => !witnesses.includes(id)),
+      witnesses: others.filter((id) => witnesses.includes(id)),
+      peers: this.#findPeers(members),
+    };
+  }
+
+  #findMembers(): readonly KnownMember[] {
+    const configuration = this.#configuration;
+    if (configuration === null) {
+      return [...this.#configured]
+        .map(([id, address]) => ({ id, address, part: 'voter' as const }))
+        .sort((one, other) => (one.id < other.id ? -1 : 1));
+    }
+    return membersOf(configuration).map((id) => ({ id, address: this.addressOf(id), part: partOf(configuration, id) }));
+  }
+
+  #findPeers(members: readonly KnownMember[]): ReadonlyMap<NodeId, Address> {
+    const peers = new Map<NodeId, Address>();
+    if (this.#removed) return peers;
+    for (const [id, address] of this.#hinted) peers.set(id, address);
+    for (const [id, { address }] of this.#parting) peers.set(id, address);
+    for (const { id, address } of members) if (address !== null) peers.set(id, address);
+    peers.delete(this.#options.node);
+    return peers;
+  }
+
+  #part(): void {
+    const now = this.#ports.clock.monotonicMs();
+    const gone = [...this.#parting].filter(([, { sinceMs }]) => now - sinceMs >= partingMs);
+    for (const [id] of gone) this.#parting.delete(id);
+    if (gone.length > 0) this.#update();
+  }
+
+  /**
+   * Detects the removal of this node. A joining node may start from a snapshot that is older than its addition, so only
+   * a node that was a member before can be removed. Its vote proves this after a restart.
+   */
+  #judgeRemoval({ configurationCommitted, role, standing }: RaftStatus): void {
+    const { node } = this.#options;
+    if (!this.#wasMember && standing !== 'voter') return;
+    const removed = !this.#isMember && configurationCommitted && role === 'follower' && !this.#parting.has(node);
+    if (removed === this.#removed) return;
+    this.#removed = removed;
+    if (removed) {
+      this.#ports.log.warn(
+        `node ${node} is no longer a member of the cluster; to rejoin, it must be added again and start with an empty data directory`,
+      );
+    } else {
+      this.#ports.log.info(`node ${node} is a member of the cluster again`);
+    }
+    this.#update();
+  }
+
+  /**
+   * Returns the leader's change to a higher feature level if all members support it; otherwise null. `levelsOf`: the
+   * levels that a connected member has announced; null: it is not connected.
+   */
+  upgrade(
+    raft: RaftStatus,
+    own: FeatureLevelRange,
+    levelsOf: (id: NodeId) => FeatureLevelRange | null,
+  ): MembershipChange | null {
+    const { configuration } = raft.configuration;
+    if (!raft.configurationCommitted || isJoint(configuration)) return null;
+    let level = own.max;
+    for (const id of membersOf(configuration)) {
+      if (id === this.#options.node) continue;
+      const levels = levelsOf(id);
+      if (levels === null) return null;
+      level = Math.min(level, levels.max);
+    }
+    if (level <= configuration.level) return null;
+    return { level, addresses: this.#missingAddresses(configuration) };
+  }
+
+  /**
+   * Returns a change that logs the configured address of a leader without other members, because joining nodes would
+   * not find it at the old one. With other members, the logged address applies: they have reached it there.
+   */
+  correctOwnAddress({ configuration: { configuration }, configurationCommitted }: RaftStatus): MembershipChange | null {
+    const own = this.#ownAddress(configuration);
+    if (own === null || !configurationCommitted || configuration.level < configurationLevel) return null;
+    return configuration.addresses[this.#options.node] === own ? null : { addresses: { [this.#options.node]: own } };
+  }
+
+  /** The configured address of this node if it overrides the logged one; otherwise null. */
+  #ownAddress(configuration: Configuration): string | null {
+    const { node, listens } = this.#options;
+    const own = this.#configured.get(node);
+    return listens && own !== undefined && membersOf(configuration).join() === node ? formatAddress(own) : null;
+  }
+
+  #missingAddresses(configuration: Configuration): Readonly<Record<string, string>> {
+    const missing: Record<string, string> = {};
+    for (const id of membersOf(configuration)) {
+      const address = this.addressOf(id);
+      if (configuration.addresses[id] === undefined && address !== null) missing[id] = formatAddress(address);
+    }
+    return missing;
+  }
+
+  /** Logs differences between the operator's configuration and the members of the cluster. */
+  tellDifferences(): void {
+    const { node, configured } = this.#options;
+    const members = this.members.map(({ id }) => id);
+    const named = configured.map(({ id }) => id);
+    const { log } = this.#ports;
+    if (named.length !== members.length || !named.every((id) => members.includes(id))) {
+      const alone = named.length === 1 && named[0] === node;
+      // A configuration that names only this node is normal after the founding.
+      const tell = alone ? log.info : log.warn;
+      tell(
+        `the configuration lists the members ${named.join(', ')}, but the cluster has ${members.join(', ')}: the configured list is ignored`,
+      );
+    }
+    for (const { id, address } of configured) {
+      const said = this.#configuration?.addresses[id];
+      if (said === undefined || said === formatAddress(address)) continue;
+      // Nobody uses the address of a node without other members. If it gets some, `correctOwnAddress` has logged it.
+      if (id === node && members.length === 1) continue;
+      log.warn(
+        `the configuration gives node ${id} the address ${formatAddress(address)}, but the cluster uses ${said}: the configured address is ignored`,
+      );
+    }
+    const unknown = this.members.filter(({ id, address }) => id !== node && address === null).map(({ id }) => id);
+    if (unknown.length > 0) log.warn(`no address is known for ${unknown.join(', ')}: this node can't reach them`);
+  }
+}
+
+function partOf({ voters, votersNext, votersOutgoing, learners, witnesses }: Configuration, id: NodeId): MemberRole {
+  const goes = votersNext.length > 0 && !votersNext.includes(id) && voters.includes(id);
+  if (goes || (!voters.includes(id) && votersOutgoing.includes(id))) return 'leaving';
+  if (learners.includes(id)) return votersNext.includes(id) ? 'joining' : 'learner';
+  return witnesses.includes(id) ? 'witness' : 'voter';
+}

@@ -1,0 +1,292 @@
+import type { Clock, NodeId } from '@lockstep/kernel';
+import type { ChangeRefusal, MembershipChange, RaftStatus } from '../../node/index.ts';
+import { configurationLevel } from '../levels.ts';
+import type { MemberStatus } from '../replicated-log-options.ts';
+import { ApplicationQuestions } from './application-questions.ts';
+import type { MemberQuestions, ApplicationQuestion } from './application-questions.ts';
+import { NoAnswerError, PeerRequests } from './peer-requests.ts';
+import type { RequestMessage } from '../peers/messages.ts';
+
+/** The result of a request to the leader. `reason` is for operators. */
+export type MemberChangeResult =
+  | { readonly done: true }
+  /**
+   * `no-leader`: there is no leader, or it does not reply. `refused`: the request is invalid, and nothing has changed.
+   * `busy`: another change is in progress. `unknown`: leadership was lost meanwhile, and the change may or may not take
+   * effect.
+   */
+  | { readonly done: false; readonly why: 'no-leader' | 'refused' | 'busy' | 'unknown'; readonly reason: string };
+
+/** The members from the point of view of one of them. */
+export interface MembersView {
+  /** The member that reports this view. */
+  readonly by: NodeId;
+  /** That member leads, and a majority has confirmed it since the request. */
+  readonly confirmed: boolean;
+  readonly members: readonly MemberStatus[];
+}
+
+export interface OperatorRequestsPorts {
+  readonly clock: Clock;
+  readonly node: NodeId;
+  readonly raft: () => RaftStatus | null;
+  /** The feature level in use. */
+  readonly level: () => number;
+  readonly propose: (change: MembershipChange) => number | ChangeRefusal;
+  /** True: another member leads now. */
+  readonly transfer: (to: NodeId | null) => Promise<boolean>;
+  readonly confirmRead: () => Promise<boolean>;
+  readonly members: () => readonly MemberStatus[];
+  /** Why that node could not take part in the cluster; null: no problem is known. */
+  readonly obstacle: (id: NodeId) => string | null;
+  readonly send: (to: NodeId, message: RequestMessage) => void;
+}
+
+/** A change that is in the leader's log but not committed yet. */
+interface Pending {
+  readonly index: number;
+  readonly term: number;
+  readonly resolve: (outcome: MemberChangeResult) => void;
+}
+
+interface MembershipQuestion {
+  readonly type: 'change' | 'transfer' | 'members' | 'ping';
+  readonly change?: MembershipChange;
+  readonly to?: NodeId | null;
+}
+
+type Question = MembershipQuestion | ApplicationQuestion;
+
+const answerMs = 10_000;
+const readMs = 2000;
+const pingMs = 1000;
+const retryMs = 50;
+const busyMs = 5000;
+
+type Failure = Extract<MemberChangeResult, { done: false }>;
+
+const noLeader: Failure = {
+  done: false,
+  why: 'no-leader',
+  reason: 'no master is known: electing one needs a majority of the members, with their data',
+};
+const outcomeUnknown: Failure = {
+  done: false,
+  why: 'unknown',
+  reason: 'the master changed meanwhile, so the outcome is unknown: check the list of members',
+};
+
+/** The public part of `OperatorRequests`. No promise rejects. */
+export interface MemberControl {
+  /**
+   * Resolves when the change's first step is committed; see `MembershipChange` for the steps that follow automatically.
+   */
+  change(change: MembershipChange): Promise<MemberChangeResult>;
+  /** Transfers leadership to that member, or to the most up-to-date one. */
+  transfer(to: NodeId | null): Promise<MemberChangeResult>;
+  /** Returns the leader's view of the members if it can be reached, otherwise this member's. */
+  view(): Promise<MembersView>;
+  readonly questions: MemberQuestions;
+}
+
+/**
+ * Changes membership and leadership, and provides linearizable views of the members. Works on any member: requests are
+ * forwarded to the leader.
+ */
+export class OperatorRequests implements MemberControl {
+  readonly #ports: OperatorRequestsPorts;
+  readonly #requests: PeerRequests;
+  readonly #applicationQuestions: ApplicationQuestions;
+  #pending: Pending[] = [];
+
+  constructor(ports: OperatorRequestsPorts) {
+    this.#ports = ports;
+    const { clock, send, node, raft, confirmRead } = ports;
+    this.#requests = new PeerRequests({ clock, send, serve: (question) => this.#serve(question as Question | null) });
+    const ask = (to: NodeId, question: ApplicationQuestion, ms: number): Promise<unknown> =>
+      this.#requests.ask(to, question, ms);
+    this.#applicationQuestions = new ApplicationQuestions({ node, raft, confirmRead, ask });
+  }
+
+  get questions(): MemberQuestions {
+    return this.#applicationQuestions;
+  }
+
+  change(change: MembershipChange): Promise<MemberChangeResult> {
+    // Which nodes a member has connected to is random, so the requested member checks for obstacles, and the leader
+    // checks again.
+    const refused = this.#refuseIfHindered(change);
+    if (refused !== null) return Promise.resolve(refused);
+    return this.#retryWithoutLeader(() =>
+      this.#leads ? this.#changeHere(change) : this.#forwardToLeader({ type: 'change', change }),
+    );
+  }
+
+  transfer(to: NodeId | null): Promise<MemberChangeResult> {
+    return this.#retryWithoutLeader(() =>
+      this.#leads ? this.#transferHere(to) : this.#forwardToLeader({ type: 'transfer', to }),
+    );
+  }
+
+  /** Retries while there is no leader: nothing has changed yet, and an election soon ends. */
+  async #retryWithoutLeader(attempt: () => Promise<MemberChangeResult>): Promise<MemberChangeResult> {
+    const { clock } = this.#ports;
+    const begunMs = clock.monotonicMs();
+    for (;;) {
+      const outcome = await attempt();
+      const again = !outcome.done && outcome.why === 'no-leader' && clock.monotonicMs() - begunMs < busyMs;
+      if (!again) return outcome;
+      await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
+    }
+  }
+
+  async view(): Promise<MembersView> {
+    if (this.#leads) return this.#viewHere();
+    const leader = this.#ports.raft()?.leader ?? null;
+    if (leader !== null) {
+      try {
+        const answer = (await this.#requests.ask(leader, { type: 'members' }, readMs)) as MembersView | null;
+        if (answer !== null) return answer;
+      } catch (error) {
+        if (!(error instanceof NoAnswerError)) throw error;
+      }
+    }
+    return { by: this.#ports.node, confirmed: false, members: this.#ports.members() };
+  }
+
+  receive(message: RequestMessage, from: NodeId): void {
+    this.#requests.receive(message, from);
+  }
+
+  /** Resolves the pending changes that have been committed. */
+  tick(): void {
+    const raft = this.#ports.raft();
+    if (this.#pending.length === 0 || raft === null) return;
+    const waiting: Pending[] = [];
+    for (const pending of this.#pending) {
+      if (raft.role !== 'leader' || raft.term !== pending.term) pending.resolve(outcomeUnknown);
+      else if (raft.commitIndex >= pending.index) pending.resolve({ done: true });
+      else waiting.push(pending);
+    }
+    this.#pending = waiting;
+  }
+
+  stop(): void {
+    this.#requests.stop();
+    for (const { resolve } of this.#pending) resolve(outcomeUnknown);
+    this.#pending = [];
+  }
+
+  get #leads(): boolean {
+    return this.#ports.raft()?.role === 'leader';
+  }
+
+  async #forwardToLeader(question: Question): Promise<MemberChangeResult> {
+    const leader = this.#ports.raft()?.leader ?? null;
+    if (leader === null || leader === this.#ports.node) return noLeader;
+    try {
+      const answer = (await this.#requests.ask(leader, question, answerMs)) as MemberChangeResult | null;
+      return answer ?? noLeader;
+    } catch (error) {
+      if (!(error instanceof NoAnswerError)) throw error;
+      return { ...outcomeUnknown, reason: `${error.message}, so the outcome is unknown: check the list of members` };
+    }
+  }
+
+  /**
+   * Handles another member's request; never rejects. It is not forwarded again: a member that does not lead says so.
+   */
+  async #serve(question: Question | null): Promise<unknown> {
+    if (question?.type === 'ping') return true;
+    if (question?.type === 'members') return this.#viewHere();
+    if (question?.type === 'own') return this.#applicationQuestions.serve(question);
+    if (!this.#leads) return noLeader;
+    if (question?.type === 'transfer') return this.#transferHere(question.to ?? null);
+    if (question?.type === 'change' && question.change !== undefined) return this.#changeHere(question.change);
+    return refusal('this node does not know this request');
+  }
+
+  async #changeHere(change: MembershipChange): Promise<MemberChangeResult> {
+    const { clock, propose, level, raft } = this.#ports;
+    if (level() < configurationLevel) {
+      return refusal(
+        'a member runs an older program that does not support membership changes: upgrade all members first',
+      );
+    }
+    const refused = this.#refuseIfHindered(change);
+    if (refused !== null) return refused;
+    const begunMs = clock.monotonicMs();
+    for (;;) {
+      const answer = propose(change);
+      if (typeof answer === 'number') {
+        const { term } = raft()!;
+        return new Promise((resolve) => this.#pending.push({ index: answer, term, resolve }));
+      }
+      if (answer.reason === 'invalid') return refusal(answer.detail);
+      if (answer.reason === 'not-leader') return noLeader;
+      if (clock.monotonicMs() - begunMs >= busyMs) return busy(answer.reason);
+      await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
+    }
+  }
+
+  /** Refuses to add a node that can't take part: the change would wait for it and block all others. */
+  #refuseIfHindered({ add = [] }: MembershipChange): MemberChangeResult | null {
+    for (const { id } of add) {
+      const obstacle = this.#ports.obstacle(id);
+      if (obstacle !== null) return refusal(`node ${id}: ${obstacle}`);
+    }
+    return null;
+  }
+
+  async #transferHere(to: NodeId | null): Promise<MemberChangeResult> {
+    const { node, members, transfer } = this.#ports;
+    if (to === node) return { done: true };
+    const candidates = members().filter(({ id, part, alive }) => id !== node && part === 'voter' && alive !== false);
+    if (to !== null && !candidates.some(({ id }) => id === to)) {
+      const known = members().some(({ id }) => id === to);
+      return refusal(known ? `node ${to} can't be master now: it has no vote, or it is down` : `${to} is not a member`);
+    }
+    if (candidates.length === 0) return refusal('there is no other member that could be master now');
+    if (await transfer(to)) return { done: true };
+    return busy('the other member did not become master in time');
+  }
+
+  async #viewHere(): Promise<MembersView> {
+    const { node, members, confirmRead } = this.#ports;
+    const [confirmed, silent] = await Promise.all([confirmRead(), this.#findSilentMembers()]);
+    return {
+      by: node,
+      confirmed,
+      members: members().map((one) => (silent.has(one.id) ? { ...one, alive: false } : one)),
+    };
+  }
+
+  /** A reply from before the request does not show that a member is alive. Any answer does, also a refusal. */
+  async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
+    const { node, members, level } = this.#ports;
+    const silent = new Set<NodeId>();
+    // Members of the first level answer no questions.
+    if (level() < configurationLevel) return silent;
+    const asked = members().filter(({ id, alive }) => id !== node && alive);
+    await Promise.all(
+      asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs).catch(() => silent.add(id))),
+    );
+    return silent;
+  }
+}
+
+function refusal(reason: string): MemberChangeResult {
+  return { done: false, why: 'refused', reason };
+}
+
+function busy(reason: string): MemberChangeResult {
+  const text =
+    reason === 'change-under-way'
+      ? 'another membership change is in progress'
+      : reason === 'no-quorum'
+        ? 'the master has not heard from a majority recently'
+        : reason === 'transferring'
+          ? 'mastership is being transferred'
+          : reason;
+  return { done: false, why: 'busy', reason: text };
+}

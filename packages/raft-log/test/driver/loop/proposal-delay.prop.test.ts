@@ -1,0 +1,25 @@
+import { fc, isShortRun } from '@lockstep/testkit';
+import t from 'tap';
+
+import { ProposalBench } from '../proposal-bench.ts';
+import type { Client } from '../proposal-bench.ts';
+
+const aClient: fc.Arbitrary<Client> = fc.record({
+  window: fc.oneof(fc.constant(1), fc.integer({ min: 2, max: 10 })),
+  thinkMs: fc.double({ min: 0, max: 10, noNaN: true }),
+});
+
+t.test('clients that wait for their receipts keep at least 80 % of their throughput', async () => {
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(aClient, { minLength: 1, maxLength: 10 }),
+      fc.double({ min: 0.2, max: 10, noNaN: true }),
+      async (clients, commitMs) => {
+        const without = await new ProposalBench({ commitMs, waitsForCommitOnly: true }).load(clients, 500);
+        const committed = await new ProposalBench({ commitMs }).load(clients, 500);
+        if (committed < 0.8 * without) throw new Error(`${committed} instead of ${without} proposals`);
+      },
+    ),
+    { numRuns: isShortRun ? 10 : 50 },
+  );
+});
