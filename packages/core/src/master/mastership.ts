@@ -53,7 +53,7 @@ export class Mastership {
     this.#parts = createMastershipParts(ports, this.#turns);
     this.#handler = new NodeMessageHandler(this.#parts);
     const { proposer, dispatcher, timekeeping, attachments, topicBacklogs } = this.#parts;
-    const { receiver, retention, changes, declared, consumers, idle, router } = topicBacklogs;
+    const { collectors, receiver, retention, changes, declared, consumers, idle, router } = topicBacklogs;
     const { leaseExpiry, copier, clientIds, marks, overflow } = this.#parts;
     this.proposer = proposer;
     this.dispatcher = dispatcher;
@@ -62,7 +62,7 @@ export class Mastership {
     this.#turns.setOrder(
       [
         [leaseExpiry, attachments, copier, this.#waitingNodes],
-        [receiver, retention, changes, declared, consumers, idle],
+        [collectors, receiver, retention, changes, declared, consumers, idle],
         [clientIds, marks, timekeeping, timekeeping.expiry, overflow, timekeeping.schedules],
       ].flat(),
     );
@@ -147,6 +147,11 @@ export class Mastership {
    */
   setWindow(bytes: number, reason: string): void {
     this.#parts.sendLimits.setWindow(bytes, reason);
+  }
+
+  /** `BrokerOptions.collectors` has changed. Another turn must follow. */
+  updateCollectors(): void {
+    this.#parts.topicBacklogs.collectors.invalidate();
   }
 
   /** Updates the limits after a command has been applied. */
