@@ -34,8 +34,8 @@ export { Broker } from './broker.ts';
 export { jobCommandTopic, jobQueue } from './schedule/job.ts';
 export { isCron } from './schedule/cron.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
-export { advisoryPrefix } from './model/advisories/fact.ts';
-export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories/fact.ts';
+export { advisoryPrefix } from './model/advisories.ts';
+export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
 export type { JobRemoval } from './master/job-removal.ts';
 export type {
   BrowsedMessage,

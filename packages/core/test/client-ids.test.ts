@@ -98,7 +98,7 @@ t.test('a new master decides about a client-id after its earlier node has attach
     if (comes) {
       a.attach([attachedConsumer(1, clientDestination('ann'))]);
       t.same(answers(), [], 'the client at node a may still be alive');
-      t.ok(a.sendToMaster({ type: 'living', consumer: 1 }));
+      t.ok(a.sendToMaster({ type: 'ownerConnected', consumer: 1 }));
       t.match(answers(), [{ consumer: 7, refusal: { code: 'client-id-in-use' } }]);
     } else {
       bench.mastership.expireLease('a', false);

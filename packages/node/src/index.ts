@@ -48,7 +48,7 @@ export {
 export { frameHeaders } from './publish/operator-publisher.ts';
 export type { PublishOutcome } from './publish/operator-publisher.ts';
 export { SessionHost } from './session-host.ts';
-export type { MembersChange } from './members-change.ts';
+export type { MembersChange } from './member-request.ts';
 export type {
   BrokerNodeOptions,
   ClientTransport,

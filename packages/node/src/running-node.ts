@@ -12,7 +12,7 @@ import type { AlarmService } from './alarms/alarm-service.ts';
 import type { Explanation } from './explain/types.ts';
 import type { BacklogService } from './links/backlog-service.ts';
 import type { LinkService } from './links/link-service.ts';
-import type { MembersChange } from './members-change.ts';
+import type { MembersChange } from './member-request.ts';
 import type { ListenerKind } from './node-options.ts';
 import type { OperatorPublisher } from './publish/operator-publisher.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';

@@ -1,5 +1,5 @@
 import type { SessionId } from '@lockstep/kernel';
-import type { AdvisoryEvent } from '../model/advisories/fact.ts';
+import type { AdvisoryEvent } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 
@@ -35,8 +35,8 @@ export class AdvisoryEvents {
     this.#counts.clear();
   }
 
-  publish(fact: AdvisoryEvent): void {
-    if (this.#isEnabled) this.#outbox.send({ type: 'fact', fact });
+  publish(event: AdvisoryEvent): void {
+    if (this.#isEnabled) this.#outbox.send({ type: 'advisoryEvent', event });
   }
 
   recordSend(session: SessionId, to: string): void {

@@ -1,6 +1,6 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
-import type { AdvisoryEvent } from '../model/advisories/fact.ts';
+import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';

@@ -221,7 +221,7 @@ export class MasterAttachment {
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
         return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
-      case 'filled':
+      case 'queueHasVolatileMessages':
         state.messages.filledQueues?.add(message.queue);
         return;
       case 'synced':

@@ -60,7 +60,7 @@ export class QueueSubscriptions {
   }
 
   confirmClient({ key: consumer }: QueueSubscription): void {
-    this.#outbox.send({ type: 'living', consumer });
+    this.#outbox.send({ type: 'ownerConnected', consumer });
   }
 
   /** Another session has requested the client-id that this consumer holds. */

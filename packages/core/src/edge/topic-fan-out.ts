@@ -1,7 +1,7 @@
 import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../model/effects.ts';
 import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
-import { advisoryPrefix, matchesAdvisories } from '../model/advisories/fact.ts';
+import { advisoryPrefix, matchesAdvisories } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';

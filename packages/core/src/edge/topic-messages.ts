@@ -1,5 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
-import { advisoryPrefix } from '../model/advisories/fact.ts';
+import { advisoryPrefix } from '../model/advisories.ts';
 import { commandType, isTakeOver } from '../model/commands/format.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { readPublicationHead } from '../model/commands/topics.ts';

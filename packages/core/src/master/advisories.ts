@@ -1,5 +1,5 @@
-import { advisoryTopic, matchesAdvisories } from '../model/advisories/fact.ts';
-import type { AdvisoryEvent } from '../model/advisories/fact.ts';
+import { advisoryTopic, matchesAdvisories } from '../model/advisories.ts';
+import type { AdvisoryEvent } from '../model/advisories.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isRecord } from '../model/destinations/records.ts';
@@ -43,15 +43,16 @@ export class Advisories {
   }
 
   /** `only`: sends the advisory to the subscribers of that node alone. */
-  publishEvent(fact: AdvisoryEvent, only: EdgeConnection | null = null): void {
+  publishEvent(advisoryEvent: AdvisoryEvent, only: EdgeConnection | null = null): void {
     const { topics, now, node, advisoryOf, epoch } = this.#ports;
-    if (!topics.hasAdvisorySubscribers || (fact.destination !== null && !isPublic(fact.destination))) return;
-    const destination = advisoryTopic(fact);
+    if (!topics.hasAdvisorySubscribers || (advisoryEvent.destination !== null && !isPublic(advisoryEvent.destination)))
+      return;
+    const destination = advisoryTopic(advisoryEvent);
     const timestampMs = now();
     const lines = topics.findConnections(destination);
     const receivers = only === null ? [...lines] : [only].filter((connection) => lines.has(connection));
     if (receivers.length === 0) return;
-    const message = advisoryOf({ ...fact, timestampMs, master: node });
+    const message = advisoryOf({ ...advisoryEvent, timestampMs, master: node });
     const published = { epoch: epoch(), number: ++this.#number, stored: 0, destination, timestampMs, message };
     for (const connection of receivers) connection.send({ type: 'publish', ...published });
   }
@@ -62,17 +63,17 @@ export class Advisories {
   }
 
   /** Handles an event that a node reports. */
-  handleNodeEvent(node: string, fact: AdvisoryEvent): void {
-    const { destination, details } = fact;
-    if (fact.kind !== 'Producer' || destination === null)
-      return this.publishEvent({ ...fact, details: { ...details, node } });
+  handleNodeEvent(node: string, advisoryEvent: AdvisoryEvent): void {
+    const { destination, details } = advisoryEvent;
+    if (advisoryEvent.kind !== 'Producer' || destination === null)
+      return this.publishEvent({ ...advisoryEvent, details: { ...details, node } });
     const byNode = this.#producers.get(destination) ?? new Map<string, number>();
     byNode.set(node, Number(details['producerCount']));
     let producerCount = 0;
     for (const count of byNode.values()) producerCount += count;
     if (producerCount > 0) this.#producers.set(destination, byNode);
     else this.#producers.delete(destination);
-    this.publishEvent({ ...fact, details: { ...details, producerCount, node } });
+    this.publishEvent({ ...advisoryEvent, details: { ...details, producerCount, node } });
   }
 
   /** Publishes that the destination has gained or lost a consumer. `consumerCount`: the new number. */

@@ -92,10 +92,10 @@ export class Attachments {
     this.#attachedNodes.set(stream.epoch, attachedNode);
     const leaseExpired = stream.leaseExpiredAt > message.attachedAt;
     const { consumers } = message;
-    const begun = attachedNode.attachProgress?.consumers === consumers ? attachedNode.attachProgress : null;
-    const steps = begun?.steps ?? this.#replaceConsumers(attachedNode, consumers, isReady, leaseExpired);
+    const progress = attachedNode.attachProgress?.consumers === consumers ? attachedNode.attachProgress : null;
+    const steps = progress?.steps ?? this.#replaceConsumers(attachedNode, consumers, isReady, leaseExpired);
     attachedNode.attachProgress = { consumers, steps };
-    if (!this.#advance(steps, begun === null)) return null;
+    if (!this.#advance(steps, progress === null)) return null;
     attachedNode.attachProgress = null;
     attachedNode.isAttached = true;
     this.#follow(stream.node, this.#serveAll(attachedNode, stream));
@@ -166,10 +166,10 @@ export class Attachments {
    * node with few consumers does not wait for one with many.
    */
   #advance(steps: Steps, isNew: boolean): boolean {
-    for (let own = isNew ? consumersPerTurn : 0; own > 0 || !this.turnBudget.isSpent;) {
+    for (let allowance = isNew ? consumersPerTurn : 0; allowance > 0 || !this.turnBudget.isSpent;) {
       const step = steps.next();
       if (step.done === true) return true;
-      own -= step.value;
+      allowance -= step.value;
       this.turnBudget.spend(step.value);
     }
     return false;

@@ -38,22 +38,22 @@ export class JobRemoval {
   advance(): boolean {
     const { state, dispatcher, names, proposer } = this.#ports;
     const list = state.queues.get(jobQueue)?.list;
-    const begun: number[] = [];
+    const settling: number[] = [];
     for (const job of this.#remaining) {
-      if (begun.length === jobsMax) break;
+      if (settling.length === jobsMax) break;
       if (list?.find(job) !== true) {
         this.#remaining.delete(job);
         continue;
       }
       const holder = dispatcher.findHolder(list);
-      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, jobQueue, job)) begun.push(job);
+      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, jobQueue, job)) settling.push(job);
     }
-    if (begun.length === 0) return this.#remaining.size === 0;
+    if (settling.length === 0) return this.#remaining.size === 0;
     const out = new ByteWriter(0);
     writeSettleHead(out);
-    writeSettlementGroup(out, names.bytesOf(jobQueue), outcomeCode.discard, begun, 0, begun.length);
-    if (proposer.propose([out.view(0, out.length)]) !== null) this.#removed += begun.length;
-    else for (const job of begun) dispatcher.cancelSettlement(jobQueue, job);
+    writeSettlementGroup(out, names.bytesOf(jobQueue), outcomeCode.discard, settling, 0, settling.length);
+    if (proposer.propose([out.view(0, out.length)]) !== null) this.#removed += settling.length;
+    else for (const job of settling) dispatcher.cancelSettlement(jobQueue, job);
     return false;
   }
 }

@@ -1,4 +1,4 @@
-import { advisoryPrefix } from '../model/advisories/fact.ts';
+import { advisoryPrefix } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';

@@ -398,8 +398,8 @@ export class MasterLinkPort implements LinkPort {
     const { links } = this.#state;
     if (!links.hasRemoteDemand(destination)) return;
     const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
-    const way = { path: [links.self.broker], origin: links.origin, to };
-    this.#unstored.push({ destination, timestampMs, ...copyMessage(message), ...way });
+    const routing = { path: [links.self.broker], origin: links.origin, to };
+    this.#unstored.push({ destination, timestampMs, ...copyMessage(message), ...routing });
   }
 
   /** Updates the links' consumers for some of the outdated queues. */

@@ -69,7 +69,7 @@ export class NodeMessageHandler {
         return 'accepted';
       case 'unsubscribe':
         return this.#unsubscribe(connection, attachedNode, message.consumer);
-      case 'living': {
+      case 'ownerConnected': {
         const owner = attachedNode.consumers.get(message.consumer);
         if (owner !== undefined) this.#parts.clientIds.confirmOwner(owner);
         return 'accepted';
@@ -105,8 +105,8 @@ export class NodeMessageHandler {
       case 'settleInMemory':
         // The messages are gone with the master of an earlier version that delivered them.
         return 'accepted';
-      case 'fact':
-        this.#parts.advisories.handleNodeEvent(connection.node, message.fact);
+      case 'advisoryEvent':
+        this.#parts.advisories.handleNodeEvent(connection.node, message.event);
         return 'accepted';
     }
   }

@@ -76,16 +76,16 @@ export class StreamProposals {
     if (number !== attachedNode.number + 1) return 'invalid';
     this.#scratch.clear();
     writeStreamedHead(this.#scratch, attachedNode.epoch, number, commandType.settle);
-    const begun: SettlementGroup[] = [];
+    const settling: SettlementGroup[] = [];
     for (const group of groups) {
       const positions = this.#beginSettling(attachedNode, group);
       if (positions.length === 0) continue;
-      begun.push({ ...group, positions });
+      settling.push({ ...group, positions });
       this.#settlements.write(this.#scratch, group, positions, consumerOf(attachedNode, group));
     }
     // Returned messages are for other consumers, which may be waiting for them.
-    const isOver = begun.every(({ outcome }) => outcome === 'ack');
-    return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, begun, canWait && isOver);
+    const isOver = settling.every(({ outcome }) => outcome === 'ack');
+    return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, canWait && isOver);
   }
 
   /** Commits the whole transaction, or refuses it as a whole. */
@@ -101,12 +101,12 @@ export class StreamProposals {
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const refusal = attachedNode.refused.has(session) ? predecessorRefused() : this.#refusalOfParts(commands);
     if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
-    const begun: SettlementGroup[] = [];
+    const settling: SettlementGroup[] = [];
     for (const group of groups) {
       const positions = this.#beginSettling(attachedNode, group);
-      begun.push({ ...group, positions });
+      settling.push({ ...group, positions });
       if (positions.length === group.positions.length) continue;
-      this.#undo(begun);
+      this.#undo(settling);
       return this.#refuse(attachedNode, session, last, notUnacknowledged(), lastCompleted);
     }
     this.#scratch.clear();
@@ -115,7 +115,7 @@ export class StreamProposals {
     for (const group of groups) {
       this.#settlements.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
     }
-    const result = this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, begun);
+    const result = this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
     if (result === 'accepted') for (const command of commands) this.#limits.recordProposed(command);
     return result;
   }
@@ -207,11 +207,11 @@ export class StreamProposals {
     attachedNode: AttachedNode,
     commands: readonly Uint8Array[],
     last: number,
-    begun: readonly SettlementGroup[],
+    settling: readonly SettlementGroup[],
     canWait = false,
   ): ProposalAcceptance {
     if (this.#proposer.propose(commands, canWait) === null) {
-      this.#undo(begun);
+      this.#undo(settling);
       return 'later';
     }
     attachedNode.number = last;
@@ -233,8 +233,8 @@ export class StreamProposals {
     return admitted ?? positions;
   }
 
-  #undo(begun: readonly SettlementGroup[]): void {
-    for (const { destination, positions } of begun) {
+  #undo(settling: readonly SettlementGroup[]): void {
+    for (const { destination, positions } of settling) {
       for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
     }
   }

@@ -121,16 +121,16 @@ export class TimeCorrection {
   /** False: the log does not accept commands at present, and nothing has changed. */
   #delay(queue: string, waiting: ReadonlyMap<number, readonly number[]>): boolean {
     const { names, proposer, dispatcher } = this.#ports;
-    const begun: number[] = [];
+    const delayed: number[] = [];
     const out = new ByteWriter(0);
     writeSettleHead(out);
     for (const [untilMs, positions] of waiting) {
       const settling = positions.filter((position) => dispatcher.startSettlement(null, queue, position));
-      begun.push(...settling);
+      delayed.push(...settling);
       writeDelays(out, names.bytesOf(queue), untilMs, settling);
     }
-    if (begun.length === 0 || proposer.propose([out.view(0, out.length)]) !== null) return true;
-    for (const position of begun) dispatcher.cancelSettlement(queue, position);
+    if (delayed.length === 0 || proposer.propose([out.view(0, out.length)]) !== null) return true;
+    for (const position of delayed) dispatcher.cancelSettlement(queue, position);
     return false;
   }
 }

@@ -1,4 +1,4 @@
-import { matchesAdvisories } from '../model/advisories/fact.ts';
+import { matchesAdvisories } from '../model/advisories.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import type { Publication, TopicInterest } from '../stream/messages.ts';
 import type { EarlyPublications } from './early-publications.ts';

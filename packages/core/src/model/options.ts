@@ -1,6 +1,6 @@
 import { encodeText } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import type { Advisory } from './advisories/fact.ts';
+import type { Advisory } from './advisories.ts';
 import type { NewMessage } from './requests.ts';
 import { defaultPolicy } from './destination-policy.ts';
 import type { DestinationPolicy } from './destination-policy.ts';

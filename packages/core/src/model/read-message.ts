@@ -82,7 +82,7 @@ class StoredMessage implements Message {
     return decodeText(this.#record.subarray(this.#routeFrom, this.#routeTo));
   }
 
-  get way(): MessageOrigin {
+  get messageOrigin(): MessageOrigin {
     if (!isTakeOver(this.#record[1])) return localOrigin;
     input.start(this.#record);
     input.skip(2);
@@ -102,7 +102,7 @@ export interface MessageOrigin {
 const localOrigin: MessageOrigin = { path: [], arrivedMs: 0 };
 
 export function readMessageOrigin(message: Message): MessageOrigin {
-  return message instanceof StoredMessage ? message.way : localOrigin;
+  return message instanceof StoredMessage ? message.messageOrigin : localOrigin;
 }
 
 /**

@@ -98,7 +98,7 @@ export class LinkCommands {
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     input.number();
-    const { series, number, settled, refusal, ...way } = readReceivedMessageHead(input);
+    const { series, number, settled, refusal, ...routing } = readReceivedMessageHead(input);
     if (!this.#findReceived(series).take(series, number, settled, refusal) || refusal !== null) return false;
     const history = type === commandType.takeOverWithHistory ? readHistory(input) : null;
     input.skip(1);
@@ -109,15 +109,15 @@ export class LinkCommands {
       position,
     );
     const { destination, size } = part;
-    if (way.to.length === 0) {
+    if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);
       return false;
     }
     const { self } = this.#links;
-    const mine = way.to.find(([broker]) => broker === self.broker);
-    const isNew = mine !== undefined && this.#links.recordSeen(way.origin, mine[1]);
-    const to = way.to.filter((addressee) => addressee !== mine);
-    const forward = to.length === 0 ? null : { ...way, topic: readRouteTopic(destination), position, size, to };
+    const mine = routing.to.find(([broker]) => broker === self.broker);
+    const isNew = mine !== undefined && this.#links.recordSeen(routing.origin, mine[1]);
+    const to = routing.to.filter((addressee) => addressee !== mine);
+    const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
     this.#store(part, isNew ? queues : [], forward, history);
     return isNew;
@@ -148,9 +148,9 @@ export class LinkCommands {
   #findReceived(id: SeriesId): ReceivedSeries {
     const known = this.#links.received.get(seriesLane(id));
     if (known !== undefined) return known;
-    const begun = ReceivedSeries.begin(id);
-    this.#links.addReceived(begun);
-    return begun;
+    const received = ReceivedSeries.begin(id);
+    this.#links.addReceived(received);
+    return received;
   }
 
   #openSeries(opened: number, { link, peer }: Entry<'openSeries'>): void {

@@ -1,5 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
-import type { AdvisoryEvent } from '../model/advisories/fact.ts';
+import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
 import type { BindingOptions } from '../state/bindings.ts';
@@ -127,7 +127,7 @@ export type NodeMessage =
    */
   | { readonly type: 'unbind'; readonly number: number; readonly queue: string }
   /** The client that owns this client-id (see `ClientIds`) is connected. */
-  | { readonly type: 'living'; readonly consumer: ConsumerKey }
+  | { readonly type: 'ownerConnected'; readonly consumer: ConsumerKey }
   /** `consumers` 0: the last subscriber is gone. */
   | ({ readonly type: 'interest' } & TopicInterest)
   /**
@@ -160,7 +160,7 @@ export type NodeMessage =
    * An event for subscribers to advisories. Sent once and only while the master asks for it (`advised`); lost if the
    * connection to the master breaks.
    */
-  | { readonly type: 'fact'; readonly fact: AdvisoryEvent }
+  | { readonly type: 'advisoryEvent'; readonly event: AdvisoryEvent }
   /**
    * The message can't be delivered to the consumer: it was removed, or its record can't be read. The prefetch window
    * regains its capacity. `size`: only masters of version 0.1.0 need it.
@@ -197,14 +197,14 @@ export type MasterMessage =
   | { readonly type: 'unsubscribed'; readonly consumer: ConsumerKey }
   | { readonly type: 'unbound'; readonly number: number; readonly refusal: Refusal | null }
   /**
-   * Another client requests the client-id that this consumer represents. The node answers `living` if the owner is
+   * Another client requests the client-id that this consumer represents. The node answers `ownerConnected` if the owner is
    * connected.
    */
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
   /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */
-  | { readonly type: 'filled'; readonly queue: string }
+  | { readonly type: 'queueHasVolatileMessages'; readonly queue: string }
   /**
    * The node handles it once it has applied the log up to `applied`. It then knows everything that was acknowledged
    * before it asked.

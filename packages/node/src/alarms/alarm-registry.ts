@@ -16,7 +16,7 @@ export interface AlarmRegistryPorts {
   readonly clock: Clock;
   readonly log: Logger;
   /** Publishes an advisory to its subscribers. */
-  readonly publishAdvisory: (fact: AdvisoryEvent) => void;
+  readonly publishAdvisory: (advisoryEvent: AdvisoryEvent) => void;
 }
 
 /**

@@ -16,13 +16,13 @@ const reasonsMax = 5;
 export class LinkLogger {
   readonly #log: Logger;
   readonly #isConfigured: (link: string) => boolean;
-  readonly #advise: (fact: AdvisoryEvent) => void;
+  readonly #advise: (advisoryEvent: AdvisoryEvent) => void;
   readonly #logged = new Map<string, LoggedState>();
   #isCheckDue = true;
   #isReconnectTimeOver = false;
 
   /** `isConfigured`: whether the configuration has the link. */
-  constructor(log: Logger, advise: (fact: AdvisoryEvent) => void, isConfigured: (link: string) => boolean) {
+  constructor(log: Logger, advise: (advisoryEvent: AdvisoryEvent) => void, isConfigured: (link: string) => boolean) {
     this.#isConfigured = isConfigured;
     this.#log = log;
     this.#advise = advise;

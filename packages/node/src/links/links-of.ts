@@ -61,7 +61,7 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     hasLinked: () => broker.replica.hasLinked,
     dial: (link) => connector.connect(link),
     bridges: connector,
-    advise: (fact) => host.publishAdvisory(fact),
+    advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
     wake: () => host.wake(),
   });

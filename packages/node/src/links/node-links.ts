@@ -37,7 +37,7 @@ export interface NodeLinksPorts {
   readonly dial: (link: LinkSettings) => Promise<EstablishedTransport>;
   /** What the bridges to other products know. */
   readonly bridges: Pick<LinkConnector, 'admits' | 'obstacles'>;
-  readonly advise: (fact: AdvisoryEvent) => void;
+  readonly advise: (advisoryEvent: AdvisoryEvent) => void;
   /** See `MessageLocatorPorts`. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `processTurn` at the end of this turn of the event loop. */

@@ -103,7 +103,12 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
   const lookups = options.alarms?.lookups ?? (() => []);
   return new AlarmService({
     ...{ ...asking, clock },
-    book: new AlarmRegistry({ node, clock, log: options.log, publishAdvisory: (fact) => host.publishAdvisory(fact) }),
+    book: new AlarmRegistry({
+      node,
+      clock,
+      log: options.log,
+      publishAdvisory: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
+    }),
     finders: [
       () => {
         const { members, raft, removed } = log.status;

@@ -117,7 +117,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   }),
   record({ type: typed('subscribe'), ...subscription }),
   record({ type: typed('unsubscribe'), consumer: natural }),
-  record({ type: typed('living'), consumer: natural }),
+  record({ type: typed('ownerConnected'), consumer: natural }),
   record({ type: typed('interest'), topic: text, consumers: natural }),
   record({ type: typed('release'), consumer: natural, positions: naturals }),
   record({ type: typed('publish'), from: natural, sender: text, ...published }),
@@ -134,8 +134,8 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
     positions: floats,
   }),
   record({
-    type: typed('fact'),
-    fact: record<AdvisoryEvent>({
+    type: typed('advisoryEvent'),
+    event: record<AdvisoryEvent>({
       kind: fc.constantFrom('Consumer', 'FULL'),
       destination: fc.option(text),
       details: fc.dictionary(text, fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null)), {
@@ -184,7 +184,7 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
   record({ type: typed('unsubscribed'), consumer: natural }),
   record({ type: typed('contested'), consumer: natural }),
   record({ type: typed('interested'), topic: text }),
-  record({ type: typed('filled'), queue: text }),
+  record({ type: typed('queueHasVolatileMessages'), queue: text }),
   record({ type: typed('confirmRefusals'), number: natural }),
   record({ type: typed('confirm'), number: natural, applied: natural }),
   record({ type: typed('synced'), number: natural, applied: natural }),

@@ -3,7 +3,7 @@ import { configurationOf } from '@lockstep/raft-log';
 import type { LogMemberStatus, MemberRole, RaftStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
-import { membershipChange } from '../src/members-change.ts';
+import { membershipChange } from '../src/member-request.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 const member = (name: string, port: number, part: MemberRole = 'voter'): LogMemberStatus => ({
