@@ -34,7 +34,6 @@ const smallMemory: readonly SourceEdit[] = [
     to: 'tailBytesMax: 4096',
   },
   { file: 'driver/replication-times.js', from: 'marksMax = 1024', to: 'marksMax = 16' },
-  { file: 'node/build/src/in-flight-proposals.js', from: 'this.#head > 4096', to: 'this.#head > 16' },
 ];
 
 export interface BrokerOptions {

@@ -1,4 +1,11 @@
-import type { AdvisoryEvent, Broker, BrokerEffect, DestinationSendStatus, Request } from '@lockstep/core';
+import type {
+  AdvisoryEvent,
+  Broker,
+  BrokerEffect,
+  DestinationPolicy,
+  DestinationSendStatus,
+  Request,
+} from '@lockstep/core';
 import type { Clock, Connection, LogPosition, Logger, NodeId, SessionId } from '@lockstep/kernel';
 import type {
   CommittedCommand,
@@ -171,6 +178,10 @@ export class SessionHost implements BrokerPort {
 
   get appliedPosition(): number {
     return this.#broker.replica.applied;
+  }
+
+  policyOf(destination: string): DestinationPolicy {
+    return this.#broker.edge.policyOf(destination);
   }
 
   get hasQueueLimits(): boolean {

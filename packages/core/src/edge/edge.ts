@@ -1,5 +1,6 @@
+import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
-import type { AdvisoryEvent } from '../model/advisories/fact.ts';
+import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
@@ -123,6 +124,11 @@ export class Edge {
   /** The reason why the node does not accept messages, as text for operators. */
   get blockedReason(): string {
     return this.#attachment.blockedReason;
+  }
+
+  /** See `BrokerOptions.policyOf`. */
+  policyOf(destination: string): DestinationPolicy {
+    return this.#options.policyOf(destination);
   }
 
   /** See `BrokerOptions.hasQueueLimits`. */

@@ -89,14 +89,26 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
     hasLeaseExpired: (name) => leaseExpiry.hasExpired(name),
     subscribe: (attachedNode, request) => attachments.subscribe(attachedNode, request),
     idleFromMs: () => timekeeping.idleFromMs,
+    expireQueue: (queue) => timekeeping.expiry.expireAll(queue) && queueAdmin.forget(queue) !== null,
   });
-  const { router } = topicBacklogs;
+  const { router, changes } = topicBacklogs;
   const writer = new SettlementWriter(state, names, policyOf, now);
   const timed = { node, records, policyOf, expired, duplicateAgeMs, canDispatch, starts, writer, router, gap };
   const timekeeping = new Timekeeping({ ...shared, ...timed });
+  const queueAdmin: QueueAdmin = new QueueAdmin(state, dispatcher, names, proposer, changes, starts);
   return {
     ...{ state, proposer, now, starts, connections: byNode, connectionOf, dispatcher, marks, attachments },
-    ...{ limits, topicDispatcher, distribution, topicBacklogs, advisories, timekeeping, expired },
+    ...{
+      limits,
+      topicDispatcher,
+      distribution,
+      topicBacklogs,
+      advisories,
+      timekeeping,
+      expired,
+      queueAdmin,
+      leaseExpiry,
+    },
     proposals: new StreamProposals(proposer, dispatcher, limits, writer),
     clientIds: new ClientIds({
       turns,
@@ -105,11 +117,9 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
       consumersOf: (destination) => dispatcher.consumersOf(destination),
       removeClaim: ({ receiver, key }) => attachments.unsubscribe(receiver as AttachedNode, key),
     }),
-    leaseExpiry,
     sendLimits: new SendLimits(options, connections),
     copier: new RecordCopier(state, proposer, options),
     overflow: new QueueOverflow(state, options, dispatcher, settlements, advisories),
-    queueAdmin: new QueueAdmin(state, dispatcher, names, proposer, topicBacklogs.changes, starts),
     createLinks: (startPosition) =>
       new MasterLinkPort({
         ...{ ...shared, router, startPosition },

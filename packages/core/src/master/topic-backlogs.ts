@@ -15,6 +15,7 @@ import { IdleBindingExpiry } from './idle-binding-expiry.ts';
 import { JobRemoval } from './job-removal.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { StoreLimits } from './store-limits.ts';
+import { TopicCollectors } from './topic-collectors.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
 import { TopicReceiver } from './topic-receiver.ts';
@@ -32,6 +33,8 @@ export interface TopicBacklogsParts {
   readonly now: () => number;
   /** See `Timekeeping.idleFromMs`. */
   readonly idleFromMs: () => number;
+  /** See `IdleBindingExpiryPorts`. */
+  readonly expireQueue: (queue: string) => boolean;
   readonly dispatcher: Dispatcher;
   readonly settlements: MasterSettlements;
   readonly limits: StoreLimits;
@@ -52,6 +55,7 @@ export class TopicBacklogs {
   readonly receiver: TopicReceiver;
   readonly consumers: BoundConsumers;
   readonly declared: DeclaredQueues;
+  readonly collectors: TopicCollectors;
   readonly retention: TopicRetention;
   readonly idle: IdleBindingExpiry;
 
@@ -60,7 +64,10 @@ export class TopicBacklogs {
     const { policyOf, filterOf } = options;
     const changes = new BindingChanges(state, proposer, settlements, now, turns);
     this.changes = changes;
-    this.router = new TopicRouter(state, changes, names, filterOf, (queue) => limits.hasCapacity(queue));
+    this.collectors = new TopicCollectors(state, changes, options, timers, turns);
+    this.router = new TopicRouter(state, changes, this.collectors, names, filterOf, (queue) =>
+      limits.hasCapacity(queue),
+    );
     this.retention = new TopicRetention(state, changes, settlements, policyOf, turns);
     const removeJobs = (message: NewMessage): JobRemoval | null => {
       const jobs = options.jobsEndedBy(message);
@@ -83,5 +90,6 @@ export class TopicBacklogs {
       subscribe: parts.subscribe,
     });
     this.idle = new IdleBindingExpiry({ ...parts, changes, policyOf, isUsed });
+    dispatcher.onUnsubscribed = (queue) => this.idle.recordUse(queue);
   }
 }

@@ -1,9 +1,10 @@
 import { encodeText } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import type { Advisory } from './advisories/fact.ts';
+import type { Advisory } from './advisories.ts';
 import type { NewMessage } from './requests.ts';
 import { defaultPolicy } from './destination-policy.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
+import type { Collector } from './destinations/records.ts';
 import type { MessageFilter } from './message-filter.ts';
 import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';
@@ -26,6 +27,8 @@ export interface BrokerOptions {
   readonly checksTurnLists: boolean;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
+  /** The queues that collect topics by their policy. After a change, call `Mastership.updateCollectors`. */
+  readonly collectors: () => readonly Collector[];
   /**
    * True if the session's client may read a queue that matches a pattern of its subscription. Called when the queue
    * receives messages, and after `Edge.recheckAccess`.
@@ -91,6 +94,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   featureLevel: () => Infinity,
   checksTurnLists: true,
   policyOf: () => defaultPolicy,
+  collectors: () => [],
   mayRead: () => true,
   hasQueueLimits: () => false,
   filterOf: () => ({ matches: () => true }),
