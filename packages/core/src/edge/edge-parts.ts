@@ -75,21 +75,11 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
   });
   const advisories = new AdvisoryEvents(outbox);
   const subscriptions = new SessionSubscriptions({
-    names,
-    settlements,
-    consumers,
-    topics,
-    topicRequests,
-    localCopies,
-    unbindings,
-    multiQueue,
-    state,
+    ...{ names, settlements, consumers, topics, topicRequests, localCopies, unbindings, multiQueue, state },
     lastPublished: () => stream.publications.lastNumber,
     now: wallMs,
     featureLevel: options.featureLevel,
-    filterOf,
-    policyOf,
-    mayRead,
+    ...{ filterOf, policyOf, mayRead },
   });
   const sessions = new EdgeSessions(
     {
