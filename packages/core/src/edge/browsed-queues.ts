@@ -1,8 +1,25 @@
+import { compareNames, sortInSteps } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
+import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
+import { isRetainedQueue } from '../model/destinations/topic-route.ts';
+import type { Message, MessageReference } from '../model/effects.ts';
 import { priorityMax } from '../model/attributes.ts';
-import type { MessageReference } from '../model/effects.ts';
+import type { ReplicatedLinkState } from '../state/replicated-link-state.ts';
+import type { Bindings } from '../state/bindings.ts';
+import type { MessageStore } from '../state/message-store.ts';
+import type { Queue } from '../state/queue.ts';
 import type { CopiedMessage, CopySource } from './local-copy-subscription.ts';
-import type { QueueLookup } from './queue-subscriptions.ts';
+
+/** The parts of the replicated state that consumers read. */
+export interface QueueLookup {
+  readonly applied: number;
+  readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'keeps' | 'ownersOf'>;
+  readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
+  readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
+  /** `filledQueues`: null if no subscription needs them. */
+  readonly messages: Pick<MessageStore, 'filledQueues'>;
+}
 
 /**
  * Browses several queues, one after the other, each in delivery order. Messages that arrive after the start are left
@@ -58,4 +75,51 @@ export class BrowsedQueues implements CopySource {
       yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
     }
   }
+}
+
+/**
+ * Replays the retained messages of a topic to a subscriber that asked for them (`retroactive`). New messages wait until
+ * the replay has ended. A message that is both retained and new is delivered once.
+ */
+export class RetainedReplay implements CopySource {
+  readonly #retained: CopySource;
+  /** Positions of replayed and new messages. New ones are added only during the replay. */
+  readonly #seen = new Set<number>();
+  #hasEnded = false;
+
+  constructor(retained: CopySource) {
+    this.#retained = retained;
+  }
+
+  next(): CopiedMessage | number | null {
+    const message = this.#retained.next();
+    if (message === null) this.#hasEnded = true;
+    if (message === null || typeof message === 'number') return message;
+    if (this.#seen.has(message.position)) return 1;
+    this.#seen.add(message.position);
+    return message;
+  }
+
+  has(message: MessageReference): boolean {
+    return this.#retained.has(message);
+  }
+
+  /** True if a new message of the topic has to be delivered; false: the replay delivers it. */
+  admits({ position }: Message): boolean {
+    if (position === 0) return true;
+    if (this.#seen.has(position)) return false;
+    if (!this.#hasEnded) this.#seen.add(position);
+    return true;
+  }
+}
+
+/** Returns the queues that retain messages of these topics. `topics`: a name, a pattern or a composite. */
+export function* findRetainedQueues(topics: string, { bindings }: QueueLookup): Steps<readonly string[]> {
+  const patterns = splitComposite(topics).flatMap((topic) => DestinationPattern.parse(topic) ?? []);
+  const queues: string[] = [];
+  for (const { queue, topic } of bindings.all()) {
+    if (isRetainedQueue(queue) && patterns.some((pattern) => pattern.covers(topic))) queues.push(queue);
+    yield patterns.length;
+  }
+  return yield* sortInSteps(queues, compareNames);
 }

@@ -5,19 +5,8 @@ import { Fifo } from '../model/fifo.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { BindingOptions, Bindings } from '../state/bindings.ts';
 import type { SessionKey } from '../stream/messages.ts';
-import type { LocalCopySubscription } from './local-copy-subscription.ts';
-import type { QueueSubscription } from './queue-subscription.ts';
-import type { TopicSubscription } from './topic-subscription.ts';
-import type { MultiQueueSubscription } from './multi-queue-subscription.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
-
-/** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
-export type SessionSubscription =
-  | QueueSubscription
-  | TopicSubscription
-  | MultiQueueSubscription
-  | LocalCopySubscription;
 
 /** A topic message that waits for its turn, with its own copy of the bytes. */
 export interface PendingTopicSend {
@@ -47,7 +36,6 @@ export class EdgeSession {
   readonly id: SessionId;
   /** Identifies the session to the master. */
   readonly key: SessionKey;
-  readonly subscriptions: Map<number, SessionSubscription> = new Map();
   /** The client-id; empty: there is none. */
   client = '';
   /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */

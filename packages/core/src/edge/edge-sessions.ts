@@ -176,7 +176,7 @@ export class EdgeSessions {
     const { session, token } = consumer;
     consumer.token = null;
     if (token === null) return;
-    if (refusal !== null) session.subscriptions.delete(consumer.subscription);
+    if (refusal !== null) this.#parts.subscriptions.of(session).delete(consumer.subscription);
     if (!session.hasEnded) effects.push(reply(session, token, refusal));
   }
 

@@ -237,12 +237,12 @@ export class Edge {
    */
   handleRestored(state: EdgeState, effects: BrokerEffect[]): void {
     this.#parts.state = state;
-    const { multiQueue, stream: own, sessions } = this.#parts;
+    const { multiQueue, stream: proposals, sessions } = this.#parts;
     this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
     const stream = state.streams.get(this.#options.node);
     this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
-    if (stream !== undefined && stream.epoch === own.epoch) sessions.abandonSkipped(stream.number, effects);
+    if (stream !== undefined && stream.epoch === proposals.epoch) sessions.abandonSkipped(stream.number, effects);
   }
 
   /** Ends the sessions that subscribe to topics, with an ERROR that says why they may miss messages. */

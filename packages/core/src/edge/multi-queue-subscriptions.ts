@@ -7,9 +7,10 @@ import { Fifo } from '../model/fifo.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
-import type { QueueSubscriptions, QueueLookup } from './queue-subscriptions.ts';
+import type { QueueLookup } from './browsed-queues.ts';
+import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
-import { idleMin, MultiQueueSubscription } from './multi-queue-subscription.ts';
+import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
 
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
 const checkCost = 4;

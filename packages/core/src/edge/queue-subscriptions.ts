@@ -2,30 +2,17 @@ import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isRecord } from '../model/destinations/records.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { unpackDelivery } from '../model/packed-delivery.ts';
-import type { ReplicatedLinkState } from '../state/replicated-link-state.ts';
-import type { Bindings } from '../state/bindings.ts';
-import type { MessageStore } from '../state/message-store.ts';
-import type { Queue } from '../state/queue.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
 import { isInMemory } from '../stream/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../stream/messages.ts';
+import type { QueueLookup } from './browsed-queues.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import { QueueSubscription } from './queue-subscription.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { SettlementBatch } from './settlement-batch.ts';
 import type { EdgeSession } from './edge-session.ts';
-
-/** The parts of the replicated state that consumers read. */
-export interface QueueLookup {
-  readonly applied: number;
-  readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'keeps' | 'ownersOf'>;
-  readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
-  readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
-  /** `filledQueues`: null if no subscription needs them. */
-  readonly messages: Pick<MessageStore, 'filledQueues'>;
-}
 
 /**
  * Queue subscriptions of this node's sessions with their unacknowledged messages. An ended subscription stays until its

@@ -12,23 +12,25 @@ import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../
 import type { MessageFilter } from '../model/message-filter.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
 import { boundQueueOf, durableQueueName } from './bound-queue.ts';
-import { BrowsedQueues } from './browsed-queues.ts';
+import { BrowsedQueues, findRetainedQueues, RetainedReplay } from './browsed-queues.ts';
 import { isDestination, isTopic } from './destination-kind.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
-import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
-import type { QueueSubscriptions, QueueLookup } from './queue-subscriptions.ts';
-import type { EdgeSession, SessionSubscription, SessionSubscribeRequest } from './edge-session.ts';
+import type { MultiQueueSubscription, PendingSettlements, QueueSubscription } from './queue-subscription.ts';
+import type { QueueLookup } from './browsed-queues.ts';
+import type { QueueSubscriptions } from './queue-subscriptions.ts';
+import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { PendingTopicRequest, PendingTopicRequests } from './pending-topic-requests.ts';
-import { RetainedReplay, findRetainedQueues } from './retained-replay.ts';
 import type { SettlementBatch } from './settlement-batch.ts';
 import { firstLiveTag } from './topic-subscription.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
 import type { DurableUnsubscribes } from './durable-unsubscribes.ts';
-import type { MultiQueueSubscription } from './multi-queue-subscription.ts';
 import { expandQueues } from './multi-queue-subscriptions.ts';
 import type { MultiQueueSubscriptions } from './multi-queue-subscriptions.ts';
+
+/** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
+type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSubscription | LocalCopySubscription;
 
 /** Number of the subscriptions that stand for the client-id and for owner records. Sessions number theirs from 1. */
 const ownSubscription = 0;
@@ -56,9 +58,17 @@ export interface SessionSubscriptionsParts {
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
 export class SessionSubscriptions {
   readonly #parts: SessionSubscriptionsParts;
+  readonly #bySession = new WeakMap<EdgeSession, Map<number, SessionSubscription>>();
 
   constructor(parts: SessionSubscriptionsParts) {
     this.#parts = parts;
+  }
+
+  /** The session's subscriptions by their numbers. */
+  of(session: EdgeSession): Map<number, SessionSubscription> {
+    let subscriptions = this.#bySession.get(session);
+    if (subscriptions === undefined) this.#bySession.set(session, (subscriptions = new Map()));
+    return subscriptions;
   }
 
   /**
@@ -76,18 +86,18 @@ export class SessionSubscriptions {
     };
     const consumer = this.#parts.consumers.add(session, consumerRequest, ownSubscription);
     consumer.token = token;
-    session.subscriptions.set(ownSubscription, consumer);
+    this.of(session).set(ownSubscription, consumer);
   }
 
   /** Confirms that the session's client is connected, so that no other session gets its client-id. */
   confirmClient(session: EdgeSession): void {
-    const consumer = session.subscriptions.get(ownSubscription);
+    const consumer = this.of(session).get(ownSubscription);
     if (consumer?.kind === 'queue') this.#parts.consumers.confirmClient(consumer);
   }
 
   /** The client's read permissions have changed; undefined: the session has ended. */
   recheckAccess(session: EdgeSession | undefined): void {
-    for (const one of session?.subscriptions.values() ?? [])
+    for (const one of session === undefined ? [] : this.of(session).values())
       if (one.kind === 'multi-queue') this.#parts.multiQueue.recheckAccess(one);
   }
 
@@ -96,7 +106,7 @@ export class SessionSubscriptions {
     const { subscription, destination, options } = request;
     const { names } = this.#parts;
     if (!splitComposite(destination).every((part) => isDestination(part, names))) return badDestination(destination);
-    if (session.subscriptions.has(subscription)) return subscriptionInUse(subscription);
+    if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const parts = splitComposite(destination);
     const queues = parts.filter((part) => !isTopic(part));
     const { bindings } = this.#parts.state();
@@ -106,14 +116,14 @@ export class SessionSubscriptions {
     if (locked !== undefined) return queueLocked(locked);
     if (options?.browser === true) {
       if (queues.length < parts.length) return badDestination(destination);
-      session.subscriptions.set(subscription, this.#browse(session, request, queues));
+      this.of(session).set(subscription, this.#browse(session, request, queues));
       return null;
     }
     const refusal = this.#declare(session, request);
     if (refusal !== null) return refusal;
     const bound = boundQueueOf(request, session);
     if (bound === null && queues.length === 0) {
-      session.subscriptions.set(subscription, this.#subscribeToTopics(session, request));
+      this.of(session).set(subscription, this.#subscribeToTopics(session, request));
       return null;
     }
     if (bound === null && (parts.length > 1 || hasWildcard(destination))) {
@@ -124,7 +134,7 @@ export class SessionSubscriptions {
     if (options?.owner !== undefined && bound !== null) this.#registerOwner(session, bound.destination, options.owner);
     const consumer = this.#parts.consumers.add(session, consumerRequest, subscription);
     consumer.token = request.token;
-    session.subscriptions.set(subscription, consumer);
+    this.of(session).set(subscription, consumer);
     return null;
   }
 
@@ -147,10 +157,11 @@ export class SessionSubscriptions {
    * Forgets the declaration of an auto-delete queue without subscriptions of the session. A queue of this name that is
    * created later has its own declaration. An exclusive queue exists as long as the session.
    */
-  #endDeclaration({ declared, subscriptions }: EdgeSession, queue: string): void {
+  #endDeclaration(session: EdgeSession, queue: string): void {
+    const { declared } = session;
     const binding = declared?.get(queue);
     if (binding === undefined || isExclusive(binding)) return;
-    for (const one of subscriptions.values()) if (one.kind === 'queue' && one.destination === queue) return;
+    for (const one of this.of(session).values()) if (one.kind === 'queue' && one.destination === queue) return;
     declared?.delete(queue);
   }
 
@@ -192,8 +203,8 @@ export class SessionSubscriptions {
    * this one if there is nothing to wait for.
    */
   unsubscribe(session: EdgeSession, number: number, token: number): number | null {
-    const subscription = session.subscriptions.get(number);
-    session.subscriptions.delete(number);
+    const subscription = this.of(session).get(number);
+    this.of(session).delete(number);
     switch (subscription?.kind) {
       case undefined:
         return token;
@@ -207,18 +218,18 @@ export class SessionSubscriptions {
         return this.#endMultiQueue(subscription, 'clean', token);
       case 'queue': {
         // The answer to the subscribe request is also in flight. The master's first answer completes both requests.
-        const begun = subscription.token;
+        const subscribeToken = subscription.token;
         subscription.token = token;
         this.#parts.consumers.end(subscription, 'clean', this.#parts.state());
         this.#endDeclaration(session, subscription.destination);
-        return begun;
+        return subscribeToken;
       }
     }
   }
 
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
-    const subscription = session.subscriptions.get(settlement.subscription);
+    const subscription = this.of(session).get(settlement.subscription);
     const { settlements } = this.#parts;
     if (subscription?.kind === 'queue') return settlements.add(subscription, settlement, settlement.tags);
     if (subscription !== undefined) this.#settleCopies(subscription, settlement);
@@ -233,7 +244,7 @@ export class SessionSubscriptions {
    * one of them is not in its ledger, and nothing has changed.
    */
   settleInTransaction(session: EdgeSession, settlements: readonly Settlement[]): readonly PendingSettlements[] | null {
-    const { subscriptions } = session;
+    const subscriptions = this.of(session);
     if (!areUnsettled(subscriptions, settlements)) return null;
     const groups: PendingSettlements[] = [];
     const take = (consumer: QueueSubscription, settlement: Settlement, positions: readonly number[]): void => {
@@ -252,13 +263,13 @@ export class SessionSubscriptions {
 
   /** Ends all subscriptions of the session. */
   end(session: EdgeSession, how: 'clean' | 'lost'): void {
-    for (const subscription of session.subscriptions.values()) {
+    for (const subscription of this.of(session).values()) {
       if (subscription.kind === 'topic') this.#leaveTopics(subscription, null);
       else if (subscription.kind === 'local-copy') this.#parts.localCopies.remove(subscription);
       else if (subscription.kind === 'multi-queue') this.#endMultiQueue(subscription, how, null);
       else this.#parts.consumers.end(subscription, how, this.#parts.state());
     }
-    session.subscriptions.clear();
+    this.of(session).clear();
   }
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {
@@ -293,7 +304,7 @@ export class SessionSubscriptions {
 
   #subscribeToSeveral(session: EdgeSession, request: SessionSubscribeRequest, queues: readonly string[]): void {
     const subscription = this.#parts.multiQueue.subscribe(session, request, queues);
-    session.subscriptions.set(request.subscription, subscription);
+    this.of(session).set(request.subscription, subscription);
     const topics = splitComposite(request.destination).filter(isTopic);
     if (topics.length > 0) {
       this.#sendPatternInterest(subscription, null);
@@ -314,9 +325,9 @@ export class SessionSubscriptions {
   /** `token` belongs to the request that ends the subscription. Returns the same as `unsubscribe`. */
   #endMultiQueue(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): number | null {
     const { consumers, patterns } = subscription;
-    const begun = patterns.length > 0 ? undefined : [...consumers.values()].find((one) => one.token !== null);
-    const answered = consumers.size === 0 ? token : (begun?.token ?? null);
-    if (begun !== undefined) begun.token = null;
+    const subscribing = patterns.length > 0 ? undefined : [...consumers.values()].find((one) => one.token !== null);
+    const answered = consumers.size === 0 ? token : (subscribing?.token ?? null);
+    if (subscribing !== undefined) subscribing.token = null;
     if (subscription.topic !== null) this.#leaveTopics(subscription.topic, null);
     this.#parts.multiQueue.end(subscription, how, token);
     this.#sendPatternInterest(subscription, null);

@@ -8,7 +8,7 @@ import type { SubscriptionOptions } from '../model/requests.ts';
 import { memoryBytesOf } from '../state/costs.ts';
 import type { SessionKey } from '../stream/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
-import type { RetainedReplay } from './retained-replay.ts';
+import type { RetainedReplay } from './browsed-queues.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
 

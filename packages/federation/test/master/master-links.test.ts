@@ -240,6 +240,7 @@ t.test('non-persistent topic messages use the same routes as others, and are not
 t.test('a group of persistent and non-persistent messages keeps its order over a link', async (t) => {
   const net = new Net('a', 'b');
   net.link('a', 'b');
+  net.run();
   for (const [i, body] of bodies.entries()) {
     net.at('a').publish('/queue/q', body, { group: 'g', persistence: i % 2 === 0 ? 'yes' : 'no' });
     net.run();
