@@ -1,4 +1,5 @@
 import { TurnBudget, TurnList } from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { AdvisoryEvents } from './advisory-events.ts';
@@ -74,54 +75,19 @@ export function createEdgeParts(initial: EdgeState, names: DestinationNames, opt
     whenSynced: (callback) => localCopies.whenSynced(callback),
   });
   const advisories = new AdvisoryEvents(outbox);
+  const shared = { names, settlements, consumers, topics, topicRequests, localCopies, unbindings, multiQueue };
   const subscriptions = new SessionSubscriptions({
-    names,
-    settlements,
-    consumers,
-    topics,
-    topicRequests,
-    localCopies,
-    unbindings,
-    multiQueue,
-    state,
-    lastPublished: () => stream.publications.lastNumber,
-    now: wallMs,
+    ...shared,
+    ...{ state, now: wallMs, filterOf, policyOf, mayRead },
     featureLevel: options.featureLevel,
-    filterOf,
-    policyOf,
-    mayRead,
+    lastPublished: () => stream.publications.lastNumber,
   });
-  const sessions = new EdgeSessions(
-    {
-      names,
-      stream,
-      consumers,
-      subscriptions,
-      state,
-      settlements,
-      earlyReplies,
-      onSessionEnded: (session) => advisories.endSession(session),
-    },
-    options,
-  );
+  const onSessionEnded = (session: SessionId): void => advisories.endSession(session);
+  const sessions = new EdgeSessions({ ...shared, stream, subscriptions, state, earlyReplies, onSessionEnded }, options);
   const parts: EdgeParts = {
-    state: initial,
-    turnBudget,
-    turns,
-    outbox,
-    stream,
-    capacity,
-    settlements,
-    earlyReplies,
-    consumers,
-    topics,
+    ...shared,
+    ...{ state: initial, turnBudget, turns, outbox, stream, capacity, earlyReplies, advisories, sessions },
     topicMessages: new TopicMessages(topics, stream, state),
-    topicRequests,
-    localCopies,
-    unbindings,
-    multiQueue,
-    advisories,
-    sessions,
   };
   return parts;
 }
