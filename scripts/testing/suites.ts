@@ -36,7 +36,6 @@ export interface Suite {
 const mutants = [
   'packages/core/build/test/stream/mutants.test.js',
   'packages/federation/build/test/network/mutants.test.js',
-  'packages/raft-log/build/test/node/mutants.test.js',
 ];
 
 const broker = 'packages/broker/build/test';

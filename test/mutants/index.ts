@@ -1,15 +1,8 @@
 import { diskMutants } from './disk-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { featureMutants } from './feature-mutants.ts';
-import { nodeMutants } from './node-mutants.ts';
 import { sourceMutants } from './source-mutants.ts';
 import { streamMutants } from './stream-mutants.ts';
 
 /** All deliberate bugs. For each one, there is a seed with which a check detects it. */
-export const mutants: readonly Mutant[] = [
-  ...nodeMutants,
-  ...streamMutants,
-  ...featureMutants,
-  ...diskMutants,
-  ...sourceMutants,
-];
+export const mutants: readonly Mutant[] = [...streamMutants, ...featureMutants, ...diskMutants, ...sourceMutants];

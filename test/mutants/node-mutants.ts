@@ -1,107 +1,152 @@
-import type { BrokerNodeOptions } from '@lockstep/broker';
-import { RaftNode } from '@lockstep/raft-log';
-import type { RaftOptions } from '@lockstep/raft-log';
-import { brokenRules, tryNodes } from '@lockstep/raft-log/trials';
-import type { BrokenRule, NodeBug, NodeWorld } from '@lockstep/raft-log/trials';
+import type { NodeWorld } from '@lockstep/raft-log/trials';
 
-import type { Mutant } from './mutant.ts';
+import type { ClusterMutation } from '../simulation/sim-cluster.ts';
+import type { Mutant, SourceEdit } from './mutant.ts';
 
-type RaftInput = Parameters<RaftNode['step']>[0];
-type RaftBatch = NonNullable<ReturnType<RaftNode['takeBatch']>>;
-
-/** A leader applies entries that it has only proposed. */
-class AppliesUncommitted extends RaftNode {
-  override takeBatch(): RaftBatch | null {
-    const batch = super.takeBatch();
-    return batch === null || this.role !== 'leader' ? batch : { ...batch, commitIndex: this.lastIndex };
-  }
+function edit(module: string, from: string, to: string): SourceEdit {
+  return { file: `raft-log/build/src/node/${module}.js`, from, to };
 }
 
-/** Sends votes and acknowledgements before they are on disk. */
-class AnswersBeforeDisk extends RaftNode {
-  override takeBatch(): RaftBatch | null {
-    const batch = super.takeBatch();
-    if (batch === null) return null;
-    return { ...batch, sendNow: [...batch.sendNow, ...batch.sendAfterPersist], sendAfterPersist: [] };
-  }
+/** A bug that is tested with pure Raft nodes. The trials are imported when one runs, after the edits apply. */
+function amongNodes(name: string, world: Partial<NodeWorld>, ...edits: SourceEdit[]): Mutant {
+  const run = async (seed: number) => (await import('@lockstep/raft-log/trials')).tryNodes(seed, 3, world);
+  return { name, edits, trial: { of: 'pure Raft nodes', run } };
 }
-
-/** Serves clients as leader without a confirmation by a majority. */
-class ServesUnconfirmed extends RaftNode {
-  override get isServing(): boolean {
-    return this.role === 'leader' && this.termAt(this.commitIndex) === this.term;
-  }
-}
-
-/** Accepts entries from leaders of earlier terms, against Raft §5.1. */
-class HeedsOldLeaders extends RaftNode {
-  override step(input: RaftInput): void {
-    if (input.type === 'receive' && input.message.type === 'append' && input.message.term < this.term)
-      super.step({ type: 'receive', message: { ...input.message, term: this.term } });
-    else super.step(input);
-  }
-}
-
-/** A bug that is tested with pure Raft nodes. */
-function amongNodes(name: string, bug: NodeBug, world: Partial<NodeWorld>): Mutant {
-  return { name, trial: { of: 'pure Raft nodes', run: (seed) => tryNodes(seed, 3, bug, world) } };
-}
-
-function withNode(
-  name: string,
-  makeRaftNode: (options: RaftOptions) => RaftNode,
-  rest: { readonly faults?: readonly string[]; readonly small?: boolean } = {},
-): Mutant {
-  const options = (plain: BrokerNodeOptions): BrokerNodeOptions => ({
-    ...plain,
-    makeRaftNode,
-    // Some bugs have no effect if an old entry and a new one are sent together, so each append has one entry.
-    ...(rest.small === true ? { logSettings: { ...plain.logSettings, appendBytesMax: 1, inflightAppendsMax: 1 } } : {}),
-  });
-  const { faults } = rest;
-  return { name, mutation: () => ({ options, ...(faults === undefined ? {} : { faults }) }) };
-}
-
-const broken = (name: string, rule: BrokenRule, rest: Parameters<typeof withNode>[2] = {}): Mutant =>
-  withNode(name, (raft) => new RaftNode(raft, brokenRules(rule)), rest);
 
 const steady: Partial<NodeWorld> = { changes: 0 };
 const changing: Partial<NodeWorld> = { changes: 15 };
+const changingOnly: Partial<NodeWorld> = { changes: 15, wiping: false };
 const wiping: Partial<NodeWorld> = { wiping: true };
 const stormy: Partial<NodeWorld> = { changes: 0, storm: 40 };
 const hasty: Partial<NodeWorld> = { changes: 0, storm: 25, hasty: true, arrivalsMax: 8, loss: 0, wiping: false };
 
+/** Raft's figure 8 has no effect if an old entry and a new one are sent together, so each append has one entry. */
+const figureEight = (): ClusterMutation => ({
+  faults: ['figureEight'],
+  options: (plain) => ({ ...plain, logSettings: { ...plain.logSettings, appendBytesMax: 1, inflightAppendsMax: 1 } }),
+});
+
+const countsEarlierTerms = edit('leader-state', ' || log.termAt(index) !== term)', ')');
+const trustsCommitIndex = [
+  edit('follower-state', 'Math.min(append.commitIndex, previousIndex + entries.length)', 'append.commitIndex'),
+  edit('follower-state', 'Math.min(heartbeat.commitIndex, this.#validatedIndex)', 'heartbeat.commitIndex'),
+];
+const repliesBeforeDisk = edit('batch', 'this.#sendAfterPersist.push(message);', 'this.#sendNow.push(message);');
+const answersReadsAtOnce = edit('leader-state', '(round) => this.#peers.isRoundConfirmed(round)', '() => true');
+
+/** Changes the hard state that a node finds at its start. */
+function recovers(fields: string): SourceEdit {
+  const recovered = `{ ...options.recovered, hardState: { ...options.recovered.hardState, ${fields} } }`;
+  return edit('member', 'const { recovered } = options;', `const recovered = ${recovered};`);
+}
+
 /** Bugs that break one of Raft's rules. */
 export const nodeMutants: readonly Mutant[] = [
-  broken('entries of an earlier term are committed by counting', 'counts-earlier-terms', {
-    faults: ['figureEight'],
-    small: true,
-  }),
-  broken('the commit index exceeds the validated entries', 'believes-every-commit-index'),
-  withNode('a SEND gets its RECEIPT before its entry is committed', (raft) => new AppliesUncommitted(raft)),
-  withNode('votes and acknowledgements are sent before they are on disk', (raft) => new AnswersBeforeDisk(raft)),
-  withNode('entries are accepted from a leader of an earlier term', (raft) => new HeedsOldLeaders(raft)),
-  withNode('a master dispatches messages without a majority', (raft) => new ServesUnconfirmed(raft)),
-  broken('a resumed node answers a read without a majority', 'answers-reads-at-once', { faults: ['pause'] }),
-  amongNodes('a write counts as persisted after its entries were replaced', 'counts-overwritten-writes', hasty),
-  amongNodes('a candidate starts a new term without a pre-vote', 'asks-nobody-first', steady),
-  amongNodes('a leader without a majority does not step down', 'leads-forever', steady),
-  amongNodes('a member votes for a candidate that lacks entries', 'votes-for-older-logs', {}),
-  amongNodes('entries are accepted without a check of the previous entry', 'compares-nothing', stormy),
-  amongNodes('leadership is transferred to a member that lacks entries', 'hands-over-to-anybody', { wiping: false }),
-  amongNodes('a read is answered without a majority', 'answers-reads-at-once', steady),
-  amongNodes('a member with an empty journal votes', 'wiped-may-vote', wiping),
-  amongNodes('a member votes again before it has recovered its lost entries', 'admits-unconfirmed', wiping),
+  { name: 'entries of an earlier term are committed by counting', mutation: figureEight, edits: [countsEarlierTerms] },
+  { name: 'the commit index exceeds the validated entries', edits: trustsCommitIndex },
+  {
+    name: 'a SEND gets its RECEIPT before its entry is committed',
+    edits: [
+      edit(
+        'raft-node',
+        'commitIndex: member.commitIndex,',
+        "commitIndex: this.role === 'leader' ? log.lastIndex : member.commitIndex,",
+      ),
+    ],
+  },
+  { name: 'votes and acknowledgements are sent before they are on disk', edits: [repliesBeforeDisk] },
+  {
+    name: 'entries are accepted from a leader of an earlier term',
+    edits: [
+      edit(
+        'role-transitions',
+        'member.dead.delete(message.from);',
+        "member.dead.delete(message.from); if (message.type === 'append' && message.term < member.term) message = { ...message, term: member.term };",
+      ),
+    ],
+  },
+  {
+    name: 'a master dispatches messages without a majority',
+    edits: [edit('raft-node', ' && leadership.hasConfirmedQuorum', " && this.role === 'leader'")],
+  },
+  {
+    name: 'a resumed node answers a read without a majority',
+    mutation: () => ({ faults: ['pause'] }),
+    edits: [answersReadsAtOnce],
+  },
+  amongNodes('a leader commits an entry of an earlier term by counting', stormy, countsEarlierTerms),
+  amongNodes('a follower commits entries that it has not validated', {}, ...trustsCommitIndex),
+  amongNodes('a member replies before its write is on disk', {}, repliesBeforeDisk),
+  amongNodes(
+    'a member forgets its vote in a restart',
+    { ...stormy, writesMax: 3, arrivalsMax: 1 },
+    recovers('votedFor: null'),
+  ),
+  amongNodes(
+    'a write counts as persisted after its entries were replaced',
+    hasty,
+    edit('raft-log', 'write.last = Math.min(write.last, index - 1);', ';'),
+  ),
+  amongNodes(
+    'a candidate starts a new term without a pre-vote',
+    steady,
+    edit('elections', "this.#beginPhase('preVote');", 'return this.#campaignForVotes();'),
+  ),
+  amongNodes(
+    'a leader without a majority does not step down',
+    steady,
+    edit('leader-state', 'if (this.#peers.isQuorumHeard)', 'if (true)'),
+  ),
+  amongNodes(
+    'a member votes for a candidate that lacks entries',
+    {},
+    edit('raft-log', 'return lastTerm > this.lastTerm ||', 'return true ||'),
+  ),
+  amongNodes(
+    'entries are accepted without a check of the previous entry',
+    stormy,
+    edit(
+      'follower-state',
+      'onAppend(append) {',
+      'onAppend(append) { append = { ...append, previousTerm: this.#member.log.termAt(append.previousIndex) ?? append.previousTerm };',
+    ),
+  ),
+  amongNodes(
+    'leadership is transferred to a member that lacks entries',
+    { wiping: false },
+    edit('leadership-transfer', ' || transfer.to.matchIndex < log.lastIndex', ''),
+  ),
+  amongNodes('a read is answered without a majority', steady, answersReadsAtOnce),
+  amongNodes('a member with an empty journal votes', wiping, recovers("standing: 'voter'")),
+  amongNodes(
+    'a member votes again before it has recovered its lost entries',
+    wiping,
+    edit('leader-heartbeats', 'round, admitIndex,', 'round, admitIndex: commitIndex,'),
+  ),
   amongNodes(
     'the old configuration is used until the new one is committed',
-    'uses-the-committed-configuration',
     changing,
+    edit('member', '#use(inUse) {', '#use(inUse) { inUse = this.log.configurations.at(this.commitIndex);'),
+    edit('member', 'this.commitIndex = index;', '{ this.commitIndex = index; this.#use(null); }'),
   ),
-  amongNodes('one majority decides in a joint configuration', 'needs-one-majority', changing),
-  amongNodes('two membership changes run at the same time', 'changes-while-changing', changing),
-  amongNodes('a learner is promoted before it has caught up', 'promotes-at-once', { ...changing, wiping: false }),
-  amongNodes('a witness drops an entry that a member lacks', 'releases-what-is-committed', {
-    ...changing,
-    wiping: false,
-  }),
+  amongNodes(
+    'one majority decides in a joint configuration',
+    changing,
+    edit('configuration', '[voters, votersOutgoing] : [voters]', '[voters] : [voters]'),
+  ),
+  amongNodes(
+    'two membership changes run at the same time',
+    changing,
+    edit('joint-consensus', 'if (!isSettled || !ownTermCommitted)', 'if (false)'),
+  ),
+  amongNodes(
+    'a learner is promoted before it has caught up',
+    changingOnly,
+    edit('follower-progress', '(receivedAll || this.caughtUp) && took < electionTicks', 'true'),
+  ),
+  amongNodes(
+    'a witness drops an entry that a member lacks',
+    changingOnly,
+    edit('leader-heartbeats', 'Math.min(this.#peers.heldByAllWithState, commitIndex)', 'commitIndex'),
+  ),
 ];

@@ -1,6 +1,7 @@
 import type * as Trials from '@lockstep/raft-log/trials';
 
 import type { Mutant } from './mutant.ts';
+import { nodeMutants } from './node-mutants.ts';
 
 const storage = 'raft-log/build/src/driver/storage';
 const scan = `${storage}/scan-segment.js`;
@@ -25,6 +26,7 @@ const compaction: Trial = {
 
 /** Bugs that are inserted into the compiled code when it is loaded (`harness/load-mutant.ts`). */
 export const sourceMutants: readonly Mutant[] = [
+  ...nodeMutants,
   {
     name: 'a torn write is treated as corruption',
     trial: crash,

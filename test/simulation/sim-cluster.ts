@@ -3,8 +3,8 @@ import { StreamRules } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/broker';
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Address, BrokerId, Disk, Logger, NodeId } from '@lockstep/kernel';
-import { isJoint, LogDamageError, membersOf, RaftNode } from '@lockstep/raft-log';
-import type { Configuration, RaftOptions } from '@lockstep/raft-log';
+import { isJoint, LogDamageError, membersOf } from '@lockstep/raft-log';
+import type { Configuration } from '@lockstep/raft-log';
 import type { EventOwner, SimHost, SimProcess, SimWorld } from '@lockstep/testkit';
 
 import type { NodeView } from './invariants.ts';
@@ -283,14 +283,13 @@ export class SimCluster {
     const { witness, levelMax } = member;
     const plain: BrokerNodeOptions = { ...shared, cluster: { ...shared.cluster, witness }, levelMax };
     const mutated = this.#mutation.options?.(plain) ?? plain;
-    const make = mutated.makeRaftNode ?? ((raft: RaftOptions): RaftNode => new RaftNode(raft));
     const options: BrokerNodeOptions = {
       ...mutated,
       network: this.sessions.network(watched, mutated.network, stompPort),
       streamRules: this.sessions.rules(mutated.streamRules ?? new StreamRules(), () => this.leader === member),
-      makeRaftNode: (raft) => {
-        const node = this.#messageChecker.watch(member.name, make(raft), () => member.host.device);
-        return this.sessions.log(this.reordering.watch(member, node));
+      observeRaft: (raft) => {
+        const node = this.#messageChecker.watch(member.name, raft, () => member.host.device);
+        this.sessions.log(this.reordering.watch(member, node));
       },
     };
     try {

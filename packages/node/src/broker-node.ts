@@ -292,7 +292,7 @@ export class BrokerNode implements RunningNode {
       machine: this.#createStateMachine(),
       program: this.#options.version,
       onReplicated: (member, tookMs) => this.#host.traffic.recordReplication(member, tookMs),
-      ...(this.#options.makeRaftNode === undefined ? {} : { makeNode: this.#options.makeRaftNode }),
+      observeRaft: this.#options.observeRaft,
       settings: {
         electionMs: cluster.electionMs,
         heartbeatMs: cluster.heartbeatMs,

@@ -13,7 +13,7 @@ import type {
   Random,
 } from '@lockstep/kernel';
 import type { Dial } from '@lockstep/client/connection';
-import type { RaftNode, RaftOptions, ReplicatedLogSettings } from '@lockstep/raft-log';
+import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 import type { StreamRules } from '@lockstep/core';
 
 import type { AlarmCheck } from './alarms/types.ts';
@@ -63,8 +63,8 @@ export interface BrokerNodeOptions {
    * condition.
    */
   readonly streamRules?: StreamRules;
-  /** See `ReplicatedLogOptions.makeNode`. */
-  readonly makeRaftNode?: (options: RaftOptions) => RaftNode;
+  /** See `ReplicatedLogOptions.observeRaft`. */
+  readonly observeRaft?: (node: RaftNode) => void;
 }
 
 /** Protocols below STOMP: TCP, TLS, WebSocket, WebSocket over TLS. */

@@ -48,9 +48,8 @@ export type {
   MembershipChange,
   PeerProgress,
   ProposeRefusal,
+  RaftNode,
   RaftRole,
   RaftStatus,
   Standing,
 } from './node/index.ts';
-export { RaftNode } from './node/raft-node.ts';
-export type { RaftOptions } from './node/index.ts';

@@ -5,7 +5,6 @@ import { crashHistory } from './driver/compaction/crash-history.ts';
 import { crashAndRecover } from './driver/storage/crash-run.ts';
 import type { CrashRunOptions } from './driver/storage/crash-run.ts';
 import { damageAndOpen } from './driver/storage/damage-run.ts';
-import type { Mutant } from './node/mutants.ts';
 import { SimCluster } from './node/sim-cluster.ts';
 import type { World } from './node/world.ts';
 
@@ -17,21 +16,14 @@ export type { PeerMessage } from '../src/driver/peers/messages.ts';
 export type { LocalIdentity } from '../src/driver/peers/peer-hello.ts';
 export { PeerTransport } from '../src/driver/peers/peer-transport.ts';
 export { parseRecordsOrNull } from '../src/driver/storage/index.ts';
-export { brokenRules } from './node/mutants.ts';
-export type { BrokenRule, Mutant as NodeBug } from './node/mutants.ts';
 export type { World as NodeWorld } from './node/world.ts';
 
 const steps = 4000;
 
 /** Runs pure nodes with lost, repeated and reordered messages, crashes, and members that join and leave. */
-export async function tryNodes(
-  seed: number,
-  size: number,
-  bug: Mutant,
-  world: Partial<World>,
-): Promise<Complaint | null> {
+export async function tryNodes(seed: number, size: number, world: Partial<World>): Promise<Complaint | null> {
   try {
-    new SimCluster(seed, size, bug, world).run(steps);
+    new SimCluster(seed, size, world).run(steps);
     return null;
   } catch (error) {
     return complaintOf(error);

@@ -1,6 +1,6 @@
 import type { Address, Clock, Disk, Logger, MutualTls, Network, NodeId, Random } from '@lockstep/kernel';
 import type { RaftNode } from '../node/raft-node.ts';
-import type { RaftOptions, RaftStatus, Standing } from '../node/types.ts';
+import type { RaftStatus, Standing } from '../node/types.ts';
 import type { MemberRole } from './membership/member-directory.ts';
 import type { MemberState } from './peers/peer-hello.ts';
 import type { OnReplicated } from './loop/replication-times.ts';
@@ -51,8 +51,8 @@ export interface ReplicatedLogOptions {
    * program supports.
    */
   readonly levelMax?: number | null;
-  /** Replaces the Raft node, so that a simulation can prove that it detects a broken one. */
-  readonly makeNode?: (options: RaftOptions) => RaftNode;
+  /** Called with the Raft node before its first input, so that a simulation can check all inputs and batches. */
+  readonly observeRaft?: ((node: RaftNode) => void) | undefined;
 }
 
 export interface ReplicatedLogSettings {

@@ -66,3 +66,112 @@ export function isConfiguration(configuration: Configuration): boolean {
   const isDisjoint = learners.every((id) => !voters.includes(id) && !votersOutgoing.includes(id));
   return voters.length > 0 && isUnique && isKnown && isDisjoint && Number.isSafeInteger(level) && level >= 1;
 }
+
+/**
+ * Decides whether a majority agrees. A joint configuration needs two majorities, each counted separately (thesis §4.3).
+ * Abstaining members count in the size of a majority but never agree; the caller's `test` must return false for them.
+ */
+export class Majorities {
+  readonly #halves: readonly (readonly NodeId[])[];
+  /** Reused by all counts. */
+  readonly #values: number[] = [];
+
+  constructor({ voters, votersOutgoing }: Configuration) {
+    this.#halves = votersOutgoing.length > 0 ? [voters, votersOutgoing] : [voters];
+  }
+
+  /** Whether the member votes in either half. */
+  includes(id: NodeId): boolean {
+    return this.#halves.some((half) => half.includes(id));
+  }
+
+  /** Whether a majority passes the test. False if there are no voters. */
+  agree(test: (id: NodeId) => boolean): boolean {
+    for (const half of this.#halves) {
+      let count = 0;
+      for (const id of half) if (test(id)) count += 1;
+      if (count <= half.length / 2) return false;
+    }
+    return true;
+  }
+
+  /** The greatest value that a majority has reached; 0 if there are no voters. */
+  reached(valueOf: (id: NodeId) => number): number {
+    const values = this.#values;
+    let least = Number.MAX_SAFE_INTEGER;
+    for (const half of this.#halves) {
+      // An insertion sort, greatest first: there are few voters, and this runs for every reply.
+      for (let count = 0; count < half.length; count++) {
+        const value = valueOf(half[count]!);
+        let at = count;
+        for (; at > 0 && values[at - 1]! < value; at--) values[at] = values[at - 1]!;
+        values[at] = value;
+      }
+      least = Math.min(least, half.length === 0 ? 0 : values[half.length >> 1]!);
+    }
+    return least;
+  }
+}
+
+/**
+ * The configurations in the log, from the newest one that the snapshot covers to the one in use. The last one is in
+ * use, committed or not (thesis §4.1).
+ */
+export class Configurations {
+  /** Oldest first, never empty. */
+  readonly #list: ConfigurationAt[];
+  readonly #onChange: (inUse: ConfigurationAt) => void;
+
+  /**
+   * `recovered`: oldest first. Unless its first configuration is the snapshot's, a truncation can restore the founding
+   * one. `onChange` is called whenever another configuration may have come into use.
+   */
+  constructor(
+    founding: Configuration,
+    recovered: readonly ConfigurationAt[],
+    snapshotIndex: number,
+    onChange: (inUse: ConfigurationAt) => void,
+  ) {
+    const fromSnapshot = recovered.length > 0 && recovered[0]!.index <= snapshotIndex;
+    this.#list = fromSnapshot ? [...recovered] : [{ index: 0, configuration: founding }, ...recovered];
+    this.#onChange = onChange;
+  }
+
+  /** The configuration in use. */
+  get current(): ConfigurationAt {
+    return this.#list.at(-1)!;
+  }
+
+  /**
+   * The newest configuration at or before `index`, which a snapshot at `index` must contain. `index` must not be below
+   * the newest snapshot.
+   */
+  at(index: number): ConfigurationAt {
+    return this.#list.findLast((one) => one.index <= index) ?? this.#list[0]!;
+  }
+
+  append(configuration: ConfigurationAt): void {
+    this.#list.push(configuration);
+    this.#onChange(configuration);
+  }
+
+  /** Committed entries are never truncated, so at least one configuration remains. */
+  truncateFrom(index: number): void {
+    while (this.#list.length > 1 && this.#list.at(-1)!.index >= index) this.#list.pop();
+    this.#onChange(this.current);
+  }
+
+  /**
+   * Resets the list after a snapshot has replaced the log. null: the snapshot has no configuration, so the founding one
+   * is still in use.
+   */
+  reset(configuration: ConfigurationAt | null): void {
+    this.#list.splice(0, this.#list.length, configuration ?? this.#list[0]!);
+    this.#onChange(this.current);
+  }
+
+  /** Drops the configurations that a snapshot at `index` makes obsolete. */
+  dropBelow(index: number): void {
+    while (this.#list.length > 1 && this.#list[1]!.index <= index) this.#list.shift();
+  }
+}

@@ -264,10 +264,7 @@ export class Elections {
     }
     this.#tries += 1;
     this.#transfer = false;
-    if (!member.rules.asksFirst()) {
-      this.#campaignForVotes();
-      return;
-    }
+    // Thesis §9.6: a candidate asks whether it could win before it enters a new term.
     this.#beginPhase('preVote');
     for (const peer of member.others) this.#request(peer);
     this.#grant(member.id);

@@ -1,5 +1,4 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { SafetyRules } from './safety-rules.ts';
 import type { Entry, PeerProgress, Standing } from './types.ts';
 
 /** An append without a reply. */
@@ -106,11 +105,14 @@ export class FollowerProgress {
     this.becomeProbe(nextIndex);
   }
 
-  /** Ends the round if the follower has reached its target, and begins the next one. */
-  checkCaughtUp(lastIndex: number, now: number, electionTicks: number, rules: SafetyRules): void {
+  /**
+   * Ends the round if the follower has reached its target, and begins the next one. A learner has caught up if a round
+   * took less than an election timeout (thesis §4.2.1).
+   */
+  checkCaughtUp(lastIndex: number, now: number, electionTicks: number): void {
     const took = now - this.#round.since;
     const receivedAll = this.matchIndex >= this.#round.target;
-    this.caughtUp = rules.hasCaughtUp(receivedAll, took, electionTicks) || (this.caughtUp && took < electionTicks);
+    this.caughtUp = (receivedAll || this.caughtUp) && took < electionTicks;
     if (receivedAll) this.#round = { target: lastIndex, since: now };
   }
 

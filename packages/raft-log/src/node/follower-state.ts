@@ -1,10 +1,11 @@
 import type { NodeId } from '@lockstep/kernel';
+import type { Installation } from './batch.ts';
 import type { Member } from './member.ts';
 import type { ConfigurationAt } from './configuration.ts';
 import { DivergenceError } from './divergence-error.ts';
 import { entryKind } from './types.ts';
 import type { AppendRequest, Heartbeat, SnapshotShape } from './messages.ts';
-import type { Entry, Installation } from './types.ts';
+import type { Entry } from './types.ts';
 
 /**
  * The follower's side of replication (Raft §5.3): which entries it accepts, what it knows to be committed, and what it
@@ -87,13 +88,14 @@ export class FollowerState {
     }
     if (!this.#appendEntries(append)) return;
     this.#recordValidated(previousIndex + entries.length);
-    this.#member.commitTo(this.#member.rules.mayBeCommitted(append.commitIndex, previousIndex + entries.length));
+    // §5.3: the leader's commit index applies only as far as this log is known to match the leader's.
+    this.#member.commitTo(Math.min(append.commitIndex, previousIndex + entries.length));
     this.#isAcknowledgementDue = true;
   }
 
   onHeartbeat(heartbeat: Heartbeat): void {
     const member = this.#member;
-    member.commitTo(member.rules.mayBeCommitted(heartbeat.commitIndex, this.#validatedIndex));
+    member.commitTo(Math.min(heartbeat.commitIndex, this.#validatedIndex));
     this.#recordReleased(heartbeat.releasedIndex);
     if (heartbeat.admitIndex !== null) this.#admitIndex = heartbeat.admitIndex;
     this.joinIfComplete();
@@ -139,6 +141,11 @@ export class FollowerState {
     if (index === null || member.leader === null || member.standing === 'voter') return;
     if (this.#validatedIndex < index || member.log.persistedIndex < index) return;
     member.becomeVoterUnder(member.leader);
+  }
+
+  /** False: `takeInstall`, `takeRelease` and `acknowledge` have nothing for the next batch. */
+  get hasWork(): boolean {
+    return this.#isAcknowledgementDue || this.#install !== null || this.#releasedIndex > this.#reportedReleaseIndex;
   }
 
   /** On a witness: the index up to which it may drop its log, if that has risen; otherwise null. */

@@ -3,11 +3,10 @@
  * no timers and no randomness of its own, and never reads the content of a record.
  */
 export { DivergenceError } from './divergence-error.ts';
-export { Majorities } from './majorities.ts';
 export { RaftNode } from './raft-node.ts';
-export { SafetyRules } from './safety-rules.ts';
-export { configurationOf, isConfiguration, isJoint, membersOf } from './configuration.ts';
+export { configurationOf, isConfiguration, isJoint, Majorities, membersOf } from './configuration.ts';
 export type { Configuration, ConfigurationAt } from './configuration.ts';
+export type { Installation, RaftBatch, RaftInput, ReadConfirmed, ReadRequest } from './batch.ts';
 export { entryKind } from './types.ts';
 export type { RaftMessage } from './messages.ts';
 export type {
@@ -16,17 +15,12 @@ export type {
   Entry,
   EntryKind,
   HardState,
-  Installation,
   MembershipChange,
   PeerProgress,
   ProposeRefusal,
-  RaftBatch,
-  RaftInput,
   RaftOptions,
   RaftRole,
   RaftStatus,
-  ReadConfirmed,
-  ReadRequest,
   RecoveredLog,
   Standing,
 } from './types.ts';

@@ -14,7 +14,7 @@ const turnsElectionRounds = 5;
  */
 export class LeaderHeartbeats {
   readonly #member: Member;
-  readonly #peers: Peers;
+  readonly #peers: Readonly<Peers>;
   #round = 0;
   /**
    * When the latest rounds began, oldest first; the last one belongs to `#round`. Rounds older than an election timeout
@@ -23,7 +23,7 @@ export class LeaderHeartbeats {
   readonly #roundsBeganAt: number[] = [];
   #ticksSinceRound = 0;
 
-  constructor(member: Member, peers: Peers) {
+  constructor(member: Member, peers: Readonly<Peers>) {
     this.#member = member;
     this.#peers = peers;
     this.#roundsBeganAt.push(member.now);
@@ -95,21 +95,24 @@ export class LeaderHeartbeats {
   send(peer: FollowerProgress, isNotice = false): void {
     const { id: from, term, outbox } = this.#member;
     const commitIndex = this.#committedFor(peer);
-    const { admitIndex } = peer;
+    const { id: to, admitIndex } = peer;
     const releasedIndex = this.#releasedFor(peer);
     peer.commitSent = Math.max(peer.commitSent, commitIndex);
-    const message = { type: 'heartbeat', from, to: peer.id, term, commitIndex, round: this.#round } as const;
-    outbox.sendNow({ ...message, admitIndex, releasedIndex, isNotice });
+    const round = this.#round;
+    outbox.sendNow({ type: 'heartbeat', from, to, term, commitIndex, round, admitIndex, releasedIndex, isNotice });
   }
 
   #committedFor(peer: FollowerProgress): number {
     return Math.min(this.#member.commitIndex, peer.matchIndex);
   }
 
-  /** The index up to which a witness may drop its log. 0 while a configuration is not committed. */
+  /**
+   * The index up to which a witness may drop its log: it keeps entries that some member with a state machine lacks, or
+   * that may still be replaced. 0 while a configuration is not committed.
+   */
   #releasedFor(peer: FollowerProgress): number {
-    const { rules, commitIndex } = this.#member;
+    const { commitIndex } = this.#member;
     if (!this.#member.isWitness(peer.id) || !this.#member.isConfigurationCommitted) return 0;
-    return rules.mayRelease(this.#peers.heldByAllWithState, commitIndex);
+    return Math.min(this.#peers.heldByAllWithState, commitIndex);
   }
 }

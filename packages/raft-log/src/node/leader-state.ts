@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
-import { isJoint } from './configuration.ts';
 import { LeaderHeartbeats } from './leader-heartbeats.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
+import type { RaftInput } from './batch.ts';
 import type { Member } from './member.ts';
 import { JointConsensus } from './joint-consensus.ts';
 import type { AppendReply, HeartbeatReply } from './messages.ts';
@@ -10,15 +10,7 @@ import type { FollowerProgress } from './follower-progress.ts';
 import { ReadIndexRequests } from './read-index-requests.ts';
 import { Replication } from './replication.ts';
 import { entryKind } from './types.ts';
-import type {
-  ChangeRefusal,
-  Entry,
-  MembershipChange,
-  PeerProgress,
-  ProposeRefusal,
-  RaftInput,
-  Standing,
-} from './types.ts';
+import type { ChangeRefusal, Entry, MembershipChange, PeerProgress, ProposeRefusal, Standing } from './types.ts';
 
 /**
  * Tick inputs in a row without a majority after which a leader steps down. One is not enough, because after a stall
@@ -39,7 +31,7 @@ type Input<Type extends RaftInput['type']> = Extract<RaftInput, { readonly type:
 export class LeaderState {
   readonly #member: Member;
   readonly #replication: Replication;
-  readonly #peers: Peers;
+  readonly #peers: Readonly<Peers>;
   readonly #reads: ReadIndexRequests;
   readonly #transfer: LeadershipTransfer;
   readonly #heartbeats: LeaderHeartbeats;
@@ -113,24 +105,23 @@ export class LeaderState {
 
   /** See `RaftNode.isInContact`. */
   get isInContact(): boolean {
-    const { configuration } = this.#member.configuration;
-    const isChanging =
-      !this.#member.isConfigurationCommitted || isJoint(configuration) || configuration.learners.length > 0;
+    const { configuration: inUse, commitIndex } = this.#member;
+    const { votersOutgoing, learners } = inUse.configuration;
+    const isChanging = inUse.index > commitIndex || votersOutgoing.length > 0 || learners.length > 0;
     return !this.#isEnding && !isChanging && this.ownTermCommitted && this.#peers.isQuorumClose;
   }
 
   /** Returns false if this member must stop leading. `unread`: see `RaftInput`. */
   tick(ticks: number, unread: number): boolean {
-    const { rules } = this.#member;
-    if (rules.mayGoOnLeading(this.#peers.isQuorumHeard)) this.#missedQuorumTicks = 0;
+    if (this.#peers.isQuorumHeard) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
     // A witness never serves, so it can try again in the same term.
-    this.#needsNewTerm = this.#transfer.expire() && !this.#isWitness;
+    this.#needsNewTerm = this.#transfer.expire() && !this.#member.isWitnessItself;
     if (this.#needsNewTerm) return false;
     if (this.#isRetiring && !this.#transfer.isInProgress) return false;
-    if (this.#isWitness && this.canHelpNobody) return false;
-    if (this.#isWitness) this.#transfer.start(null);
+    if (this.#member.isWitnessItself && this.canHelpNobody) return false;
+    if (this.#member.isWitnessItself) this.#transfer.start(null);
     this.#reads.expire();
     this.#peers.dropRemoved();
     for (const peer of this.#peers.all) this.#jointConsensus.checkCaughtUp(peer);
@@ -153,6 +144,7 @@ export class LeaderState {
   /** Sends the followers what they are due; once per batch. */
   advance(): void {
     if (this.#reads.wantsRound) this.#beginRound();
+    if (this.#peers.all.length === 0) return;
     for (const peer of this.#peers.all) this.#replication.advance(peer);
     this.#heartbeats.notifyCommits(this.#firstOwnIndex);
     this.#transfer.advance();
@@ -189,7 +181,7 @@ export class LeaderState {
   }
 
   onReadIndex(context: number): void {
-    if (this.#isWitness) this.#member.outbox.confirmRead(context, null);
+    if (this.#member.isWitnessItself) this.#member.outbox.confirmRead(context, null);
     else this.#reads.ask(context);
   }
 
@@ -222,14 +214,15 @@ export class LeaderState {
   /** Commits what a majority has on disk. This member counts only what its driver has reported as persisted. */
   commit(): void {
     const member = this.#member;
-    const { log, rules, term } = member;
+    const { log, term } = member;
     const index = this.#peers.heldByMajority;
-    if (index <= member.commitIndex || !rules.mayCommit(log.termAt(index), term)) return;
+    // §5.4.2: a majority commits only entries of the leader's own term, and with them all earlier ones.
+    if (index <= member.commitIndex || log.termAt(index) !== term) return;
     const fromOwn = Math.max(member.commitIndex + 1, this.#firstOwnIndex + 1);
     this.#uncommittedBytes -= log.tail.bytesBetween(fromOwn, index);
     member.commitTo(index);
-    this.#continueChange();
-    this.#answerReads();
+    if (!member.isSettled) this.#continueChange();
+    if (this.#reads.isPending) this.#answerReads();
   }
 
   /** Followers that keep up need the entries above this index in memory. */
@@ -241,17 +234,13 @@ export class LeaderState {
     return needed;
   }
 
-  get #isWitness(): boolean {
-    return this.#member.isWitness(this.#member.id);
-  }
-
   get #isEnding(): boolean {
-    return this.#transfer.isInProgress || this.#isRetiring || this.#isWitness;
+    return this.#transfer.isInProgress || this.#isRetiring || this.#member.isWitnessItself;
   }
 
   /** Why proposals are refused at the moment; null: they are accepted. */
   get #refusal(): ProposeRefusal | null {
-    if (this.#isWitness) return { reason: 'not-leader', leader: null };
+    if (this.#member.isWitnessItself) return { reason: 'not-leader', leader: null };
     if (this.#isEnding) return { reason: 'transferring' };
     return this.#peers.isQuorumHeard ? null : { reason: 'no-quorum' };
   }
@@ -308,6 +297,6 @@ export class LeaderState {
 
   #answerReads(): void {
     if (!this.ownTermCommitted) return;
-    this.#reads.answer((round) => this.#member.rules.mayAnswerRead(this.#peers.isRoundConfirmed(round)));
+    this.#reads.answer((round) => this.#peers.isRoundConfirmed(round));
   }
 }

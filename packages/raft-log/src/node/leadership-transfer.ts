@@ -23,10 +23,10 @@ interface TransferState {
  */
 export class LeadershipTransfer {
   readonly #member: Member;
-  readonly #peers: Peers;
+  readonly #peers: Readonly<Peers>;
   #transfer: TransferState | null = null;
 
-  constructor(member: Member, peers: Peers) {
+  constructor(member: Member, peers: Readonly<Peers>) {
     this.#member = member;
     this.#peers = peers;
   }
@@ -66,11 +66,11 @@ export class LeadershipTransfer {
     this.#transfer = next === null ? null : { ...transfer, to: next, isTold: false };
   }
 
-  /** Tells the successor to campaign as soon as it may; once. */
+  /** Tells the successor to campaign as soon as it has the whole log; once. */
   advance(): void {
-    const { id: from, term, log, outbox, rules } = this.#member;
+    const { id: from, term, log, outbox } = this.#member;
     const transfer = this.#transfer;
-    if (transfer === null || transfer.isTold || !rules.mayTransfer(transfer.to.matchIndex, log.lastIndex)) return;
+    if (transfer === null || transfer.isTold || transfer.to.matchIndex < log.lastIndex) return;
     transfer.isTold = true;
     outbox.sendNow({ type: 'timeoutNow', from, to: transfer.to.id, term });
   }

@@ -23,7 +23,8 @@ export class LogTail {
   #head = 0;
   /** Index of the first entry in `#slots`, or of the next one to be appended. */
   #slotsIndex: number;
-  #bytes = 0;
+  /** Record bytes in memory. */
+  bytes = 0;
 
   constructor(firstIndex: number) {
     this.#slotsIndex = firstIndex;
@@ -34,18 +35,13 @@ export class LogTail {
     return this.#packed[this.#packedHead]?.firstIndex ?? this.#slotsIndex;
   }
 
-  /** Record bytes in memory. */
-  get bytes(): number {
-    return this.#bytes;
-  }
-
   get #nextIndex(): number {
     return this.#slotsIndex + this.#slots.length - this.#head;
   }
 
   push(entry: Entry): void {
     this.#slots.push(entry);
-    this.#bytes += entry.record.length;
+    this.bytes += entry.record.length;
   }
 
   /** Removes `index` and everything after it. */
@@ -54,15 +50,15 @@ export class LogTail {
       this.reset(index);
       return;
     }
-    while (this.#nextIndex > index && this.#slots.length > this.#head) this.#bytes -= this.#slots.pop()!.record.length;
+    while (this.#nextIndex > index && this.#slots.length > this.#head) this.bytes -= this.#slots.pop()!.record.length;
     if (index < this.#slotsIndex) this.#truncatePacked(index);
   }
 
   #truncatePacked(index: number): void {
-    while (this.#packed.at(-1)!.firstIndex >= index) this.#bytes -= this.#packed.pop()!.bytes;
+    while (this.#packed.at(-1)!.firstIndex >= index) this.bytes -= this.#packed.pop()!.bytes;
     const last = this.#packed.pop()!;
     const rest = last.takeBefore(index - last.firstIndex);
-    this.#bytes += rest.bytes - last.bytes;
+    this.bytes += rest.bytes - last.bytes;
     this.#packed.push(rest);
     this.#slotsIndex = index;
   }
@@ -72,7 +68,7 @@ export class LogTail {
     this.#packedHead = 0;
     this.#slots = [];
     this.#head = 0;
-    this.#bytes = 0;
+    this.bytes = 0;
     this.#slotsIndex = firstIndex;
   }
 
@@ -94,14 +90,14 @@ export class LogTail {
    */
   shrink(limitIndex: number, bytesMax: number): void {
     for (let oldest = this.#packed[this.#packedHead]; oldest !== undefined; oldest = this.#packed[this.#packedHead]) {
-      if (this.#bytes <= bytesMax || oldest.firstIndex + oldest.count - 1 > limitIndex) return;
-      this.#bytes -= oldest.bytes;
+      if (this.bytes <= bytesMax || oldest.firstIndex + oldest.count - 1 > limitIndex) return;
+      this.bytes -= oldest.bytes;
       this.#packed[this.#packedHead] = undefined;
       this.#packedHead += 1;
       this.#cutPacked();
     }
-    while (this.#bytes > bytesMax && this.#slotsIndex <= limitIndex && this.#head < this.#slots.length) {
-      this.#bytes -= this.#slots[this.#head]!.record.length;
+    while (this.bytes > bytesMax && this.#slotsIndex <= limitIndex && this.#head < this.#slots.length) {
+      this.bytes -= this.#slots[this.#head]!.record.length;
       this.#slots[this.#head] = undefined;
       this.#head += 1;
       this.#slotsIndex += 1;

@@ -1,27 +1,17 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { membersOf } from './configuration.ts';
+import { BatchBuilder } from './batch.ts';
+import { isJoint, Majorities, membersOf } from './configuration.ts';
 import type { ConfigurationAt } from './configuration.ts';
 import { RaftLog } from './raft-log.ts';
-import type { Majorities } from './majorities.ts';
-import { BatchBuilder } from './batch-builder.ts';
-import type { SafetyRules } from './safety-rules.ts';
 import type { HardState, RaftOptions, RaftRole, Standing } from './types.ts';
-
-/** Values derived from a configuration, calculated once. */
-interface DerivedMembership {
-  readonly of: ConfigurationAt;
-  readonly members: readonly NodeId[];
-  readonly majorities: Majorities;
-}
 
 /** This member's state in any role, which the parts of the node share. Other code has no access to it. */
 export class Member {
   readonly options: RaftOptions;
   readonly id: NodeId;
-  readonly rules: SafetyRules;
-  readonly log: RaftLog;
-  readonly outbox: BatchBuilder = new BatchBuilder();
+  readonly log: Readonly<RaftLog>;
+  readonly outbox: Readonly<BatchBuilder> = new BatchBuilder();
   /** Members whose processes are known to be dead, until a message from them arrives. */
   readonly dead: Set<NodeId> = new Set();
   /** Followers that learn about each commit at once. */
@@ -33,26 +23,32 @@ export class Member {
   /** Never falls. */
   commitIndex: number;
   appliedIndex: number;
+  /** The configuration in use. Only `#use` sets it, together with the four values that follow from it. */
+  configuration!: ConfigurationAt;
+  /** All members, in the same order on every node. A member's rank in it decides which one campaigns first. */
+  members!: readonly NodeId[];
+  majorities!: Majorities;
+  isWitnessItself!: boolean;
+  /** This member votes, and no change of the voters has a step left. */
+  isSettled!: boolean;
   #term: number;
   #votedFor: NodeId | null;
   #standing: Standing;
   #isUnwritten = false;
-  #derivedMembership: DerivedMembership;
   #durable: HardState;
   readonly #writes: { readonly batch: number; readonly hardState: HardState }[] = [];
 
-  constructor(options: RaftOptions, rules: SafetyRules) {
+  constructor(options: RaftOptions) {
     this.options = options;
     this.id = options.id;
-    this.rules = rules;
     assert(
       options.heartbeatTicks >= 1 && options.electionTicks > options.heartbeatTicks,
       'heartbeats must be more frequent than elections',
     );
     const { recovered } = options;
-    this.log = new RaftLog(recovered, options.founding, rules);
+    this.log = new RaftLog(recovered, options.founding, (inUse) => this.#use(inUse));
     this.commitIndex = recovered.snapshotIndex;
-    this.#derivedMembership = this.#derive(this.configuration);
+    this.#use(this.log.configurations.current);
     this.appliedIndex = recovered.snapshotIndex;
     this.#term = recovered.hardState.term;
     this.#votedFor = recovered.hardState.votedFor;
@@ -60,30 +56,12 @@ export class Member {
     this.#durable = recovered.hardState;
   }
 
-  /** The configuration in use. */
-  get configuration(): ConfigurationAt {
-    return this.rules.inUse(this.log.configurations, this.commitIndex);
-  }
-
   get isConfigurationCommitted(): boolean {
     return this.configuration.index <= this.commitIndex;
   }
 
-  /**
-   * All members of the configuration in use, in the same order on every node. A member's rank in it decides who
-   * campaigns first.
-   */
-  get members(): readonly NodeId[] {
-    return this.#current.members;
-  }
-
   get others(): readonly NodeId[] {
     return this.members.filter((member) => member !== this.id);
-  }
-
-  /** The majorities of the configuration in use. */
-  get majorities(): Majorities {
-    return this.#current.majorities;
   }
 
   /** Whether the member votes in the configuration in use. It may still be abstaining. */
@@ -100,7 +78,7 @@ export class Member {
     if (this.isVoter(this.id)) return true;
     const { index } = this.configuration;
     const { configuration: before } = this.log.configurations.at(index - 1);
-    return index > this.commitIndex && this.rules.majorities(before).includes(this.id);
+    return index > this.commitIndex && new Majorities(before).includes(this.id);
   }
 
   /** Whether this member decides alone. */
@@ -117,14 +95,14 @@ export class Member {
     return this.configuration.configuration.witnesses.includes(id) || (id === this.id && this.hasNoState);
   }
 
-  get #current(): DerivedMembership {
-    const { configuration } = this;
-    if (this.#derivedMembership.of !== configuration) this.#derivedMembership = this.#derive(configuration);
-    return this.#derivedMembership;
-  }
-
-  #derive(of: ConfigurationAt): DerivedMembership {
-    return { of, members: membersOf(of.configuration), majorities: this.rules.majorities(of.configuration) };
+  /** Thesis §4.1: the newest configuration in the log is in use, committed or not. */
+  #use(inUse: ConfigurationAt): void {
+    const { configuration } = inUse;
+    this.configuration = inUse;
+    this.members = membersOf(configuration);
+    this.majorities = new Majorities(configuration);
+    this.isWitnessItself = this.isWitness(this.id);
+    this.isSettled = !isJoint(configuration) && configuration.votersNext.length === 0 && this.isVoter(this.id);
   }
 
   get term(): number {
@@ -195,7 +173,7 @@ export class Member {
    */
   electionTimeout(): number {
     const { electionTicks, random } = this.options;
-    const least = this.isWitness(this.id) ? 2 * electionTicks : electionTicks;
+    const least = this.isWitnessItself ? 2 * electionTicks : electionTicks;
     return least + random.below(electionTicks);
   }
 }

@@ -7,22 +7,18 @@ import { FollowerProgress } from './follower-progress.ts';
 export class Peers {
   readonly #member: Member;
   readonly #byId: Map<NodeId, FollowerProgress> = new Map();
-  #all: readonly FollowerProgress[] = [];
+  /** All other members, including those that are leaving. */
+  all: readonly FollowerProgress[] = [];
 
   /** `voters`: the members that elected this leader, and so have just been heard. */
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
     this.#member = member;
     this.sync();
-    for (const peer of this.#all) {
+    for (const peer of this.all) {
       if (!voters.has(peer.id)) continue;
       peer.heardAt = member.now;
       peer.confirmedAt = member.now;
     }
-  }
-
-  /** All other members, including those that are leaving. */
-  get all(): readonly FollowerProgress[] {
-    return this.#all;
   }
 
   get(id: NodeId): FollowerProgress | undefined {
@@ -44,17 +40,17 @@ export class Peers {
     }
     for (const peer of this.#byId.values())
       if (!members.includes(peer.id)) peer.removedAt ??= { index: log.lastIndex, since: now };
-    this.#all = [...this.#byId.values()];
+    this.all = [...this.#byId.values()];
   }
 
   dropRemoved(): void {
     const { now, options } = this.#member;
-    for (const { id, removedAt, matchIndex, commitSent } of this.#all) {
+    for (const { id, removedAt, matchIndex, commitSent } of this.all) {
       if (removedAt === null) continue;
       const knows = matchIndex >= removedAt.index && commitSent >= removedAt.index;
       if (knows || now - removedAt.since >= options.electionTicks) this.#byId.delete(id);
     }
-    if (this.#byId.size < this.#all.length) this.#all = [...this.#byId.values()];
+    if (this.#byId.size < this.all.length) this.all = [...this.#byId.values()];
   }
 
   isAlive(peer: FollowerProgress): boolean {
@@ -65,7 +61,7 @@ export class Peers {
   /** Whether this member's log can't bring any live member up to date that could lead. */
   get allNeedState(): boolean {
     const { configuration } = this.#member.configuration;
-    const candidates = this.#all.filter(
+    const candidates = this.all.filter(
       (peer) => configuration.voters.includes(peer.id) && !this.#member.isWitness(peer.id) && this.isAlive(peer),
     );
     return candidates.length > 0 && candidates.every(({ needsState }) => needsState);
@@ -77,12 +73,14 @@ export class Peers {
 
   /** Whether a majority has replied within two heartbeats. */
   get isQuorumClose(): boolean {
-    const { id: self, now, options, majorities } = this.#member;
-    return majorities.agree((id) => {
-      const heardAt = this.#byId.get(id)?.heardAt ?? null;
-      return id === self || (heardAt !== null && now - heardAt <= 2 * options.heartbeatTicks);
-    });
+    return this.#member.majorities.agree(this.#isClose);
   }
+
+  readonly #isClose = (id: NodeId): boolean => {
+    const { id: self, now, options } = this.#member;
+    const heardAt = id === self ? now : (this.#byId.get(id)?.heardAt ?? null);
+    return heardAt !== null && now - heardAt <= 2 * options.heartbeatTicks;
+  };
 
   readonly #isHeard = (id: NodeId): boolean => {
     if (id === this.#member.id) return true;

@@ -1,7 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { Configuration, ConfigurationAt } from './configuration.ts';
-import { Configurations } from './configurations.ts';
-import type { SafetyRules } from './safety-rules.ts';
+import { Configurations } from './configuration.ts';
 import { LogTail } from './log-tail.ts';
 import type { Entry, RecoveredLog } from './types.ts';
 
@@ -23,64 +22,52 @@ interface Write {
  */
 export class RaftLog {
   readonly #runs: Run[];
-  readonly #rules: SafetyRules;
-  readonly #tail: LogTail;
+  /** The newest entries, which are in memory. */
+  readonly tail: Readonly<LogTail>;
   readonly configurations: Configurations;
   /** Writes that are not reported as persisted yet, oldest first. */
   readonly #writes: Write[] = [];
   #firstIndex: number;
-  #lastIndex: number;
-  #snapshotIndex: number;
+  lastIndex: number;
+  snapshotIndex: number;
   #snapshotTerm: number;
-  #persistedIndex: number;
+  /** The persisted part of the current log. Writes that a truncation has made obsolete do not count. */
+  persistedIndex: number;
   #submittedIndex: number;
-  /** Entries above this index may wait for a later batch. */
-  #dueIndex: number;
+  /** Followers and the disk must receive all entries up to this index now. Later ones may wait for a later batch. */
+  dueIndex: number;
 
-  constructor(recovered: RecoveredLog, founding: Configuration, rules: SafetyRules) {
-    this.#rules = rules;
-    this.configurations = new Configurations(founding, recovered.configurations, recovered.snapshotIndex);
+  constructor(recovered: RecoveredLog, founding: Configuration, onConfiguration: (inUse: ConfigurationAt) => void) {
+    this.configurations = new Configurations(
+      founding,
+      recovered.configurations,
+      recovered.snapshotIndex,
+      onConfiguration,
+    );
     this.#runs = recovered.terms.map(({ index, term }) => ({ index, term }));
     this.#firstIndex = recovered.firstIndex;
-    this.#lastIndex = recovered.lastIndex;
-    this.#snapshotIndex = recovered.snapshotIndex;
+    this.lastIndex = recovered.lastIndex;
+    this.snapshotIndex = recovered.snapshotIndex;
     this.#snapshotTerm = recovered.snapshotTerm;
-    this.#persistedIndex = recovered.lastIndex;
+    this.persistedIndex = recovered.lastIndex;
     this.#submittedIndex = recovered.lastIndex;
-    this.#dueIndex = recovered.lastIndex;
-    this.#tail = new LogTail(recovered.lastIndex + 1);
+    this.dueIndex = recovered.lastIndex;
+    this.tail = new LogTail(recovered.lastIndex + 1);
     assert(recovered.firstIndex <= recovered.snapshotIndex + 1, 'the journal has a gap above the snapshot');
     assert(recovered.lastIndex >= recovered.snapshotIndex, 'the journal ends below the snapshot');
   }
 
-  get lastIndex(): number {
-    return this.#lastIndex;
-  }
-
   get lastTerm(): number {
-    return this.termAt(this.#lastIndex) ?? 0;
-  }
-
-  get snapshotIndex(): number {
-    return this.#snapshotIndex;
-  }
-
-  /** The persisted part of the current log. Writes that a truncation has made obsolete do not count. */
-  get persistedIndex(): number {
-    return this.#persistedIndex;
-  }
-
-  /** The newest entries, which are in memory. */
-  get tail(): LogTail {
-    return this.#tail;
+    return this.termAt(this.lastIndex) ?? 0;
   }
 
   /** null: the index is beyond the end of the log, or compacted. */
   termAt(index: number): number | null {
-    if (index === this.#snapshotIndex) return this.#snapshotTerm;
+    if (index === this.snapshotIndex) return this.#snapshotTerm;
     if (index === 0) return 0;
-    if (index < this.#firstIndex || index > this.#lastIndex) return null;
-    return this.#runs[this.#runOf(index)]?.term ?? null;
+    if (index < this.#firstIndex || index > this.lastIndex) return null;
+    const last = this.#runs[this.#runs.length - 1];
+    return last !== undefined && last.index <= index ? last.term : (this.#runs[this.#runOf(index)]?.term ?? null);
   }
 
   /**
@@ -96,7 +83,7 @@ export class RaftLog {
    * entry.
    */
   lastNotAfter(index: number, term: number): number {
-    let candidate = Math.min(index, this.#lastIndex);
+    let candidate = Math.min(index, this.lastIndex);
     if (candidate < this.#firstIndex) return Math.min(candidate, this.#firstIndex - 1);
     for (let at = this.#runOf(candidate); at >= 0; at -= 1) {
       const run = this.#runs[at]!;
@@ -108,32 +95,28 @@ export class RaftLog {
 
   /** Whether a log with this end is at least as complete as this member's (Raft §5.4.1). */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
-    return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#lastIndex);
+    return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
   /** `canWait`: the entry goes to the disk and to followers with the next one that can't wait, or after `hurry`. */
   append(entry: Entry, canWait = false): void {
-    assert(entry.index === this.#lastIndex + 1, 'an entry must follow the last one');
-    this.#lastIndex = entry.index;
+    assert(entry.index === this.lastIndex + 1, 'an entry must follow the last one');
+    this.lastIndex = entry.index;
     if (this.#runs.at(-1)?.term !== entry.term) this.#runs.push({ index: entry.index, term: entry.term });
-    this.#tail.push(entry);
-    this.configurations.append(entry);
-    if (!canWait) this.#dueIndex = entry.index;
-  }
-
-  /** Followers and the disk must receive all entries up to this index now. */
-  get dueIndex(): number {
-    return this.#dueIndex;
+    this.tail.push(entry);
+    if (entry.configuration !== undefined)
+      this.configurations.append({ index: entry.index, configuration: entry.configuration });
+    if (!canWait) this.dueIndex = entry.index;
   }
 
   /** Whether entries wait for others to share a write. */
   get isWaiting(): boolean {
-    return this.#dueIndex < this.#lastIndex;
+    return this.dueIndex < this.lastIndex;
   }
 
   /** Makes all waiting entries due. */
   hurry(): void {
-    this.#dueIndex = this.#lastIndex;
+    this.dueIndex = this.lastIndex;
   }
 
   /**
@@ -142,10 +125,10 @@ export class RaftLog {
    */
   truncateFrom(index: number): void {
     while (this.#runs.length > 0 && this.#runs.at(-1)!.index >= index) this.#runs.pop();
-    this.#tail.truncateFrom(index);
+    this.tail.truncateFrom(index);
     this.configurations.truncateFrom(index);
-    this.#lastIndex = index - 1;
-    this.#dueIndex = Math.min(this.#dueIndex, this.#lastIndex);
+    this.lastIndex = index - 1;
+    this.dueIndex = Math.min(this.dueIndex, this.lastIndex);
     this.#invalidateWritesFrom(index);
   }
 
@@ -153,13 +136,13 @@ export class RaftLog {
   reset(index: number, term: number, configuration: ConfigurationAt | null, commitIndex: number): void {
     this.configurations.reset(configuration);
     this.#runs.length = 0;
-    this.#tail.reset(index + 1);
+    this.tail.reset(index + 1);
     this.#firstIndex = index + 1;
-    this.#lastIndex = index;
-    this.#snapshotIndex = index;
+    this.lastIndex = index;
+    this.snapshotIndex = index;
     this.#snapshotTerm = term;
     this.#invalidateWritesFrom(commitIndex + 1);
-    this.#submittedIndex = this.#dueIndex = index;
+    this.#submittedIndex = this.dueIndex = index;
   }
 
   /**
@@ -167,11 +150,11 @@ export class RaftLog {
    * previous snapshot can still be read.
    */
   snapshotTaken(index: number): void {
-    if (index <= this.#snapshotIndex) return;
+    if (index <= this.snapshotIndex) return;
     const term = this.termAt(index);
     assert(term !== null, 'a snapshot beyond the log');
-    this.dropBelow(this.#snapshotIndex + 1);
-    this.#snapshotIndex = index;
+    this.dropBelow(this.snapshotIndex + 1);
+    this.snapshotIndex = index;
     this.#snapshotTerm = term;
     this.configurations.dropBelow(index);
   }
@@ -179,23 +162,23 @@ export class RaftLog {
   /** The journal has dropped the entries below `index`. */
   dropBelow(index: number): void {
     if (index <= this.#firstIndex) return;
-    this.#firstIndex = Math.max(this.#firstIndex, Math.min(index, this.#snapshotIndex + 1, this.#tail.firstIndex));
+    this.#firstIndex = Math.max(this.#firstIndex, Math.min(index, this.snapshotIndex + 1, this.tail.firstIndex));
     let dropped = 0;
     while (dropped + 1 < this.#runs.length && this.#runs[dropped + 1]!.index <= this.#firstIndex) dropped += 1;
     this.#runs.splice(0, dropped);
-    if (this.#firstIndex > this.#lastIndex) this.#runs.length = 0;
+    if (this.#firstIndex > this.lastIndex) this.#runs.length = 0;
   }
 
   get hasUnwritten(): boolean {
-    return this.#submittedIndex < this.#dueIndex;
+    return this.#submittedIndex < this.dueIndex;
   }
 
   /** Returns the due entries that have not been written yet, as part of `batch`. */
   takeUnwritten(batch: number): readonly Entry[] {
-    const entries = this.#tail.slice(this.#submittedIndex + 1, this.#lastIndex);
+    const entries = this.tail.slice(this.#submittedIndex + 1, this.lastIndex);
     assert(entries !== null, 'an entry left memory before it was written');
-    this.#submittedIndex = this.#dueIndex = this.#lastIndex;
-    this.#writes.push({ batch, last: this.#lastIndex });
+    this.#submittedIndex = this.dueIndex = this.lastIndex;
+    this.#writes.push({ batch, last: this.lastIndex });
     return entries;
   }
 
@@ -208,18 +191,17 @@ export class RaftLog {
   persisted(batch: number): void {
     while (this.#writes.length > 0 && this.#writes[0]!.batch <= batch) {
       const write = this.#writes.shift()!;
-      if (write.last > this.#persistedIndex) this.#persistedIndex = write.last;
+      if (write.last > this.persistedIndex) this.persistedIndex = write.last;
     }
   }
 
   #invalidateWritesFrom(index: number): void {
-    this.#persistedIndex = Math.min(this.#persistedIndex, index - 1);
+    this.persistedIndex = Math.min(this.persistedIndex, index - 1);
     this.#submittedIndex = Math.min(this.#submittedIndex, index - 1);
-    if (!this.#rules.truncationVoidsWrites()) return;
     for (const write of this.#writes) write.last = Math.min(write.last, index - 1);
   }
 
-  /** Position of the run that contains `index`, nearly always the last one. */
+  /** Position of the run that contains `index`. */
   #runOf(index: number): number {
     let low = 0;
     let high = this.#runs.length - 1;

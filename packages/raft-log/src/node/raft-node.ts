@@ -1,17 +1,14 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
+import type { RaftBatch, RaftInput } from './batch.ts';
 import type { Configuration, ConfigurationAt } from './configuration.ts';
 import { Member } from './member.ts';
-import { RaftMessageHandler } from './raft-message-handler.ts';
 import { RoleTransitions } from './role-transitions.ts';
-import { SafetyRules } from './safety-rules.ts';
 import type {
   ChangeRefusal,
   Entry,
   MembershipChange,
   ProposeRefusal,
-  RaftBatch,
-  RaftInput,
   RaftOptions,
   RaftRole,
   RaftStatus,
@@ -35,19 +32,18 @@ const SLOW_PEER_FACTOR = 4;
  */
 export class RaftNode {
   readonly #member: Member;
-  readonly #roles: RoleTransitions;
-  readonly #messageHandler: RaftMessageHandler;
+  readonly #roles: Readonly<RoleTransitions>;
   #batches = 0;
   #persistedBatches = 0;
   #hasMoreToSend = false;
+  /** There was no input since `takeBatch` found nothing to do. */
+  #isIdle = false;
   #reportedCommitIndex: number;
   #reportedConfiguration: ConfigurationAt;
 
-  /** `rules`: for tests that break one of them. */
-  constructor(options: RaftOptions, rules: SafetyRules = new SafetyRules()) {
-    this.#member = new Member(options, rules);
+  constructor(options: RaftOptions) {
+    this.#member = new Member(options);
     this.#roles = new RoleTransitions(this.#member);
-    this.#messageHandler = new RaftMessageHandler(this.#member, this.#roles);
     this.#reportedCommitIndex = this.#member.commitIndex;
     this.#reportedConfiguration = this.#member.configuration;
   }
@@ -56,8 +52,8 @@ export class RaftNode {
    * `candidate` also for a witness that has won an election: it leads only until another member can, and never serves.
    */
   get role(): RaftRole {
-    const { role, id } = this.#member;
-    return role === 'leader' && this.#member.isWitness(id) ? 'candidate' : role;
+    const { role, isWitnessItself } = this.#member;
+    return role === 'leader' && isWitnessItself ? 'candidate' : role;
   }
 
   /** Never a witness. */
@@ -180,6 +176,7 @@ export class RaftNode {
   propose(payloads: readonly Uint8Array[], canWait = false): number | ProposeRefusal {
     assert(payloads.length > 0, 'nothing to propose');
     if (this.#roles.leadership === null) return { reason: 'not-leader', leader: this.leader };
+    this.#isIdle = false;
     return this.#roles.leadership.propose(payloads, canWait);
   }
 
@@ -189,6 +186,7 @@ export class RaftNode {
    */
   changeMembership(change: MembershipChange): number | ChangeRefusal {
     if (this.#roles.leadership === null) return { reason: 'not-leader', leader: this.leader };
+    this.#isIdle = false;
     return this.#roles.leadership.changeMembership(change);
   }
 
@@ -198,6 +196,7 @@ export class RaftNode {
   }
 
   step(input: RaftInput): void {
+    this.#isIdle = false;
     switch (input.type) {
       case 'hurry':
         this.#member.log.hurry();
@@ -206,7 +205,7 @@ export class RaftNode {
         this.#roles.tick(input.ticks, input.unread ?? 0);
         break;
       case 'receive':
-        this.#messageHandler.receive(input.message);
+        this.#roles.receive(input.message);
         break;
       case 'persisted':
         this.#persisted(input.batch);
@@ -254,24 +253,28 @@ export class RaftNode {
 
   /** The next batch; null: there is nothing left to do in this turn. */
   takeBatch(): RaftBatch | null {
-    const { outbox, log } = this.#member;
+    if (this.#isIdle) return null;
     const member = this.#member;
-    this.#roles.leadership?.advance();
-    const install = this.#roles.following.takeInstall();
+    const { outbox, log } = member;
+    const { leadership } = this.#roles;
+    leadership?.advance();
+    const following = this.#roles.following.hasWork ? this.#roles.following : null;
+    const install = following?.takeInstall() ?? null;
     const hasEntries = install === null && log.hasUnwritten;
-    const acknowledges = this.#roles.following.mustAcknowledge;
+    const acknowledges = following?.mustAcknowledge === true;
     const writes = hasEntries || member.hasUnwrittenHardState;
-    const release = this.#roles.following.takeRelease();
+    const release = following?.takeRelease() ?? null;
     const { configuration } = member;
     const isReported =
       this.#reportedCommitIndex === member.commitIndex && this.#reportedConfiguration === configuration;
     if (outbox.isEmpty && isReported && !writes && !acknowledges && install === null && release === null) {
-      this.#hasMoreToSend = this.#roles.leadership?.endTurn() ?? false;
+      this.#hasMoreToSend = leadership?.endTurn() ?? false;
+      this.#isIdle = !this.#hasMoreToSend;
       return null;
     }
     this.#batches += 1;
     const id = this.#batches;
-    this.#roles.following.acknowledge(install?.index ?? log.lastIndex);
+    following?.acknowledge(install?.index ?? log.lastIndex);
     const hardState = member.takeUnwrittenHardState(id);
     const entries = hasEntries ? log.takeUnwritten(id) : [];
     if (install !== null) log.noteInstall(id, install.index);
@@ -298,8 +301,11 @@ export class RaftNode {
     assert(batch === this.#persistedBatches + 1 && batch <= this.#batches, 'batches are persisted in order, each once');
     this.#persistedBatches = batch;
     this.#member.persisted(batch);
-    this.#roles.elections.onPersisted();
-    this.#roles.following.joinIfComplete();
+    if (this.#roles.leadership === null) {
+      this.#roles.elections.onPersisted();
+      this.#roles.following.joinIfComplete();
+    }
+    // The member may have won the election just now.
     this.#roles.leadership?.commit();
   }
 

@@ -177,11 +177,10 @@ export class Replication {
     const { log, now, options, outbox } = this.#member;
     const isAlive = peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
     if (log.snapshotIndex === 0 || peer.isSendingSnapshot || !isAlive) return;
-    const { id: self } = this.#member;
     const toWitness = this.#member.isWitness(peer.id);
     // A witness that leads has no state to send. Another member with a state machine can be brought up to date from its
     // log.
-    if (!toWitness && this.#member.isWitness(self)) {
+    if (!toWitness && this.#member.isWitnessItself) {
       peer.needsState = true;
       return;
     }

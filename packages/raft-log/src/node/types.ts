@@ -1,6 +1,5 @@
 import type { NodeId, Random } from '@lockstep/kernel';
 import type { Configuration, ConfigurationAt } from './configuration.ts';
-import type { RaftMessage } from './messages.ts';
 
 /**
  * `noop`: the first entry that a new leader commits (Raft §8). `command`: for the state machine. `configuration`: a new
@@ -42,77 +41,6 @@ export interface HardState {
   readonly standing: Standing;
 }
 
-export type RaftInput =
-  /**
-   * Time has passed since the last tick input: `ticks` is greater than 1 after a stall. `unread`: messages that arrived
-   * in this many last ticks may not have been read yet, so silence during them does not count; default 0.
-   */
-  | { readonly type: 'tick'; readonly ticks: number; readonly unread?: number }
-  | { readonly type: 'receive'; readonly message: RaftMessage }
-  /**
-   * `persist` and `install` of that batch and all earlier ones are on disk. Required once for every batch, in order.
-   */
-  | { readonly type: 'persisted'; readonly batch: number }
-  /**
-   * The reply to each of `RaftBatch.reads`; `from` as in the request. Empty if the journal no longer has the entries,
-   * which makes a snapshot necessary.
-   */
-  | { readonly type: 'entriesRead'; readonly peer: NodeId; readonly from: number; readonly entries: readonly Entry[] }
-  /**
-   * The peer's process is dead: its connection was reset, and a new one was refused. This input follows all messages
-   * received from the peer.
-   */
-  | { readonly type: 'peerDown'; readonly peer: NodeId }
-  /**
-   * The peer can be reached (again). Messages in flight may be lost, so the leader probes. Required once per
-   * connection. After it, the driver must not pass on messages from an older connection, which may belong to another
-   * incarnation (see `FollowerState`).
-   */
-  | { readonly type: 'peerUp'; readonly peer: NodeId }
-  /**
-   * These followers learn about each commit at once, instead of with the next entries or heartbeat. Valid for any
-   * leader, until another such input.
-   */
-  | { readonly type: 'notifyCommits'; readonly peers: ReadonlySet<NodeId> }
-  /**
-   * Transfers leadership to that member; null: to the best one. Learners, witnesses and members that are being removed
-   * are never chosen. The leader refuses proposals in the meantime. The attempt ends after an election timeout, or when
-   * the successor dies and was named here or has no replacement. If it times out after the successor was told to
-   * campaign, the leader steps down and campaigns itself. No effect if this member does not lead, or no such voter is
-   * alive; `role` shows the result.
-   */
-  | { readonly type: 'transfer'; readonly to: NodeId | null }
-  /**
-   * A durable snapshot (on a witness: a shape) covers everything up to `index`, so the journal may drop it. The
-   * snapshot contains `configurationAt(index)`, which the driver must read before this input.
-   */
-  | { readonly type: 'snapshotTaken'; readonly index: number }
-  /** Proposals with `canWait` become due. */
-  | { readonly type: 'hurry' }
-  /**
-   * Asks whether this member leads now. The reply is in `RaftBatch.readsConfirmed`, once. `context`: chosen by the
-   * driver, and repeated in the reply.
-   */
-  | { readonly type: 'readIndex'; readonly context: number }
-  /**
-   * A transfer requested by `RaftBatch.sendSnapshots` has ended, with any result. `index`: the snapshot's. Required
-   * even after a change of leader.
-   */
-  | { readonly type: 'snapshotSent'; readonly peer: NodeId; readonly index: number; readonly delivered: boolean }
-  /**
-   * A complete snapshot from a leader has arrived and passed its checks. The next batch has `install`, unless the
-   * snapshot is outdated or the log already holds everything; then the received file can be deleted.
-   */
-  | {
-      readonly type: 'snapshotReceived';
-      readonly from: NodeId;
-      readonly term: number;
-      readonly index: number;
-      readonly snapshotTerm: number;
-      /** The configuration in the snapshot's file; null: it has none, as in files of level 1. */
-      readonly configuration: ConfigurationAt | null;
-    };
-
 export interface DurableWrite {
   readonly hardState: HardState | null;
   /**
@@ -120,77 +48,6 @@ export interface DurableWrite {
    * together with `install`.
    */
   readonly entries: readonly Entry[];
-}
-
-export interface ReadRequest {
-  readonly peer: NodeId;
-  /**
-   * Reads entries `from` to `to`, both included. The driver may return fewer, but at least one. A few times
-   * `appendBytesMax` is a good size, because the result stays in memory until it is sent. At most one request per peer
-   * is outstanding.
-   */
-  readonly from: number;
-  readonly to: number;
-}
-
-/** The effects of one turn, in the order in which the driver must handle them. */
-export interface RaftBatch {
-  readonly id: number;
-  readonly sendNow: readonly RaftMessage[];
-  /** null: there is nothing to write. `persisted` is required for this batch nevertheless, in order. */
-  readonly persist: DurableWrite | null;
-  /**
-   * Votes, vote requests and append replies. To be sent once `persist` (or `install`) of this and all earlier batches
-   * is on disk.
-   */
-  readonly sendAfterPersist: readonly RaftMessage[];
-  readonly reads: readonly ReadRequest[];
-  /**
-   * Followers that need entries which the log no longer has; never witnesses. At most one transfer per follower is
-   * outstanding, and `snapshotSent` reports its end.
-   */
-  readonly sendSnapshots: readonly NodeId[];
-  /**
-   * Replace the state machine and the journal by the snapshot just received, and write `persist.hardState`. This must
-   * be complete before anything of a later batch is written. The driver may call `takeBatch` before it reports
-   * `persisted`, but need not.
-   */
-  readonly install: Installation | null;
-  /**
-   * On a witness: entries up to this index may be dropped. When enough have accumulated, the driver writes a durable
-   * shape at an index up to this one (index, `termAt`, `configurationAt`), drops the journal before it, and reports
-   * `snapshotTaken`. null: unchanged.
-   */
-  readonly release: number | null;
-  /** Replies to `readIndex`. */
-  readonly readsConfirmed: readonly ReadConfirmed[];
-  /**
-   * Set whenever an entry, a truncation or a snapshot has changed the configuration in use. The driver keeps
-   * connections to exactly these members, but closes those to removed members only after messages of this and the next
-   * batches have had some seconds to arrive.
-   */
-  readonly configuration: Configuration | null;
-  /** Everything up to this index may be applied. Never falls. */
-  readonly commitIndex: number;
-}
-
-export interface Installation {
-  readonly index: number;
-  readonly term: number;
-  /** On a witness: there is no received file; index, term and configuration are all there is to write. */
-  readonly shape: boolean;
-  /** Must be stored in the snapshot; `configurationAt(index)` returns it from now on. */
-  readonly configuration: ConfigurationAt;
-}
-
-export interface ReadConfirmed {
-  readonly context: number;
-  /**
-   * Once the state machine has applied everything up to this index, it holds everything that was acknowledged before
-   * the request (thesis §6.4). null: the request was refused, because this member does not lead or no majority has
-   * confirmed it within an election timeout. Repeat it, or ask another member.
-   */
-  readonly index: number | null;
 }
 
 /** `candidate`: the member campaigns, including the pre-vote. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 import type { RaftBatch } from '../../src/node/index.ts';
-import { Majorities } from '../../src/node/majorities.ts';
+import { Majorities } from '../../src/node/configuration.ts';
 import type { SimMember } from './sim-member.ts';
 import { Violation } from './violation.ts';
 

@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/kernel';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { configurationOf } from '../../src/node/index.ts';
-import { Majorities } from '../../src/node/majorities.ts';
+import { Majorities } from '../../src/node/configuration.ts';
 
 const ids = 'abcdefg'.split('') as NodeId[];
 const voters = fc.subarray(ids, { minLength: 1 });

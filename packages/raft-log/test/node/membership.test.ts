@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { configurationOf, isConfiguration } from '../../src/node/configuration.ts';
-import { changeConfiguration } from '../../src/node/configuration-changes.ts';
+import { changeConfiguration } from '../../src/node/joint-consensus.ts';
 
 const id = (name: string): NodeId => name as NodeId;
 

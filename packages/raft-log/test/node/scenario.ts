@@ -161,7 +161,7 @@ export class Scenario {
       witness: this.#witnesses.includes(id),
     };
     const founding = this.#newcomers.has(id) ? configurationOf([]) : this.#founding;
-    this.#members.set(id, new SimMember(id as NodeId, founding, disk, random, 'none', settings));
+    this.#members.set(id, new SimMember(id as NodeId, founding, disk, random, settings));
     this.#commits.set(id, disk.snapshotIndex);
   }
 

@@ -2,9 +2,8 @@ import type { NodeId } from '@lockstep/kernel';
 import { SimRandom } from '@lockstep/testkit';
 import { configurationOf, membersOf } from '../../src/node/index.ts';
 import type { Configuration, RaftBatch, RaftMessage } from '../../src/node/index.ts';
-import { Majorities } from '../../src/node/majorities.ts';
+import { Majorities } from '../../src/node/configuration.ts';
 import { Invariants } from './invariants.ts';
-import type { Mutant } from './mutants.ts';
 import { drawChange } from './sim-changes.ts';
 import { damagedDisk, emptyDisk, SimMember } from './sim-member.ts';
 import { drawWorld } from './world.ts';
@@ -27,7 +26,6 @@ export class SimCluster {
   readonly world: World;
   readonly invariants: Invariants;
   readonly #members = new Map<NodeId, SimMember>();
-  readonly #mutant: Mutant;
   /** With 1, an election timeout has enough rounds that followers take turns with their replies. */
   readonly #heartbeatTicks: number;
   #network: RaftMessage[] = [];
@@ -38,11 +36,10 @@ export class SimCluster {
   #proposed = 0;
   #reads = 0;
 
-  constructor(seed: number, size: number, mutant: Mutant = 'none', world: Partial<World> = {}) {
+  constructor(seed: number, size: number, world: Partial<World> = {}) {
     this.random = new SimRandom(`${seed}/${size}`);
     this.#rareRandom = new SimRandom(`ill/${seed}/${size}`);
     this.world = { ...drawWorld(this.random, size), ...world };
-    this.#mutant = mutant;
     this.#heartbeatTicks = 2 - (seed % 2);
     this.invariants = new Invariants(this.world.wiping);
     const { ids, founding } = this.world;
@@ -168,12 +165,7 @@ export class SimCluster {
   #deliver(message: RaftMessage): void {
     const member = this.#members.get(message.to)!;
     this.invariants.elections.heard(member, message.from);
-    this.#input(member, () => member.node.step({ type: 'receive', message: this.#withBug(message) }));
-  }
-
-  #withBug(message: RaftMessage): RaftMessage {
-    if (this.#mutant !== 'admits-unconfirmed' || message.type !== 'heartbeat') return message;
-    return { ...message, admitIndex: message.commitIndex };
+    this.#input(member, () => member.node.step({ type: 'receive', message }));
   }
 
   #propose(member: SimMember): void {
@@ -220,7 +212,7 @@ export class SimCluster {
     const batch = member.unwritten.shift();
     if (batch === undefined) return;
     member.write(batch);
-    if (this.#mutant !== 'answers-before-disk') this.#network.push(...batch.sendAfterPersist);
+    this.#network.push(...batch.sendAfterPersist);
     this.#input(member, () => member.node.step({ type: 'persisted', batch: batch.id }));
   }
 
@@ -273,8 +265,9 @@ export class SimCluster {
     this.#network = this.#network.filter((message) => message.from !== member.id && message.to !== member.id);
     for (let at = this.#transfers.length - 1; at >= 0; at -= 1)
       if (this.#transfers[at]!.to === member.id) this.#transfer(at, false);
-    const standing = this.#mutant === 'wiped-may-vote' ? 'voter' : 'abstaining';
-    const disk = this.random.chance(0.5) ? emptyDisk(standing) : damagedDisk(member.disk, standing, this.random);
+    const disk = this.random.chance(0.5)
+      ? emptyDisk('abstaining')
+      : damagedDisk(member.disk, 'abstaining', this.random);
     this.#restart(member, disk);
   }
 
@@ -297,7 +290,7 @@ export class SimCluster {
 
   #start(id: NodeId, disk: SimMember['disk']): void {
     const random = this.random.fork(`${id}/${this.random.below(1e9)}`);
-    const member = new SimMember(id, this.#foundingOf(id), disk, random, this.#mutant, {
+    const member = new SimMember(id, this.#foundingOf(id), disk, random, {
       witness: this.world.witnesses.includes(id),
       heartbeatTicks: this.#heartbeatTicks,
     });
@@ -331,7 +324,6 @@ export class SimCluster {
 
   #executeBatch(member: SimMember, batch: RaftBatch): void {
     this.#network.push(...batch.sendNow);
-    if (this.#mutant === 'answers-before-disk') this.#network.push(...batch.sendAfterPersist);
     // Limits the number of repeated messages.
     if (this.#network.length > 300) this.#network.splice(0, 100);
     const { term } = member.node.status;

@@ -1,6 +1,5 @@
 import type { NodeId, Random } from '@lockstep/kernel';
-import { nodeWith } from './mutants.ts';
-import type { Mutant } from './mutants.ts';
+import { RaftNode } from '../../src/node/index.ts';
 import { Violation } from './violation.ts';
 import { entryKind } from '../../src/node/index.ts';
 import type {
@@ -9,7 +8,6 @@ import type {
   Entry,
   HardState,
   RaftBatch,
-  RaftNode,
   RaftOptions,
   RecoveredLog,
 } from '../../src/node/index.ts';
@@ -54,21 +52,18 @@ export class SimMember {
   readonly node: RaftNode;
   /** Batches that are not on disk yet. */
   readonly unwritten: RaftBatch[] = [];
-  readonly mutant: Mutant;
 
   constructor(
     id: NodeId,
     founding: Configuration,
     disk: DiskState,
     random: Random,
-    mutant: Mutant,
     settings: Partial<RaftOptions> = {},
   ) {
     this.id = id;
     this.disk = disk;
-    this.mutant = mutant;
     this.queued = { ...disk, entries: disk.entries.slice() };
-    this.node = nodeWith(mutant, { ...optionsFor(id, founding, disk, random), ...settings });
+    this.node = new RaftNode({ ...optionsFor(id, founding, disk, random), ...settings });
   }
 
   get electionTicks(): number {
@@ -86,10 +81,7 @@ export class SimMember {
   /** Writes a batch to the disk. */
   write(batch: RaftBatch): void {
     writeTo(this.disk, batch);
-    const hardState = batch.persist?.hardState;
-    if (hardState === undefined || hardState === null) return;
-    const forgetful = this.mutant === 'votes-not-persisted' && hardState.votedFor !== null;
-    this.disk.hardState = forgetful ? { ...hardState, votedFor: null } : hardState;
+    this.disk.hardState = batch.persist?.hardState ?? this.disk.hardState;
   }
 
   get diskLastIndex(): number {

@@ -26,7 +26,7 @@ export function createRaftNode(
   standing: Standing | null,
   run: string,
 ): RaftNode {
-  const { node: id, random, members, makeNode = (made) => new RaftNode(made) } = options;
+  const { node: id, random, members } = options;
   const { recovered: found, identity } = storage;
   const hardState = standing === null ? found.hardState : { term: 0, votedFor: null, standing };
   const founding = foundingConfiguration(identity, members);
@@ -40,7 +40,9 @@ export function createRaftNode(
     ...{ id, random, founding, recovered, committedIndex, witness, isNewCluster },
     makeEntry: (index, term, kind, payload) => makeEntry(index, term, kind, kind === entryKind.noop ? mark : payload),
   };
-  return makeNode(raftOptions(own, settings));
+  const node = new RaftNode(raftOptions(own, settings));
+  options.observeRaft?.(node);
+  return node;
 }
 
 /** Converts the settings for the Raft node, which measures time in ticks. */

@@ -1,7 +1,7 @@
 import type { Clock, LogPosition, Logger, NodeId } from '@lockstep/kernel';
 import type { ChangeRefusal, Configuration, MembershipChange } from '../../node/index.ts';
 import type { RaftMessage } from '../../node/messages.ts';
-import type { Entry, ProposeRefusal, RaftInput, RaftStatus } from '../../node/types.ts';
+import type { Entry, ProposeRefusal, RaftInput, RaftStatus } from '../../node/index.ts';
 import type { RaftNode } from '../../node/raft-node.ts';
 import { ProposalDelay } from './proposal-delay.ts';
 import { Applier } from './applier.ts';

@@ -1,6 +1,6 @@
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { RaftMessage } from '../../node/messages.ts';
-import type { RaftBatch } from '../../node/types.ts';
+import type { RaftBatch } from '../../node/index.ts';
 
 /** Called with the duration of an append: from when it left the leader's memory until that member had it on disk. */
 export type OnReplicated = (member: NodeId, tookMs: number) => void;

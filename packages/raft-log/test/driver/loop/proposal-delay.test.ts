@@ -2,7 +2,6 @@ import type { NodeId } from '@lockstep/kernel';
 import { SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { RaftNode } from '../../../src/node/raft-node.ts';
 import { Cluster } from '../cluster.ts';
 import { ProposalBench } from '../proposal-bench.ts';
 
@@ -79,16 +78,7 @@ t.test('a large batch is sent at once, and a single member delays no proposals',
 });
 
 t.test('a proposal that a client waits for is sent within 3 ms, also while leader and members change', async (t) => {
-  const nodes = new Map<string, RaftNode>();
-  const cluster = new Cluster('proposal delay', {
-    changes: (name) => ({
-      makeNode: (options) => {
-        const node = new RaftNode(options);
-        nodes.set(name, node);
-        return node;
-      },
-    }),
-  }).startAll();
+  const cluster = new Cluster('proposal delay').startAll();
   const { simulation } = cluster.world;
   for (const name of cluster.names) cluster.world.host(name).clock.timerDelayMs = 0.5;
   const random = new SimRandom('load');
@@ -98,8 +88,8 @@ t.test('a proposal that a client waits for is sent within 3 ms, also while leade
     for (const endMs = simulation.nowMs + forMs; simulation.nowMs < endMs; await cluster.pass(random.between(0, 3))) {
       const name = cluster.leader;
       if (name === null) continue;
-      const node = nodes.get(name)!;
       const { log } = cluster.member(name);
+      const node = log!.raft!;
       // Now and then a burst, after which others are expected in vain.
       for (let left = random.chance(0.02) ? 50 : 1; left > 0; left--) {
         const canWait = random.chance(0.5);
@@ -122,7 +112,7 @@ t.test('a proposal that a client waits for is sent within 3 ms, also while leade
     void cluster.member(last).log!.members.change({ remove: [name as NodeId] });
     await load(3000);
   }
-  t.equal(nodes.get(last)!.configuration.voters.length, 1);
+  t.equal(cluster.member(last).log!.raft!.configuration.voters.length, 1);
   t.ok(accepted > 1000, `${accepted} proposals`);
   t.equal(late, 0);
 });

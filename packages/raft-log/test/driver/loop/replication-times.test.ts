@@ -4,7 +4,7 @@ import t from 'tap';
 
 import { ReplicationTimes } from '../../../src/driver/loop/replication-times.ts';
 import type { RaftMessage } from '../../../src/node/messages.ts';
-import type { Entry, RaftBatch } from '../../../src/node/types.ts';
+import type { Entry, RaftBatch } from '../../../src/node/index.ts';
 
 function batch(...indices: number[]): RaftBatch {
   const entries = indices.map((index) => ({ index }) as Entry);
