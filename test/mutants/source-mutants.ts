@@ -107,8 +107,8 @@ export const sourceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'raft-log/build/src/driver/loop/applier.js',
-        from: 'const from = this.#appliedIndex + 1;',
-        to: 'const from = this.#appliedIndex % 50 === 49 ? this.#appliedIndex : this.#appliedIndex + 1;',
+        from: 'const from = context.appliedIndex + 1;',
+        to: 'const from = context.appliedIndex % 50 === 49 ? context.appliedIndex : context.appliedIndex + 1;',
       },
     ],
   },
@@ -116,9 +116,9 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'a read is answered before its entries are applied',
     edits: [
       {
-        file: 'raft-log/build/src/driver/loop/pending-reads.js',
-        from: 'this.#confirmed.push({ index, resolve });',
-        to: 'resolve(true);',
+        file: 'raft-log/build/src/driver/cluster/pending-reads.js',
+        from: 'read.index = index;',
+        to: 'read.index = 0;',
       },
     ],
   },
@@ -198,9 +198,9 @@ export const sourceMutants: readonly Mutant[] = [
     isSteady: true,
     edits: [
       {
-        file: 'raft-log/build/src/driver/snapshots/log-trimmer.js',
-        from: 'taker.takeIfDue(',
-        to: 'if (this.#ports.node.persistedIndex >= this.#ports.applier.appliedIndex) taker.takeIfDue(',
+        file: 'raft-log/build/src/driver/snapshots/snapshot-taker.js',
+        from: 'takeIfDue() {',
+        to: 'takeIfDue() { if (this.#raft.persistedIndex < this.#context.appliedIndex) return;',
       },
     ],
   },

@@ -9,6 +9,7 @@
 export { defaultSettings } from './driver/replicated-log-options.ts';
 export type {
   MemberAddress,
+  MemberRole,
   MemberStatus as LogMemberStatus,
   ReplicatedLogOptions,
   ReplicatedLogSettings,
@@ -18,12 +19,11 @@ export { ReplicatedLog } from './driver/replicated-log.ts';
 export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/operator-requests.ts';
 export type { AnswerQuestion, MemberQuestions } from './driver/membership/application-questions.ts';
 export { configurationLevel, supportedLevels } from './driver/levels.ts';
-export type { MemberRole } from './driver/membership/member-directory.ts';
-export type { ChannelHandler } from './driver/cluster/cluster-driver.ts';
-export type { LeaderTerm } from './driver/loop/leader-history.ts';
+export type { ChannelHandler } from './driver/cluster/cluster.ts';
+export type { LeaderTerm } from './driver/cluster/election-logger.ts';
 export type { DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
 export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
-export { LogDamageError } from './driver/loop/log-damage.ts';
+export { LogDamageError } from './driver/loop/peer-reads.ts';
 export { DivergenceError } from './node/index.ts';
 export type { PayloadRead } from './driver/records/payload-reader.ts';
 export { certifies } from './driver/peers/certificate-name.ts';

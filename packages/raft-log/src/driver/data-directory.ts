@@ -1,14 +1,14 @@
 import { assert } from '@lockstep/kernel';
-import type { NodeId } from '@lockstep/kernel';
-import { chooseStateMachine } from './loop/begin-member.ts';
+import type { LogPosition, NodeId } from '@lockstep/kernel';
+import { chooseStateMachine } from './membership/founding-configuration.ts';
 import { ReservedDisk } from './disk-limits/reserved-disk.ts';
 import { capLevels } from './levels.ts';
 import { LiveSet } from './live-set.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from './replicated-log-options.ts';
-import { loadState } from './snapshots/load-state.ts';
 import type { Identity, Storage } from './storage-types.ts';
 import { HistoryFile } from './storage/history-file.ts';
 import { openStorage } from './storage/index.ts';
+import type { StateMachine } from './types.ts';
 
 /** Disk space reserved for operations that must continue when the disk is full. */
 const reservedSegments = 2;
@@ -61,9 +61,21 @@ export async function openDataDirectory(
  */
 async function recoverState(options: ReplicatedLogOptions, storage: Storage): Promise<LiveSet> {
   checkIdentity(options, storage);
-  const { recovered } = storage;
-  if (recovered.snapshotIndex === 0) return new LiveSet();
-  return loadState(storage, chooseStateMachine(options, storage), recovered.snapshotIndex);
+  const index = storage.recovered.snapshotIndex;
+  return index === 0 ? new LiveSet() : loadState(storage, chooseStateMachine(options, storage), index);
+}
+
+/** Restores the state machine from the newest snapshot. Resolves with the records that its state refers to. */
+export async function loadState(storage: Storage, machine: StateMachine, index: number): Promise<LiveSet> {
+  const live = new LiveSet();
+  const restore = machine.restore((position) => {
+    // Called for each live record, so the message is only built on failure.
+    if (position > index) assert(false, `the snapshot of entry ${index} refers to ${position}, which is not in it`);
+    live.retain(position);
+  });
+  await storage.loadSnapshot((chunk) => restore.write(chunk));
+  restore.finish(index as LogPosition);
+  return live;
 }
 
 /** The data directory belongs to another node or another logical broker. */

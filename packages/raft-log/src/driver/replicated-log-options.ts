@@ -1,7 +1,6 @@
 import type { Address, Clock, Disk, Logger, MutualTls, Network, NodeId, Random } from '@lockstep/kernel';
 import type { RaftNode } from '../node/raft-node.ts';
 import type { RaftStatus, Standing } from '../node/types.ts';
-import type { MemberRole } from './membership/member-directory.ts';
 import type { MemberState } from './peers/peer-hello.ts';
 import type { OnReplicated } from './loop/replication-times.ts';
 import type { StateMachine } from './types.ts';
@@ -75,7 +74,7 @@ export interface ReplicatedLogSettings {
    */
   readonly snapshotBytes: number;
   /**
-   * Limits for the size of log, record store and snapshot on disk; `DiskMaintenance.state` shows whether they are
+   * Limits for the size of log, record store and snapshot on disk; `ReplicatedLog.disk` shows whether they are
    * exceeded. Null: 80 % and 90 % of the file system in use.
    */
   readonly softLimitBytes: number | null;
@@ -158,6 +157,12 @@ export interface ReplicatedLogStatus {
   /** Sorted by id. */
   readonly members: readonly MemberStatus[];
 }
+
+/**
+ * Role of a member in the cluster. `joining`: it gets a vote when it has caught up. `leaving`: until the change is
+ * complete.
+ */
+export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving';
 
 export interface MemberStatus {
   readonly id: NodeId;

@@ -1,96 +1,86 @@
 import { assert } from '@lockstep/kernel';
-import type { Address, Connection, LogPosition, Logger, NodeId } from '@lockstep/kernel';
-import type { ProposeRefusal, Standing } from '../node/index.ts';
-import type { RaftNode } from '../node/raft-node.ts';
-import { chooseStateMachine, createRaftNode, isStateless, logMemberStart } from './loop/begin-member.ts';
-import { ClusterDriver } from './cluster/cluster-driver.ts';
-import type { ChannelHandler } from './cluster/cluster-driver.ts';
+import type { Address, Connection, LogPosition, NodeId } from '@lockstep/kernel';
+import type { ProposeRefusal, RaftNode } from '../node/index.ts';
+import { Cluster } from './cluster/cluster.ts';
+import type { ChannelHandler } from './cluster/cluster.ts';
+import type { LeaderHistory } from './cluster/election-logger.ts';
+import { DriverContext } from './context.ts';
 import { openDataDirectory } from './data-directory.ts';
 import type { DataDirectory } from './data-directory.ts';
-import type { DeadMembers } from './cluster/dead-members.ts';
-import { DiskMaintenance } from './disk-limits/disk-maintenance.ts';
-import type { DiskReport } from './disk-limits/disk-maintenance.ts';
-import { ElectionLogger } from './loop/election-logger.ts';
-import { LeaderHistory } from './loop/leader-history.ts';
-import { LeadershipTransferWait } from './loop/leadership-transfer-wait.ts';
-import type { LiveSet } from './live-set.ts';
-import type { MemberControl } from './membership/operator-requests.ts';
-import type { PayloadRead } from './records/payload-reader.ts';
-import type { ChannelKind } from './peers/peer-hello.ts';
+import type { DiskLimits } from './disk-limits/disk-limits.ts';
+import { SlowDiskMonitor } from './disk-limits/slow-disk-monitor.ts';
+import { LogDamageError } from './loop/peer-reads.ts';
 import { RaftLoop } from './loop/raft-loop.ts';
+import { TickTimer } from './loop/tick-timer.ts';
+import type { MemberControl } from './membership/operator-requests.ts';
+import type { ChannelKind } from './peers/peer-hello.ts';
+import { payloadInMemory } from './records/payload-reader.ts';
+import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings, ReplicatedLogStatus } from './replicated-log-options.ts';
-import { ReplicationTimes } from './loop/replication-times.ts';
-import { RetainedRecords } from './records/retained-records.ts';
-import type { Storage } from './storage-types.ts';
-import type { HistoryFile } from './storage/history-file.ts';
-import { entryPayload } from './storage/index.ts';
-import { TickTimer } from './loop/tick-timer.ts';
+import { CorruptionError } from './storage-types.ts';
+
+/** State of the disk, for the users of the log. */
+export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'onChange'>> {
+  /** Sets the handler that replaces `transferLeadership(to)` when this member leads and its disk is too slow. */
+  onSlow(handler: (to: NodeId) => void): void;
+}
+
+export interface DeadMembers {
+  has(member: NodeId): boolean;
+  /** The listener is called once for each member that dies. */
+  onDeath(listener: (member: NodeId) => void): void;
+}
 
 /**
  * One member's replicated log. The leader's proposals are applied to the state machine of every member, in one order,
  * once a majority has them on disk.
  */
 export class ReplicatedLog {
-  readonly #options: ReplicatedLogOptions;
-  readonly #settings: ReplicatedLogSettings;
-  readonly #log: Logger;
-  readonly #storage: Storage;
-  readonly #history: HistoryFile;
-  /** The records that the recovered state refers to. */
-  readonly #recoveredLive: LiveSet;
-  readonly #cluster: ClusterDriver;
-  readonly #retainedRecords: RetainedRecords;
-  readonly #electionLogger: ElectionLogger;
   readonly leaders: LeaderHistory;
-  readonly #diskMaintenance: DiskMaintenance;
-  readonly #failureListeners: ((error: Error) => void)[] = [];
+  /**
+   * Usage and speed of this member's disk. The log refuses nothing because of them: callers decide before they propose.
+   */
+  readonly disk: DiskReport;
+  /**
+   * Changes membership and leadership, and shows the members. Works on any member, since requests are forwarded to the
+   * leader.
+   */
+  readonly members: MemberControl;
+  /** Members whose processes have ended; empty with `refusedMeansDead: false`. */
+  readonly dead: DeadMembers;
+  readonly #context: DriverContext;
+  readonly #cluster: Cluster;
+  /** Null until this node is a member. */
   #loop: RaftLoop | null = null;
-  readonly #transferWait: LeadershipTransferWait;
-  #raft: RaftNode | null = null;
   readonly #ticks: TickTimer;
   #tickedAtMs: number;
-  /** Missing records are fetched when this entry is applied; null: that has begun. */
-  #fetchesAfter: number | null = null;
+  readonly #slowDisk: SlowDiskMonitor;
+  readonly #failureListeners: ((error: Error) => void)[] = [];
   #failure: Error | null = null;
   #closed = false;
 
   private constructor(options: ReplicatedLogOptions, settings: ReplicatedLogSettings, directory: DataDirectory) {
-    const { disk, storage, live, history } = directory;
-    this.#options = options;
-    this.#recoveredLive = live;
-    this.#settings = settings;
-    this.#log = options.log;
-    this.#storage = storage;
-    this.#history = history;
-    this.#tickedAtMs = options.clock.monotonicMs();
-    this.#ticks = new TickTimer(options.clock, settings, () => this.#tick());
-    this.#transferWait = new LeadershipTransferWait(options.node, options.clock, settings.electionMs);
-    this.leaders = new LeaderHistory(options.clock);
-    const voterCount = (): number => this.#cluster.members.membership.voterCount;
-    this.#electionLogger = new ElectionLogger(options.log, options.node, voterCount, this.leaders);
-    this.#cluster = new ClusterDriver(options, settings, {
-      storage,
-      history,
-      electionLogger: this.#electionLogger,
-      loop: () => this.#loop,
-      leading: () => this.leading,
-      transferLeadership: (to) => this.transferLeadership(to),
-      founded: (standing) => this.#start(standing),
-      failed: (error) => this.#fail(error),
+    const { clock, log } = options;
+    const context = new DriverContext(options, settings, directory, (error) => this.#fail(error));
+    const cluster: Cluster = new Cluster(context, (standing) => {
+      this.#loop = new RaftLoop(context, cluster, this.#ticks, standing);
+      return this.#loop;
     });
-    this.#retainedRecords = this.#makeRecords();
-    this.#diskMaintenance = new DiskMaintenance(settings, {
-      clock: options.clock,
-      log: options.log,
-      disk,
-      storage,
-      readPayloads: (positions) => this.readPayloads(positions),
-      transferLeadership: (to) => void this.transferLeadership(to),
-      failed: (error) => this.#fail(error),
-    });
-    storage.onFailure((error) => this.#fail(error));
-    history.onFailure = (error) => this.#fail(error);
+    this.#context = context;
+    this.#cluster = cluster;
+    this.#ticks = new TickTimer(clock, settings, () => this.#tick());
+    this.#tickedAtMs = clock.monotonicMs();
+    let onSlow = (to: NodeId): void => void cluster.transferLeadership(to);
+    const slowMs = settings.slowDiskMs ?? settings.electionMs / 2;
+    this.#slowDisk = new SlowDiskMonitor(slowMs, { log, transferLeadership: (to) => onSlow(to) });
+    this.disk = Object.assign(context.diskLimits, { onSlow: (handler: typeof onSlow) => void (onSlow = handler) });
+    this.leaders = cluster.leaders;
+    this.members = cluster.requests;
+    this.dead = {
+      has: (member) => cluster.dead.has(member),
+      onDeath: (listener) => void cluster.deathListeners.push(listener),
+    };
   }
 
   /**
@@ -119,15 +109,29 @@ export class ReplicatedLog {
    * waits for it, so it may be delayed by a few milliseconds to share its write with others.
    */
   propose(payloads: readonly Uint8Array[], canWait = false): LogPosition | ProposeRefusal {
-    for (const payload of payloads) {
-      assert(payload.length <= this.#settings.payloadBytesMax, `a proposal of ${payload.length} bytes is too large`);
+    const context = this.#context;
+    let bytes = 0;
+    for (const { length } of payloads) {
+      if (length > context.settings.payloadBytesMax) assert(false, `a proposal of ${length} bytes is too large`);
+      bytes += length;
     }
-    return this.#loop?.propose(payloads, canWait) ?? { reason: 'not-leader', leader: null };
+    if (this.#loop === null || context.isStopped) return { reason: 'not-leader', leader: null };
+    const { raft, proposalDelay } = this.#loop;
+    context.elapse();
+    // Without followers, the storage gathers proposals while it writes.
+    const isBatched = !canWait && context.members.holders.length > 0;
+    const isDelayed = canWait || (isBatched && proposalDelay.joinsNextBatch(payloads.length, bytes));
+    const answer = raft.propose(payloads, isDelayed);
+    if (!isDelayed) context.requestTurn();
+    if (typeof answer !== 'number') return answer;
+    if (isBatched) proposalDelay.add(payloads.length, bytes, isDelayed);
+    else if (canWait) proposalDelay.add(0, 0, true);
+    return answer as LogPosition;
   }
 
   /** The command applied at `position`, if it is in memory: a view of immutable bytes. */
   payload(position: LogPosition): Uint8Array | null {
-    return this.#retainedRecords.payload(position);
+    return payloadInMemory(this.#context, position);
   }
 
   /**
@@ -137,7 +141,8 @@ export class ReplicatedLog {
    * resolves, because the process ends.
    */
   readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]> {
-    return this.#retainedRecords.readPayloads(positions);
+    // A node that is not a member yet has no state.
+    return this.#loop?.snapshots.readPayloads(positions) ?? Promise.resolve(positions.map(() => 'gone'));
   }
 
   /**
@@ -146,50 +151,43 @@ export class ReplicatedLog {
    * again.
    */
   get leading(): boolean {
-    return this.#loop?.leading ?? false;
-  }
-
-  /**
-   * Usage and speed of this member's disk. The log refuses nothing because of them: callers decide before they propose.
-   */
-  get disk(): DiskReport {
-    return this.#diskMaintenance;
+    return this.#context.leading;
   }
 
   /** Address of the peer listener; null without one. */
   get peerAddress(): Address | null {
-    return this.#cluster.address;
+    return this.#context.transport?.address ?? null;
   }
 
   /** The feature level in use. */
   get level(): number {
-    return this.#cluster.members.membership.level;
+    return this.#context.members.level;
   }
 
   get status(): ReplicatedLogStatus {
-    const raft = this.#loop?.status ?? null;
+    const raft = this.raft?.status ?? null;
     return {
-      node: this.#options.node,
+      node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
       state: this.#cluster.bootstrap.state,
       waitingFor: this.#loop === null ? this.#cluster.bootstrap.missingMembers : [],
       raft,
       leading: this.leading,
-      appliedIndex: this.#loop?.appliedIndex ?? this.#storage.recovered.snapshotIndex,
+      appliedIndex: this.#context.appliedIndex,
       level: this.level,
-      removed: this.#cluster.members.removed,
-      members: this.#cluster.members.statuses,
+      removed: this.#cluster.membership.removed,
+      members: this.#cluster.membership.statuses,
     };
   }
 
   /** The text that this member last sent about itself (`ReplicatedLogOptions.about`); null until it has connected. */
   aboutMember(member: NodeId): string | null {
-    return this.#cluster.members.about(member);
+    return this.#cluster.membership.about(member);
   }
 
   /** The Raft node, for the simulation's invariants; null until this node is a member of a cluster. */
   get raft(): RaftNode | null {
-    return this.#raft;
+    return this.#context.raft;
   }
 
   /**
@@ -197,19 +195,7 @@ export class ReplicatedLog {
    * transfer failed, or this member does not lead a cluster of several.
    */
   transferLeadership(to: NodeId | null = null): Promise<boolean> {
-    const loop = this.#loop;
-    if (loop === null || loop.status.role !== 'leader' || this.#cluster.members.membership.peers.size === 0) {
-      return Promise.resolve(false);
-    }
-    return this.#transferWait.start(() => loop.input({ type: 'transfer', to }));
-  }
-
-  /**
-   * Changes membership and leadership, and shows the members. Works on any member, since requests are forwarded to the
-   * leader.
-   */
-  get members(): MemberControl {
-    return this.#cluster.members.changes;
+    return this.#cluster.transferLeadership(to);
   }
 
   /**
@@ -217,7 +203,7 @@ export class ReplicatedLog {
    * connection.
    */
   onChannel(handler: ChannelHandler): void {
-    this.#cluster.onChannel(handler);
+    this.#cluster.onChannel = handler;
   }
 
   /**
@@ -225,7 +211,7 @@ export class ReplicatedLog {
    * be reached.
    */
   dialChannel(to: NodeId, kind?: ChannelKind): Promise<Connection> {
-    return this.#cluster.dialChannel(to, kind);
+    return this.#context.transport!.dialChannel(to, kind);
   }
 
   /**
@@ -233,31 +219,26 @@ export class ReplicatedLog {
    * at the next tick: clients there wait for it.
    */
   notifyCommits(members: ReadonlySet<NodeId>): void {
-    this.#loop?.input({ type: 'notifyCommits', peers: members });
+    this.#context.input({ type: 'notifyCommits', peers: members });
   }
 
   /** The listener is called when this node is removed from the cluster, or added again: `status.removed`. */
   onRemoved(listener: (removed: boolean) => void): void {
-    this.#cluster.members.onRemoved(listener);
-  }
-
-  /** Members whose processes have ended; empty with `refusedMeansDead: false`. */
-  get dead(): Pick<DeadMembers, 'has' | 'onDeath'> {
-    return this.#cluster.dead;
+    this.#cluster.membership.onRemoved(listener);
   }
 
   isMember(node: NodeId): boolean {
-    return this.#cluster.members.membership.members.some(({ id }) => id === node);
+    return this.#context.members.members.some(({ id }) => id === node);
   }
 
   /** The other members, except witnesses. */
   get otherStateHolders(): readonly NodeId[] {
-    return this.#cluster.members.membership.holders;
+    return this.#context.members.holders;
   }
 
   /** True: this member leads, and has not heard from that one for an election timeout. */
   isSilent(member: NodeId): boolean {
-    return this.#loop?.status.peers.some(({ id, alive }) => id === member && !alive) === true;
+    return this.raft?.status.peers.some(({ id, alive }) => id === member && !alive) === true;
   }
 
   /**
@@ -273,133 +254,53 @@ export class ReplicatedLog {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    this.#ticks.stop();
-    this.#loop?.stop();
-    this.#retainedRecords.stop();
-    this.#transferWait.abort();
-    this.#cluster.members.changes.stop();
+    const context = this.#context;
+    context.isStopped = true;
+    const diskWork = this.#stopDiskWork();
     await this.#cluster.close();
-    await this.#history.close();
+    await context.history.close();
     if (this.#failure !== null) return;
-    await this.#diskMaintenance.stop();
-    await this.#storage.close();
+    await diskWork;
+    await context.storage.close();
   }
 
   async #open(): Promise<void> {
     await this.#cluster.open();
     this.#tick();
     this.#cluster.bootstrap.takeNextStep();
-    this.#diskMaintenance.limits.start();
-  }
-
-  #makeRecords(): RetainedRecords {
-    const { clock } = this.#options;
-    return new RetainedRecords({
-      clock,
-      log: this.#log,
-      storage: this.#storage,
-      live: () => this.#loop?.live ?? this.#recoveredLive,
-      appliedIndex: () => this.#loop?.appliedIndex ?? 0,
-      inMemory: (position) => this.#raft?.entryInMemory(position) ?? null,
-      repair: (damages) => this.#loop?.repair(damages) ?? null,
-      failed: (error) => this.#fail(error),
-    });
-  }
-
-  /**
-   * `standing`: the initial standing of a node that has just become a member; null: it already was one, and its disk
-   * holds the standing.
-   */
-  #start(standing: Standing | null): void {
-    if (this.#closed || this.#failure !== null) return;
-    const { node: id, clock, log } = this.#options;
-    const found = this.#storage.recovered;
-    const stored = { storage: this.#storage, committedIndex: this.#history.recoveredCommitIndex };
-    const node = createRaftNode(this.#options, this.#settings, stored, standing, this.#cluster.run);
-    this.#raft = node;
-    this.#cluster.members.membership.use(node.configuration);
-    logMemberStart(log, id, this.#cluster.bootstrap.clusterId ?? '', found.lastIndex, standing);
-    const loop = new RaftLoop(
-      this.#settings,
-      {
-        clock,
-        log,
-        node,
-        storage: this.#storage,
-        entryPayload,
-        machine: chooseStateMachine(this.#options, this.#storage),
-        electionLogger: this.#electionLogger,
-        replication: new ReplicationTimes(clock, this.#options.onReplicated ?? (() => {})),
-        others: () => this.#cluster.members.membership.holders,
-        witnesses: () => this.#cluster.members.membership.witnesses,
-        committed: (entries, count) => {
-          if (this.#history.record(entries, count, node)) this.#cluster.announceHistory();
-        },
-        configured: (configuration) => this.#cluster.applyConfiguration(configuration),
-        isWitness: isStateless(this.#options, this.#storage),
-        levelLogger: this.#cluster.members.levelLogger,
-        isReachable: (peer) => this.#cluster.isUp(peer),
-        onMissing: (positions) => void this.#retainedRecords.readPayloads(positions as readonly LogPosition[]),
-        isDiskNearlyFull: () => this.#diskMaintenance.isDiskNearlyFull,
-        isDiskLimitExceeded: () => this.#diskMaintenance.state.pressure !== 'none',
-        durableSnapshotChanged: () => this.#diskMaintenance.wakeMaintenance(),
-        send: (to, message) => this.#cluster.send(to, message),
-        flush: () => this.#cluster.flush(),
-        needsTicks: () => this.#ticks.hasten(),
-        failed: (error) => this.#fail(error),
-      },
-      found.snapshotIndex,
-      this.#recoveredLive,
-    );
-    this.#loop = loop;
-    this.#diskMaintenance.startMaintenance(() => loop.durableSnapshot);
-    // After a repair, the log of a single node ends with the removal of the messages that the node lacks.
-    this.#fetchesAfter = this.#cluster.members.membership.peers.size === 0 ? found.lastIndex : 0;
-    this.#fetchMissingRecords();
-    this.#cluster.reportPeerStates(loop);
+    this.#context.diskLimits.start();
   }
 
   #tick(): void {
-    const { clock } = this.#options;
+    const { clock, settings, transport, members } = this.#context;
     const now = clock.monotonicMs();
     // After a stall of this process, data that the peers sent meanwhile has not been read yet: only one tick of it
     // counts as their silence.
-    this.#cluster.tick(Math.min(now - this.#tickedAtMs, this.#ticks.delayMs + this.#settings.tickMs));
+    transport!.tick(Math.min(now - this.#tickedAtMs, this.#ticks.delayMs + settings.tickMs));
     this.#tickedAtMs = now;
     this.#loop?.tick();
-    const raft = this.#loop?.status ?? null;
-    this.#diskMaintenance.tick(raft);
-    this.#checkTransfer();
-    this.#fetchMissingRecords();
-    this.#cluster.members.tick();
-    const isAlone = this.#cluster.members.membership.peers.size === 0;
-    const isIdle = isAlone && raft?.role === 'leader' && raft.persistedIndex === raft.lastIndex;
-    const contactPace = raft?.role === 'leader' ? 'leading' : 'following';
-    this.#ticks.schedule(isIdle ? 'idle' : this.#loop?.isInContact === true ? contactPace : 'alert');
+    const raft = this.#loop?.raft;
+    if (raft !== undefined) this.#slowDisk.tick(raft.status, now);
+    this.#cluster.tick();
+    const leads = raft?.role === 'leader';
+    if (leads && members.peers.size === 0 && raft.persistedIndex === raft.lastIndex) this.#ticks.schedule('idle');
+    else if (raft?.isInContact === true) this.#ticks.schedule(leads ? 'leading' : 'following');
+    else this.#ticks.schedule('alert');
   }
 
-  #fetchMissingRecords(): void {
-    if (this.#loop === null || this.#fetchesAfter === null || this.#loop.appliedIndex < this.#fetchesAfter) return;
-    this.#fetchesAfter = null;
-    this.#retainedRecords.fetchMissing();
-  }
-
-  #checkTransfer(): void {
-    if (this.#loop === null || !this.#transferWait.isPending) return;
-    // When a whole cluster is stopped, its leader does not wait for members that have already ended.
-    this.#transferWait.check(this.#loop.leader, this.#loop.leaderServes, this.#cluster.areOthersDead);
+  /** Resolves when the background work on the disk has ended. */
+  #stopDiskWork(): Promise<unknown> {
+    this.#ticks.stop();
+    return Promise.all([this.#loop?.stop(), this.#context.diskLimits.stop()]);
   }
 
   #fail(error: unknown): void {
-    if (this.#failure !== null || this.#closed) return;
-    this.#failure = error instanceof Error ? error : new Error(String(error));
-    this.#ticks.stop();
-    this.#loop?.stop();
-    this.#transferWait.abort();
-    this.#cluster.members.changes.stop();
-    this.#history.stop();
-    this.#log.error(`this node can't continue: ${this.#failure.message}`);
-    void this.#diskMaintenance.stop();
+    const { members, history, log } = this.#context;
+    if (error instanceof CorruptionError) this.#failure = new LogDamageError(error, members.holders.length === 0);
+    else this.#failure = error instanceof Error ? error : new Error(String(error));
+    void this.#stopDiskWork();
+    history.stop();
+    log.error(`this node can't continue: ${this.#failure.message}`);
     void this.#cluster.close();
     for (const listener of this.#failureListeners) listener(this.#failure);
   }

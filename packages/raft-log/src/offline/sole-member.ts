@@ -2,7 +2,7 @@ import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep
 import { makeClusterId } from '../driver/cluster/cluster-bootstrap.ts';
 import { supportedLevels } from '../driver/levels.ts';
 import { LiveSet } from '../driver/live-set.ts';
-import { loadState } from '../driver/snapshots/load-state.ts';
+import { loadState } from '../driver/data-directory.ts';
 import type { Identity, Storage } from '../driver/storage-types.ts';
 import { openStorage } from '../driver/storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../driver/storage/record.ts';

@@ -81,5 +81,5 @@ t.test('a member with damage below its snapshot keeps its vote and fetches the d
   void member.log!.readPayloads(positions).then((read) => (found = read));
   t.ok(await cluster.until(() => found.length > 0), cluster.logText());
   t.ok(found.every((one) => one instanceof Uint8Array));
-  t.match(member.lines.join('\n'), /this node lacks no records any more: \d+ (was|were) fetched/);
+  t.match(member.lines.join('\n'), /all records are present again: \d+ (was|were) fetched/);
 });

@@ -8,7 +8,6 @@ const commandBytes = 100;
 
 export interface ProposalBenchOptions {
   readonly commitMs: number;
-  readonly hasFollowers?: boolean;
   /** Proposals wait only for the commit of earlier ones, not for others. */
   readonly waitsForCommitOnly?: boolean;
 }
@@ -41,7 +40,6 @@ export class ProposalBench {
     this.delay = new ProposalDelay({
       clock: this.#clock,
       node: this.#node,
-      hasFollowers: () => options.hasFollowers ?? true,
       sendDelayed: () => {
         this.#node.dueIndex = this.#lastIndex;
         this.#schedule();

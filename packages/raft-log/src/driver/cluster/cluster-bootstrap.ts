@@ -1,43 +1,12 @@
-import type { Clock, Logger, NodeId, Random } from '@lockstep/kernel';
+import type { NodeId, Random } from '@lockstep/kernel';
 import type { Standing } from '../../node/types.ts';
+import type { DriverContext } from '../context.ts';
 import { configurationLevel } from '../levels.ts';
+import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import type { PeerHello, MemberState } from '../peers/peer-hello.ts';
 import type { MemberMessage } from '../peers/messages.ts';
 import type { Identity } from '../storage-types.ts';
-
-export interface ClusterBootstrapPorts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly log: Logger;
-  /** Durable when it resolves. */
-  readonly writeIdentity: (identity: Identity) => Promise<void>;
-  /** Writes term 0, no vote and this standing; durable when it resolves. */
-  readonly writeStanding: (standing: Standing) => Promise<void>;
-  readonly send: (to: NodeId, message: MemberMessage) => void;
-  /** All nodes that this one may be connected to; when it joins a cluster, more than its founding members. */
-  readonly peers: () => Iterable<NodeId>;
-  /** Called once, when this node has become a member of a founded cluster. */
-  readonly founded: (standing: Standing) => void;
-  /** The encoded configuration in use, for announcements; null while there is none. */
-  readonly configuration: () => Uint8Array | null;
-  /** See `Announce.history`. */
-  readonly history: () => readonly number[];
-  readonly failed: (error: unknown) => void;
-}
-
-export interface ClusterBootstrapOptions {
-  readonly node: NodeId;
-  readonly broker: string;
-  /** The members that found the cluster together, if it does not exist yet. */
-  readonly members: readonly NodeId[];
-  /** Null: the data directory is empty. */
-  readonly identity: Identity | null;
-  readonly incarnation: string;
-  /** This node becomes a witness when it founds or joins a cluster. */
-  readonly witness: boolean;
-  /** The highest feature level that this node supports. */
-  readonly levelMax: number;
-}
+import type { DivergentPeers } from './divergent-peers.ts';
 
 interface PeerView {
   readonly state: MemberState;
@@ -63,8 +32,13 @@ const logAgainMs = 30_000;
  * others have stored.
  */
 export class ClusterBootstrap {
-  readonly #ports: ClusterBootstrapPorts;
-  readonly #options: ClusterBootstrapOptions;
+  /** Changes whenever a node starts with an empty disk. */
+  readonly incarnation: string;
+  readonly #context: DriverContext;
+  readonly #divergent: DivergentPeers;
+  readonly #onFounded: (standing: Standing | null) => void;
+  /** The members that found the cluster together, if it does not exist yet. */
+  readonly #founders: readonly NodeId[];
   readonly #others: readonly NodeId[];
   readonly #founder: NodeId;
   #identity: Identity | null;
@@ -76,16 +50,21 @@ export class ClusterBootstrap {
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #isDone = false;
 
-  constructor(options: ClusterBootstrapOptions, ports: ClusterBootstrapPorts) {
-    this.#options = options;
-    this.#ports = ports;
-    this.#identity = options.identity;
-    this.#others = options.members.filter((id) => id !== options.node);
-    this.#founder = options.members.reduce(
-      (lowest, id) => (id < lowest ? id : lowest),
-      options.members[0] ?? options.node,
-    );
-    this.#repeatedAtMs = ports.clock.monotonicMs();
+  /**
+   * `onFounded` is called once, when this node is a member of a founded cluster: with its initial standing, or with null
+   * if it already was one and its disk holds the standing.
+   */
+  constructor(context: DriverContext, divergent: DivergentPeers, onFounded: (standing: Standing | null) => void) {
+    const { node, members, random } = context.options;
+    this.#context = context;
+    this.#divergent = divergent;
+    this.#onFounded = onFounded;
+    this.#identity = context.storage.identity;
+    this.incarnation = this.#identity?.incarnation ?? makeClusterId(random);
+    this.#founders = this.#identity?.members ?? members.map(({ id }) => id);
+    this.#others = this.#founders.filter((id) => id !== node);
+    this.#founder = this.#founders.reduce((lowest, id) => (id < lowest ? id : lowest), this.#founders[0] ?? node);
+    this.#repeatedAtMs = context.clock.monotonicMs();
   }
 
   get state(): MemberState {
@@ -137,7 +116,7 @@ export class ClusterBootstrap {
   /** Called periodically: repeats the requests and logs the missing members. */
   tick(): void {
     if (this.#isDone) return;
-    const now = this.#ports.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     if (now - this.#repeatedAtMs < repeatMs) return;
     this.#repeatedAtMs = now;
     this.announce();
@@ -149,13 +128,13 @@ export class ClusterBootstrap {
   takeNextStep(): void {
     if (this.#isWriting || this.#isDone) return;
     if (this.state === 'founded') {
-      this.#finish('voter');
+      this.#finish(null);
       return;
     }
     const founded = [...this.#views.values()].find((view) => view.state === 'founded');
     if (founded !== undefined && founded.clusterId !== null) {
       void this.#joinCluster(founded.clusterId, founded.level);
-    } else if (this.#founder === this.#options.node && this.missingMembers.length === 0) {
+    } else if (this.#founder === this.#context.options.node && this.missingMembers.length === 0) {
       this.#foundCluster();
     }
   }
@@ -173,18 +152,18 @@ export class ClusterBootstrap {
       return;
     }
     if (this.#identity === null) {
-      const clusterId = this.#findClusterIdOfPeers() ?? makeClusterId(this.#ports.random);
+      const clusterId = this.#findClusterIdOfPeers() ?? makeClusterId(this.#context.options.random);
       void this.#writeState('founding', clusterId, this.#witnesses, null);
       return;
     }
     const waiting = this.#others.filter((id) => !this.#prepared.has(id));
     const { clusterId, witnesses = [] } = this.#identity;
     if (waiting.length === 0) void this.#writeState('founded', clusterId, witnesses, 'voter');
-    for (const id of waiting) this.#ports.send(id, { type: 'prepare', clusterId, witnesses });
+    for (const id of waiting) this.#context.sendNow(id, { type: 'prepare', clusterId, witnesses });
   }
 
   get #witnesses(): readonly NodeId[] {
-    const { node, witness } = this.#options;
+    const { node, witness = false } = this.#context.options;
     const others = this.#others.filter((id) => this.#views.get(id)?.witness === true);
     return witness ? [node, ...others] : others;
   }
@@ -197,7 +176,7 @@ export class ClusterBootstrap {
       return `of ${this.#others.length + 1} members ${witnesses.join(', ')} would be witnesses: they must be fewer than half`;
     }
     const old = this.#others.find((id) => (this.#views.get(id)?.levelMax ?? 0) < configurationLevel);
-    const lowest = this.#options.levelMax < configurationLevel ? this.#options.node : old;
+    const lowest = this.#context.levels.max < configurationLevel ? this.#context.options.node : old;
     return lowest === undefined ? null : `node ${lowest} runs a program that does not support witnesses`;
   }
 
@@ -212,7 +191,7 @@ export class ClusterBootstrap {
     // members.
     const founded = prepared || level < configurationLevel;
     const standing = prepared ? 'voter' : 'abstaining';
-    const { node, witness } = this.#options;
+    const { node, witness = false } = this.#context.options;
     const witnesses = prepared ? (this.#identity?.witnesses ?? []) : witness ? [node] : [];
     await this.#writeState('founded', clusterId, witnesses, standing, founded ? undefined : []);
   }
@@ -224,7 +203,7 @@ export class ClusterBootstrap {
       return;
     }
     if (this.clusterId !== clusterId) await this.#writeState('founding', clusterId, witnesses, null);
-    if (this.clusterId === clusterId) this.#ports.send(from, { type: 'prepared', clusterId });
+    if (this.clusterId === clusterId) this.#context.sendNow(from, { type: 'prepared', clusterId });
   }
 
   /** Stores `standing` before the identity state that makes it effective. */
@@ -233,9 +212,13 @@ export class ClusterBootstrap {
     clusterId: string,
     witnesses: readonly NodeId[],
     standing: Standing | null,
-    members: readonly NodeId[] = this.#options.members,
+    members: readonly NodeId[] = this.#founders,
   ): Promise<void> {
-    const { node, broker, incarnation } = this.#options;
+    const {
+      storage,
+      options: { node, broker },
+    } = this.#context;
+    const { incarnation } = this;
     const base = { broker, node, clusterId, incarnation, members, state };
     const hasFirstFormat = members.length > 0 && witnesses.length === 0;
     const identity: Identity = hasFirstFormat
@@ -243,11 +226,14 @@ export class ClusterBootstrap {
       : { formatVersion: 2, ...base, witnesses };
     this.#isWriting = true;
     try {
-      if (standing !== null) await this.#ports.writeStanding(standing);
-      await this.#ports.writeIdentity(identity);
+      if (standing !== null) {
+        const hardState = { term: 0, votedFor: null, standing };
+        await new Promise<void>((resolve) => storage.write({ hardState, entries: [] }, resolve));
+      }
+      await storage.writeIdentity(identity);
     } catch (error) {
       this.#isDone = true;
-      this.#ports.failed(error);
+      this.#context.fail(error);
       return;
     }
     this.#isWriting = false;
@@ -257,10 +243,16 @@ export class ClusterBootstrap {
     else this.takeNextStep();
   }
 
-  #finish(standing: Standing): void {
+  #finish(standing: Standing | null): void {
     if (this.#isDone) return;
     this.#isDone = true;
-    this.#ports.founded(standing);
+    const { log, options, storage } = this.#context;
+    const [node, cluster] = [`node ${options.node}`, `cluster ${this.clusterId ?? ''}`];
+    if (standing === 'voter') log.info(`${node} is a founding member of ${cluster}`);
+    else if (standing !== null)
+      log.info(`${node} joins ${cluster} with an empty disk: it has no vote until it has caught up`);
+    else log.info(`${node} is a member of ${cluster}; its journal ends at entry ${storage.recovered.lastIndex}`);
+    this.#onFounded(standing);
   }
 
   /**
@@ -268,16 +260,24 @@ export class ClusterBootstrap {
    * the leader contacts it.
    */
   announce(): void {
-    for (const id of this.#ports.peers()) this.#announceTo(id);
+    for (const id of this.#context.members.peers.keys()) this.#announceTo(id);
   }
 
   #announceTo(id: NodeId): void {
-    const [configuration, history] = [this.#ports.configuration(), this.#ports.history()];
-    this.#ports.send(id, { type: 'announce', state: this.state, clusterId: this.clusterId, configuration, history });
+    const inUse = this.#context.members.configuration;
+    const configuration = inUse === null ? null : encodeConfiguration(inUse);
+    const history = this.#divergent.announcement;
+    this.#context.sendNow(id, {
+      type: 'announce',
+      state: this.state,
+      clusterId: this.clusterId,
+      configuration,
+      history,
+    });
   }
 
   #logMissingMembers(): void {
-    const { node } = this.#options;
+    const { node } = this.#context.options;
     const missing = this.missingMembers;
     const text =
       missing.length > 0
@@ -287,10 +287,10 @@ export class ClusterBootstrap {
   }
 
   #logAtIntervals(text: string): void {
-    const now = this.#ports.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     if (now - this.#loggedAtMs < logAgainMs) return;
     this.#loggedAtMs = now;
-    this.#ports.log.info(text);
+    this.#context.log.info(text);
   }
 }
 

@@ -1,19 +1,8 @@
-import type { Logger, NodeId } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
 import { DivergenceError, Majorities } from '../../node/index.ts';
-import type { Configuration } from '../../node/index.ts';
+import type { DriverContext } from '../context.ts';
 import { decodeStarts, encodeStarts, findDivergence } from '../history.ts';
 import type { Divergence, History } from '../history.ts';
-
-export interface DivergentPeersPorts {
-  readonly log: Logger;
-  /** This member's history, which grows. */
-  readonly history: History;
-  /** The configuration in use; null: there is none yet. */
-  readonly configuration: () => Configuration | null;
-  /** See `RaftNode.isServing`. */
-  readonly isServing: () => boolean;
-  readonly failed: (error: DivergenceError) => void;
-}
 
 /**
  * Compares this member's history with those that the others announce. Members whose histories contradict each other
@@ -21,12 +10,12 @@ export interface DivergentPeersPorts {
  * without it, or when too few are left for a majority.
  */
 export class DivergentPeers {
-  readonly #ports: DivergentPeersPorts;
+  readonly #context: DriverContext;
   readonly #announced = new Map<NodeId, History>();
   readonly #divergent = new Map<NodeId, Divergence>();
 
-  constructor(ports: DivergentPeersPorts) {
-    this.#ports = ports;
+  constructor(context: DriverContext) {
+    this.#context = context;
   }
 
   has(peer: NodeId): boolean {
@@ -35,8 +24,9 @@ export class DivergentPeers {
 
   /** For `Announce.history`. */
   get announcement(): readonly number[] {
-    const { last, starts } = this.#ports.history;
-    return [this.#ports.isServing() ? 1 : 0, last.index, last.term, ...encodeStarts(starts)];
+    const { last, starts } = this.#context.history;
+    this.#context.elapse();
+    return [this.#context.raft?.isServing === true ? 1 : 0, last.index, last.term, ...encodeStarts(starts)];
   }
 
   /** `announcement` is empty if the peer's program sends none. */
@@ -54,21 +44,21 @@ export class DivergentPeers {
   }
 
   #compare(peer: NodeId): void {
-    const divergence = findDivergence(this.#ports.history, this.#announced.get(peer)!);
+    const divergence = findDivergence(this.#context.history, this.#announced.get(peer)!);
     if (divergence === null) {
       this.#divergent.delete(peer);
       return;
     }
-    if (!this.has(peer)) this.#ports.log.error(`node ${peer} is ignored: ${divergentPeerText}`);
+    if (!this.has(peer)) this.#context.log.error(`node ${peer} is ignored: ${divergentPeerText}`);
     this.#divergent.set(peer, divergence);
   }
 
   #stopIfExcluded(isMasterDivergent: boolean): void {
-    const configuration = this.#ports.configuration();
+    const configuration = this.#context.members.configuration;
     if (this.#divergent.size === 0 || configuration === null) return;
     if (!isMasterDivergent && new Majorities(configuration).agree((id) => !this.has(id))) return;
     const known = [...this.#divergent.values()].map(({ fromIndex }) => fromIndex).filter((index) => index !== null);
-    this.#ports.failed(new DivergenceError([...this.#divergent.keys()], known.length > 0 ? Math.min(...known) : null));
+    this.#context.fail(new DivergenceError([...this.#divergent.keys()], known.length > 0 ? Math.min(...known) : null));
   }
 }
 

@@ -1,54 +1,58 @@
-import type { Logger, NodeId } from '@lockstep/kernel';
-import type { RaftInput, ReadRequest } from '../../node/index.ts';
-import { LogDamageLogger } from './log-damage.ts';
+import type { ReadRequest } from '../../node/index.ts';
+import type { DriverContext } from '../context.ts';
+import { RecurringProblemLogger } from '../peers/recurring-problem-logger.ts';
+import type { Snapshots } from '../snapshots/snapshots.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { Storage } from '../storage-types.ts';
-
-export interface PeerReadsPorts {
-  readonly log: Logger;
-  readonly storage: Pick<Storage, 'read' | 'snapshot'>;
-  /** Reports live records that another member requested and that can't be read here. */
-  readonly onMissing: (positions: readonly number[]) => void;
-  readonly input: (input: RaftInput) => void;
-  readonly failed: (error: unknown) => void;
-}
 
 const readBytesMax = 1024 * 1024;
 
 /** Reads log entries from disk that followers need and that have left memory. */
 export class PeerReads {
-  readonly #ports: PeerReadsPorts;
-  readonly #damageLogger: LogDamageLogger;
+  readonly #context: DriverContext;
+  readonly #snapshots: Snapshots;
+  readonly #damages: RecurringProblemLogger;
 
-  constructor(ports: PeerReadsPorts) {
-    this.#ports = ports;
-    this.#damageLogger = new LogDamageLogger(ports.log);
+  constructor(context: DriverContext, snapshots: Snapshots) {
+    this.#context = context;
+    this.#snapshots = snapshots;
+    this.#damages = new RecurringProblemLogger(context.log);
   }
 
-  read(request: ReadRequest): void {
-    void this.#read(request);
-  }
-
-  async #read({ peer, from, to }: ReadRequest): Promise<void> {
-    const { storage, input, failed } = this.#ports;
+  async read({ peer, from, to }: ReadRequest): Promise<void> {
+    const context = this.#context;
     try {
-      const entries = await storage.read(from, to, readBytesMax);
-      input({ type: 'entriesRead', peer, from, entries });
+      const entries = await context.storage.read(from, to, readBytesMax);
+      context.input({ type: 'entriesRead', peer, from, entries });
     } catch (error) {
-      if (error instanceof CorruptionError && from <= (storage.snapshot?.index ?? 0))
-        this.#skipDamaged(error, peer, from);
-      else failed(error);
+      if (!(error instanceof CorruptionError) || from > (context.storage.snapshot?.index ?? 0)) {
+        context.fail(error);
+        return;
+      }
+      const why = `${error.file} is damaged at byte ${error.offset} (entry ${from} of the log): ${error.detail}`;
+      this.#damages.warn(why, `${why}; sending node ${peer}, which needs the entry, the snapshot instead`);
+      // If the entry holds a live record, an intact copy is fetched.
+      void this.#snapshots.readPayloads([from]);
+      // The snapshot covers the entry. An empty result makes the Raft node treat it as compacted, and send the snapshot.
+      context.input({ type: 'entriesRead', peer, from, entries: [] });
     }
   }
+}
 
-  /**
-   * The snapshot covers this entry. An empty result makes the Raft node treat the entry as compacted, so it sends the
-   * snapshot.
-   */
-  #skipDamaged(damage: CorruptionError, peer: NodeId, index: number): void {
-    this.#damageLogger.logSkipped(damage, index, peer);
-    // If the entry holds a live record, an intact copy is fetched.
-    this.#ports.onMissing([index]);
-    this.#ports.input({ type: 'entriesRead', peer, from: index, entries: [] });
+/** A required log entry is unreadable, and the snapshot does not cover it. The next start repairs or reports this. */
+export class LogDamageError extends Error {
+  override readonly name = 'LogDamageError';
+  readonly advice: string;
+
+  /** `alone`: this is the only member, so the data cannot be fetched. */
+  constructor({ file, offset, detail }: CorruptionError, alone: boolean) {
+    const why = `${file} is damaged at byte ${offset}: ${detail}`;
+    super(
+      alone
+        ? `${why}. No other member has the lost data`
+        : `${why}. After a restart, this node fetches the lost data from the other members, and has no vote until then`,
+    );
+    this.advice = alone
+      ? 'run "lockstep verify" to list what is lost, and "lockstep repair" to keep the rest; until then the node does not start'
+      : 'restart the node: it recovers by itself';
   }
 }

@@ -6,7 +6,7 @@ import type { RaftNode } from '../../node/index.ts';
  * The longest delay of a proposal that no client waits for. At 20 messages per second and more, the next one usually
  * arrives within it.
  */
-const patientMs = 50;
+const unawaitedWaitMs = 50;
 /** The longest delay of a proposal that a client waits for. */
 const clientWaitMs = 2;
 /** With this number of payload bytes, the next batch is large enough to be sent at once. */
@@ -24,8 +24,6 @@ const commitShare = 1 / 16;
 export interface ProposalDelayPorts {
   readonly clock: Clock;
   readonly node: Pick<RaftNode, 'commitIndex' | 'dueIndex'>;
-  /** Whether there are other members. Alone, the storage gathers proposals while it writes. */
-  readonly hasFollowers: () => boolean;
   /** Makes all waiting proposals due. */
   readonly sendDelayed: () => void;
 }
@@ -67,7 +65,7 @@ export class ProposalDelay {
   /** Whether so many proposals of clients wait for others. */
   joinsNextBatch(count: number, bytes: number): boolean {
     this.recordCommits();
-    return this.#waitingBytes + bytes < batchBytes && this.#ports.hasFollowers() && this.#mustWait(count);
+    return this.#waitingBytes + bytes < batchBytes && this.#mustWait(count);
   }
 
   /** Called after each proposal. `count` and `bytes` are 0 if no client waits for it. */
@@ -79,12 +77,17 @@ export class ProposalDelay {
       return;
     }
     const nowMs = this.#ports.clock.monotonicMs();
-    this.#dueMs = Math.min(this.#dueMs, nowMs + (count > 0 ? clientWaitMs : patientMs));
+    this.#dueMs = Math.min(this.#dueMs, nowMs + (count > 0 ? clientWaitMs : unawaitedWaitMs));
     // A timer that fires earlier is left running and set again then: setting one for each proposal costs more.
     if (this.#dueMs < this.#timerMs) this.#setTimer(nowMs);
   }
 
-  /** Updates the usual values. Called in each turn, and before more proposals are sent. */
+  /** Whether proposals wait, or wait for their commit. Otherwise the loop has nothing to ask or report. */
+  get isActive(): boolean {
+    return this.#sent > 0 || this.#dueMs !== Infinity;
+  }
+
+  /** Updates the usual values. Called in each turn while `isActive`, and before more proposals are sent. */
   recordCommits(): void {
     const { node, clock } = this.#ports;
     if (this.#sent === 0 || node.commitIndex < node.dueIndex) return;

@@ -1,344 +1,271 @@
-import type { Clock, LogPosition, Logger, NodeId } from '@lockstep/kernel';
-import type { ChangeRefusal, Configuration, MembershipChange } from '../../node/index.ts';
-import type { RaftMessage } from '../../node/messages.ts';
-import type { Entry, ProposeRefusal, RaftInput, RaftStatus } from '../../node/index.ts';
-import type { RaftNode } from '../../node/raft-node.ts';
-import { ProposalDelay } from './proposal-delay.ts';
+import { encodeText } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
+import { entryKind, RaftNode } from '../../node/index.ts';
+import type { Installation, RaftBatch, Standing } from '../../node/index.ts';
+import type { Cluster, LoopMessage } from '../cluster/cluster.ts';
+import type { DriverContext } from '../context.ts';
+import { chooseStateMachine, foundingConfiguration, isWitness } from '../membership/founding-configuration.ts';
+import { isTransferMessage } from '../peers/messages.ts';
+import { Snapshots } from '../snapshots/snapshots.ts';
+import { makeConfigurationEntry, makeEntry } from '../storage/index.ts';
+import type { LeadershipState } from '../types.ts';
 import { Applier } from './applier.ts';
-import { BatchExecutor } from './batch-executor.ts';
-import type { DurableSnapshot } from '../compaction/compaction.ts';
-import type { ElectionLogger } from './election-logger.ts';
-import { LeadershipReport } from './leadership-report.ts';
-import type { LivePositions, LiveSet } from '../live-set.ts';
-import { LogDamageError } from './log-damage.ts';
-import type { LevelLogger } from '../membership/level-logger.ts';
-import type { RepairOutcome } from '../records/payload-reader.ts';
-import type { PeerMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
 import { PeerReads } from './peer-reads.ts';
-import { PendingReads } from './pending-reads.ts';
-import { RaftClock } from './raft-clock.ts';
-import type { ReplicationTimes } from './replication-times.ts';
-import { SnapshotDriver } from '../snapshots/snapshot-driver.ts';
-import type { SnapshotDriverOptions } from '../snapshots/snapshot-driver.ts';
-import { CorruptionError } from '../storage-types.ts';
-import type { RecordDamage, Storage } from '../storage-types.ts';
-import type { StateMachine } from '../types.ts';
+import { ProposalDelay } from './proposal-delay.ts';
+import { ReplicationTimes } from './replication-times.ts';
+import type { TickTimer } from './tick-timer.ts';
 
-export interface RaftLoopPorts {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly node: RaftNode;
-  readonly storage: Storage;
-  readonly machine: StateMachine;
-  readonly electionLogger: ElectionLogger;
-  readonly replication: ReplicationTimes;
-  readonly entryPayload: (entry: Entry) => Uint8Array;
-  /** The other members that store records. */
-  readonly others: () => readonly NodeId[];
-  /** The other members without a state machine. */
-  readonly witnesses: () => readonly NodeId[];
-  readonly isReachable: (peer: NodeId) => boolean;
-  /** Called when the first `count` of these entries have been applied. */
-  readonly committed: (entries: readonly Entry[], count: number) => void;
-  /** Called when another configuration takes effect. */
-  readonly configured: (configuration: Configuration) => void;
-  readonly levelLogger: LevelLogger;
-  /** This node has no state, and keeps the log only as long as Raft requires. */
-  readonly isWitness: boolean;
-  /** Reports live records that another member requested and that can't be read here. */
-  readonly onMissing: (positions: readonly number[]) => void;
-  /** The disk is nearly full: snapshots are due more often. */
-  readonly isDiskNearlyFull: () => boolean;
-  /** A disk limit is exceeded. */
-  readonly isDiskLimitExceeded: () => boolean;
-  /** Called when a newer snapshot is on disk. */
-  readonly durableSnapshotChanged: () => void;
-  readonly send: (to: NodeId, message: PeerMessage) => void;
-  readonly flush: () => void;
-  /** Called at the end of each turn in which this member is not in contact with the others: ticks must be frequent. */
-  readonly needsTicks: () => void;
-  /** Called at most once; the loop does nothing afterwards. */
-  readonly failed: (error: unknown) => void;
+/** A batch whose write, or that of an earlier batch, is not on disk yet. */
+interface UnfinishedBatch {
+  readonly batch: RaftBatch;
+  isDurable: boolean;
 }
 
-export interface RaftLoopOptions extends SnapshotDriverOptions {
-  readonly tickMs: number;
-}
+/** The loop checks whether a snapshot is due at each tick, and this often while it applies `snapshotBytes`. */
+const snapshotChecks = 64;
 
 /**
- * Executes the Raft node's decisions. Inputs are collected during one turn of the event loop; at its end batches are
- * taken: messages are sent (one write per peer), writes are queued, and committed entries are applied. The loop reads
- * the node's role only to report it.
+ * Executes the Raft node's decisions. Inputs are collected during one turn of the event loop. At its end, the loop takes
+ * the batches, sends their messages with one write per peer, queues their writes, and applies committed entries. It
+ * reads the node's role only to report it. docs/internals/raft-driver.md lists these duties.
  */
 export class RaftLoop {
-  readonly #ports: RaftLoopPorts;
-  readonly #node: RaftNode;
+  readonly raft: RaftNode;
+  readonly snapshots: Snapshots;
+  readonly proposalDelay: ProposalDelay;
+  readonly #context: DriverContext;
+  readonly #cluster: Cluster;
+  readonly #ticks: TickTimer;
   readonly #applier: Applier;
-  readonly #snapshots: SnapshotDriver;
-  readonly #pendingReads = new PendingReads();
-  readonly #leadership: LeadershipReport;
-  readonly #proposalDelay: ProposalDelay;
-  readonly #raftClock: RaftClock;
-  readonly #batchExecutor: BatchExecutor;
-  /** The last entry of the log that was found at the start. */
-  readonly #foundIndex: number;
+  readonly #peerReads: PeerReads;
+  readonly #replicationTimes: ReplicationTimes;
+  readonly #unfinished: UnfinishedBatch[] = [];
+  /** Everything up to this index may be applied. */
+  #commitIndex: number;
+  #leadership: LeadershipState = { leading: false, role: 'follower', leader: null, term: 0 };
+  /** The loop checks whether a snapshot is due when it has applied this many more bytes. */
+  #bytesUntilSnapshotCheck = 0;
   #isSendingMore = false;
-  #isScheduled = false;
-  #isStopped = false;
 
-  /**
-   * `appliedIndex`: the last entry that the state machine has already applied; `live`: the records that it refers to.
-   */
-  constructor(options: RaftLoopOptions, ports: RaftLoopPorts, appliedIndex: number, live: LiveSet) {
-    this.#ports = ports;
-    this.#node = ports.node;
-    this.#foundIndex = ports.node.lastIndex;
-    this.#raftClock = new RaftClock(options.tickMs, ports);
-    this.#applier = new Applier(appliedIndex, live, {
-      ...ports,
-      tail: (from, to) => this.#node.tail(from, to),
-      applied: (index, entries, count) => {
-        ports.committed(entries, count);
-        this.#node.applied(index);
-      },
-      released: (position) => this.#snapshots.recordReleased(position),
-      again: () => this.#schedule(),
-      failed: (error) => this.#fail(error),
-    });
-    this.#proposalDelay = new ProposalDelay({
-      ...ports,
-      hasFollowers: () => ports.others().length > 0,
-      sendDelayed: () => this.input({ type: 'hurry' }),
-    });
-    this.#leadership = new LeadershipReport({ ...ports, ended: () => this.#snapshots.stopLeading() });
-    const input = (given: RaftInput): void => this.input(given);
-    const failed = (error: unknown): void => this.#fail(error);
-    const found = { index: appliedIndex, live: live.freeze() };
-    const stopped = (): boolean => this.#isStopped;
-    const send = (to: NodeId, message: PeerMessage): void => {
-      ports.send(to, message);
-      this.#schedule();
-    };
-    const applier = this.#applier;
-    this.#snapshots = new SnapshotDriver(options, { ...ports, applier, send, input, stopped, failed }, found);
-    this.#batchExecutor = new BatchExecutor(appliedIndex, {
-      ...ports,
-      snapshots: this.#snapshots,
-      peerReads: new PeerReads({ ...ports, input, failed }),
-      pendingReads: this.#pendingReads,
-      written: () => this.#onWritten(),
-      failed,
-    });
-    this.#schedule();
+  /** `standing`: the initial standing of a node that has just become a member; null: its disk holds the standing. */
+  constructor(context: DriverContext, cluster: Cluster, ticks: TickTimer, standing: Standing | null) {
+    const { options, storage, clock } = context;
+    const raft = createRaftNode(context, standing, cluster.run);
+    options.observeRaft?.(raft);
+    context.start(raft, chooseStateMachine(options, storage), () => this.#runTurn());
+    context.members.use(raft.configuration);
+    this.raft = raft;
+    this.#context = context;
+    this.#cluster = cluster;
+    this.#ticks = ticks;
+    this.#commitIndex = context.appliedIndex;
+    this.snapshots = new Snapshots(context, raft);
+    this.proposalDelay = new ProposalDelay({ clock, node: raft, sendDelayed: () => context.input({ type: 'hurry' }) });
+    this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.recordReleased(position));
+    this.#peerReads = new PeerReads(context, this.snapshots);
+    this.#replicationTimes = new ReplicationTimes(clock, options.onReplicated ?? (() => {}));
   }
 
-  get appliedIndex(): number {
-    return this.#applier.appliedIndex;
+  receive(message: LoopMessage, from: NodeId): void {
+    if (this.#context.isStopped) return;
+    if (isTransferMessage(message)) {
+      this.snapshots.receive(message, from);
+      return;
+    }
+    if (message.type === 'appendReply') this.#replicationTimes.recordReply(message);
+    else if (message.type !== 'append') this.#cluster.electionLogger.observe(message);
+    this.#context.input({ type: 'receive', message });
   }
 
-  /** The records that the state machine currently refers to. */
-  get live(): LivePositions {
-    return this.#applier.live;
-  }
-
-  /** The newest snapshot on disk, with the records that its state refers to. */
-  get durableSnapshot(): DurableSnapshot {
-    return this.#snapshots.durableSnapshot;
-  }
-
-  /** See `RaftNode.isInContact`. */
-  get isInContact(): boolean {
-    return this.#node.isInContact;
-  }
-
-  /** See `RaftNode.isServing`. Elapsed time is counted first. */
-  get isServing(): boolean {
-    this.#elapse();
-    return this.#node.isServing;
-  }
-
-  get status(): RaftStatus {
-    return this.#node.status;
-  }
-
-  /**
-   * Whether this member leads, has recently heard from a majority, and has applied all entries committed before its
-   * term. Elapsed time is counted first: right after a stall the answer is false.
-   */
-  get leading(): boolean {
-    this.#elapse();
-    return !this.#isStopped && this.#leadership.leading && this.#node.isServing && this.#node.role === 'leader';
-  }
-
-  /**
-   * Returns the position of the first payload; the others follow consecutively. Payloads are copied before this
-   * returns. `canWait`: no client waits for them (see `ProposalDelay`).
-   */
-  propose(payloads: readonly Uint8Array[], canWait: boolean): LogPosition | ProposeRefusal {
-    if (this.#isStopped) return { reason: 'not-leader', leader: null };
-    this.#elapse();
-    let clientBytes = 0;
-    if (!canWait) for (const payload of payloads) clientBytes += payload.length;
-    const clientCount = canWait ? 0 : payloads.length;
-    const isDelayed = canWait || this.#proposalDelay.joinsNextBatch(clientCount, clientBytes);
-    const answer = this.#node.propose(payloads, isDelayed);
-    if (!isDelayed) this.#schedule();
-    if (typeof answer !== 'number') return answer;
-    this.#proposalDelay.add(clientCount, clientBytes, isDelayed);
-    return answer as LogPosition;
-  }
-
-  /** Returns the index of the change's first entry, or the reason for a refusal. */
-  changeMembership(change: MembershipChange): number | ChangeRefusal {
-    if (this.#isStopped) return { reason: 'not-leader', leader: null };
-    this.#elapse();
-    const answer = this.#node.changeMembership(change);
-    this.#schedule();
-    return answer;
-  }
-
-  /** True: this member leads, and its state includes everything acknowledged before the call. */
-  confirmRead(): Promise<boolean> {
-    if (this.#isStopped) return Promise.resolve(false);
-    return this.#pendingReads.ask((context) => this.input({ type: 'readIndex', context }));
-  }
-
-  input(input: RaftInput): void {
-    if (this.#isStopped) return;
-    this.#failOnError(() => {
-      this.#elapse();
-      this.#node.step(input);
-    });
-    this.#schedule();
-  }
-
-  receive(message: RaftMessage): void {
-    this.#ports.electionLogger.observe(message);
-    this.#ports.replication.recordReply(message);
-    this.input({ type: 'receive', message });
-  }
-
-  receiveTransfer(message: SnapshotMessage | RecordsMessage, from: NodeId): void {
-    if (!this.#isStopped) this.#snapshots.receive(message, from);
-  }
-
-  /** See `RecordRepair.repair`. */
-  repair(damages: readonly RecordDamage[]): Promise<readonly RepairOutcome[]> {
-    return this.#snapshots.repair(damages);
-  }
-
-  /** Messages reach the peer from now on. */
+  /** Messages reach the peer from now on; earlier ones may be lost. */
   onReconnect(peer: NodeId): void {
-    this.input({ type: 'peerUp', peer });
-    this.#snapshots.onReconnect(peer);
+    this.#context.input({ type: 'peerUp', peer });
+    this.snapshots.onReconnect(peer);
   }
 
   /** Called periodically. */
   tick(): void {
-    if (this.#isStopped) return;
-    this.#failOnError(() => this.#elapse());
-    this.#snapshots.tick();
-    this.#schedule();
+    const context = this.#context;
+    try {
+      context.elapse();
+    } catch (error) {
+      context.fail(error);
+    }
+    if (context.isStopped) return;
+    this.snapshots.tick();
+    this.#bytesUntilSnapshotCheck = 0;
+    context.requestTurn();
   }
 
-  get leader(): NodeId | null {
-    return this.#node.leader;
-  }
-
-  /** True: the leader has committed an entry of its term, which it does as soon as it can, so it accepts proposals. */
-  get leaderServes(): boolean {
-    const { leader, commitIndex, term } = this.#node;
-    return leader !== null && this.#node.termAt(commitIndex) === term;
-  }
-
-  /** Ends all sending, writing and applying. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#proposalDelay.stop();
-    this.#pendingReads.stop();
-    this.#snapshots.stop();
-  }
-
-  /**
-   * Counts elapsed time before anything else, so that after a stall no message is handled, and no leadership trusted,
-   * by an old clock.
-   */
-  #elapse(): void {
-    if (!this.#isStopped) this.#raftClock.elapse();
-  }
-
-  #schedule(): void {
-    if (this.#isScheduled || this.#isStopped) return;
-    this.#isScheduled = true;
-    this.#ports.clock.atTurnEnd(() => {
-      this.#isScheduled = false;
-      if (!this.#isStopped) this.#failOnError(() => this.#runTurn());
-    });
+  /** Resolves when the background work on the disk has ended. */
+  stop(): Promise<void> {
+    this.proposalDelay.stop();
+    return this.snapshots.stop();
   }
 
   #runTurn(): void {
-    this.#elapse();
-    this.#takeBatches();
-    this.#snapshots.discardUnwanted();
+    const { raft, snapshots } = this;
+    const context = this.#context;
+    const { reads } = this.#cluster;
+    this.#executeBatches();
+    if (snapshots.received !== null) snapshots.discardReceived();
     // Before any entry of the next leader is applied: the state machine must not mistake it for its own.
-    this.#leadership.update(this.appliedIndex);
-    this.#applier.step(this.#batchExecutor.commitIndex);
-    this.#pendingReads.applied(this.appliedIndex);
+    this.#reportLeadership();
+    const applies = this.#commitIndex > context.appliedIndex;
+    if (applies) this.#apply();
+    if (reads.count > 0) reads.applied(context.appliedIndex);
     // After applying, this node may be ready to serve as the leader, and may have more messages to send.
-    this.#takeBatches();
-    this.#leadership.update(this.appliedIndex);
-    this.#ports.flush();
-    if (this.#node.hasMoreToSend) this.#sendMoreNextTurn();
-    if (!this.#node.isInContact) this.#ports.needsTicks();
-    if (this.#hasReplayed) this.#snapshots.takeDueSnapshot();
+    if (applies || raft.hasMoreToSend) {
+      this.#executeBatches();
+      this.#reportLeadership();
+    }
+    context.transport!.flush();
+    if (raft.hasMoreToSend) this.#sendMoreNextTurn();
+    if (!raft.isInContact) this.#ticks.hasten();
+    if (this.#bytesUntilSnapshotCheck <= 0) this.#takeDueSnapshot();
+  }
+
+  #executeBatches(): void {
+    const { raft, proposalDelay, snapshots } = this;
+    const isDelaying = proposalDelay.isActive;
+    if (isDelaying) {
+      proposalDelay.recordCommits();
+      if (proposalDelay.isBatchDue) raft.step({ type: 'hurry' });
+    }
+    while (!snapshots.isInstallingShape) {
+      const batch = raft.takeBatch();
+      if (batch === null) break;
+      this.#execute(batch);
+    }
+    if (isDelaying && !raft.isWaiting) proposalDelay.clear();
+  }
+
+  /** Follows the order of the fields of `RaftBatch`. */
+  #execute(batch: RaftBatch): void {
+    const { storage, transport, members } = this.#context;
+    const { configuration, install, persist } = batch;
+    if (configuration !== null) this.#cluster.useConfiguration(configuration);
+    if (members.peers.size > 0) this.#replicationTimes.recordBatch(batch, this.raft.role === 'leader');
+    for (const message of batch.sendNow) transport!.send(message.to, message);
+    const unfinished: UnfinishedBatch = { batch, isDurable: install === null && persist === null };
+    this.#unfinished.push(unfinished);
+    if (install !== null) void this.#install(install, unfinished);
+    else if (persist !== null) storage.write(persist, () => this.#onWritten(unfinished));
+    else this.#finishDurableBatches();
+    for (const read of batch.reads) void this.#peerReads.read(read);
+    for (const peer of batch.sendSnapshots) this.snapshots.send(peer);
+    for (const read of batch.readsConfirmed) this.#cluster.reads.confirmed(read);
+    this.#commitIndex = Math.max(this.#commitIndex, batch.commitIndex);
+    if (batch.release !== null) this.snapshots.taker.releaseUpTo(batch.release);
+  }
+
+  async #install(installation: Installation, unfinished: UnfinishedBatch): Promise<void> {
+    try {
+      this.#applier.pause();
+      await this.snapshots.install(installation, unfinished.batch.persist?.hardState ?? null);
+      this.#applier.resume();
+      this.#onWritten(unfinished);
+    } catch (error) {
+      this.#context.fail(error);
+    }
+  }
+
+  #onWritten(unfinished: UnfinishedBatch): void {
+    const context = this.#context;
+    if (context.isStopped) return;
+    unfinished.isDurable = true;
+    try {
+      context.elapse();
+      this.#finishDurableBatches();
+    } catch (error) {
+      context.fail(error);
+    }
+    context.requestTurn();
+  }
+
+  /** Sends the messages that waited for finished writes, and reports these to the Raft node, in order. */
+  #finishDurableBatches(): void {
+    while (this.#unfinished[0]?.isDurable === true) {
+      const { batch } = this.#unfinished.shift()!;
+      for (const message of batch.sendAfterPersist) this.#context.transport!.send(message.to, message);
+      this.raft.step({ type: 'persisted', batch: batch.id });
+    }
+  }
+
+  #apply(): void {
+    const context = this.#context;
+    const entries = this.#applier.step(this.#commitIndex);
+    if (entries.length === 0) return;
+    for (const { record } of entries) this.#bytesUntilSnapshotCheck -= record.length;
+    if (context.history.record(entries, entries.length, this.raft)) this.#cluster.announceHistory();
+    this.raft.applied(context.appliedIndex);
+  }
+
+  /** Reports changes of this member's role to the state machine. */
+  #reportLeadership(): void {
+    const { raft } = this;
+    const context = this.#context;
+    const { role, term } = raft;
+    const before = this.#leadership;
+    const isSameLeadership = before.role === 'leader' && role === 'leader' && before.term === term;
+    if (isSameLeadership && before.leading) return;
+    // A leader's first entry of its term follows everything committed before, so once it is applied, so is the rest
+    // (Raft §8).
+    const leading = role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
+    const { leader } = raft;
+    if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;
+    this.#leadership = { leading, role, leader, term };
+    context.isLeadershipReported = leading;
+    this.#cluster.electionLogger.logChange(this.#leadership);
+    if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
+    context.machine.leadershipChanged(this.#leadership);
   }
 
   /**
-   * Whether the state machine has applied the log that was found at the start, as far as it is committed. A snapshot
+   * Waits until the state machine has applied the log that was found at the start, as far as it is committed. A snapshot
    * before that would soon be replaced. It would also separate the lost entries of a repaired log from later ones that
    * refer to them.
    */
-  get #hasReplayed(): boolean {
-    return this.appliedIndex >= Math.min(this.#foundIndex, this.#batchExecutor.commitIndex);
+  #takeDueSnapshot(): void {
+    const { appliedIndex, storage, settings } = this.#context;
+    if (appliedIndex < Math.min(storage.recovered.lastIndex, this.#commitIndex)) return;
+    this.#bytesUntilSnapshotCheck = settings.snapshotBytes / snapshotChecks;
+    this.snapshots.taker.takeIfDue();
   }
 
   #sendMoreNextTurn(): void {
     if (this.#isSendingMore) return;
     this.#isSendingMore = true;
-    this.#ports.clock.atNextTurn(() => {
+    this.#context.clock.atNextTurn(() => {
       this.#isSendingMore = false;
-      this.#schedule();
+      this.#context.requestTurn();
     });
   }
+}
 
-  #takeBatches(): void {
-    this.#proposalDelay.recordCommits();
-    if (this.#proposalDelay.isBatchDue) this.#node.step({ type: 'hurry' });
-    this.#batchExecutor.executeAll();
-    if (!this.#node.isWaiting) this.#proposalDelay.clear();
-  }
-
-  #onWritten(): void {
-    if (this.#isStopped) return;
-    this.#failOnError(() => {
-      this.#elapse();
-      this.#batchExecutor.releaseDurable();
-    });
-    this.#schedule();
-  }
-
-  #failOnError(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.#fail(error);
-    }
-  }
-
-  #fail(error: unknown): void {
-    if (this.#isStopped) return;
-    this.stop();
-    const alone = this.#ports.others().length === 0;
-    this.#ports.failed(error instanceof CorruptionError ? new LogDamageError(error, alone) : error);
-  }
+/** Creates the Raft node from the recovered log. `run` identifies this process. */
+function createRaftNode(context: DriverContext, standing: Standing | null, run: string): RaftNode {
+  const { options, settings, storage, history } = context;
+  const { recovered, identity } = storage;
+  const hardState = standing === null ? recovered.hardState : { term: 0, votedFor: null, standing };
+  const ticks = (ms: number, least: number): number => Math.max(least, Math.round(ms / settings.tickMs));
+  const electionTicks = ticks(settings.electionMs, 2);
+  // The first entry of a term names the leader's process: see `TermStart`.
+  const mark = encodeText(run.slice(0, 16));
+  return new RaftNode({
+    ...settings,
+    id: options.node,
+    random: options.random,
+    founding: foundingConfiguration(identity, options.members),
+    recovered: { ...recovered, hardState },
+    committedIndex: history.recoveredCommitIndex,
+    witness: isWitness(options, storage),
+    // Only founding members begin as voters.
+    isNewCluster: standing === 'voter',
+    electionTicks,
+    ledTicks: electionTicks,
+    heartbeatTicks: ticks(settings.heartbeatMs, 1),
+    makeEntry: (index, term, kind, payload) => makeEntry(index, term, kind, kind === entryKind.noop ? mark : payload),
+    makeConfigurationEntry,
+  });
 }

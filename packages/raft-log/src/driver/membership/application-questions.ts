@@ -1,6 +1,8 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { RaftStatus } from '../../node/index.ts';
+import type { PendingReads } from '../cluster/pending-reads.ts';
+import type { DriverContext } from '../context.ts';
 import { NoAnswerError } from './peer-requests.ts';
+import type { PeerRequests } from './peer-requests.ts';
 
 /**
  * Answers the application's questions on this member. `asLeader`: this member leads, and a majority has confirmed it
@@ -25,17 +27,10 @@ export interface MemberQuestions {
 
 /** A question as it is sent between members. */
 export interface ApplicationQuestion {
+  /** Released versions expect this name. */
   readonly type: 'own';
   readonly question: unknown;
   readonly leader: boolean;
-}
-
-export interface ApplicationQuestionsPorts {
-  readonly node: NodeId;
-  readonly raft: () => RaftStatus | null;
-  readonly confirmRead: () => Promise<boolean>;
-  /** Rejects with NoAnswerError. */
-  readonly ask: (to: NodeId, question: ApplicationQuestion, timeoutMs: number) => Promise<unknown>;
 }
 
 /** The leader may have to ask other members before it answers. */
@@ -44,11 +39,15 @@ const memberMs = 1000;
 
 /** Sends the application's questions to the leader or to any member, and answers those of other members. */
 export class ApplicationQuestions implements MemberQuestions {
-  readonly #ports: ApplicationQuestionsPorts;
+  readonly #context: DriverContext;
+  readonly #requests: PeerRequests;
+  readonly #reads: PendingReads;
   #answer: AnswerQuestion | null = null;
 
-  constructor(ports: ApplicationQuestionsPorts) {
-    this.#ports = ports;
+  constructor(context: DriverContext, requests: PeerRequests, reads: PendingReads) {
+    this.#context = context;
+    this.#requests = requests;
+    this.#reads = reads;
   }
 
   onQuestion(answer: AnswerQuestion): void {
@@ -56,12 +55,11 @@ export class ApplicationQuestions implements MemberQuestions {
   }
 
   async askLeader(question: unknown): Promise<{ readonly by: NodeId; readonly answer: unknown } | null> {
-    const { node, raft } = this.#ports;
-    const status = raft();
-    const leader = status?.role === 'leader' ? node : (status?.leader ?? null);
+    const { node } = this.#context.options;
+    const leader = this.#context.raft?.leader ?? null;
     if (leader === null) return null;
-    const own: ApplicationQuestion = { type: 'own', question, leader: true };
-    const answer = leader === node ? await this.serve(own) : await this.#ask(leader, own, leaderMs);
+    const asked: ApplicationQuestion = { type: 'own', question, leader: true };
+    const answer = leader === node ? await this.serve(asked) : await this.#ask(leader, asked, leaderMs);
     return answer === null ? null : { by: leader, answer };
   }
 
@@ -74,13 +72,13 @@ export class ApplicationQuestions implements MemberQuestions {
    * no answer.
    */
   async serve({ question, leader }: ApplicationQuestion): Promise<unknown> {
-    if (leader && !(await this.#ports.confirmRead())) return null;
+    if (leader && !(await this.#reads.confirm())) return null;
     return (await this.#answer?.(question, leader)) ?? null;
   }
 
   async #ask(to: NodeId, question: ApplicationQuestion, timeoutMs: number): Promise<unknown> {
     try {
-      return (await this.#ports.ask(to, question, timeoutMs)) ?? null;
+      return (await this.#requests.ask(to, question, timeoutMs)) ?? null;
     } catch (error) {
       if (error instanceof NoAnswerError) return null;
       throw error;

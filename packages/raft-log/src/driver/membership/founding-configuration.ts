@@ -2,8 +2,9 @@ import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { configurationOf, membersOf } from '../../node/index.ts';
 import type { Configuration, RecoveredLog } from '../../node/index.ts';
-import type { MemberAddress } from '../replicated-log-options.ts';
-import type { Identity } from '../storage-types.ts';
+import type { MemberAddress, ReplicatedLogOptions } from '../replicated-log-options.ts';
+import type { Identity, Storage } from '../storage-types.ts';
+import type { StateMachine } from '../types.ts';
 
 /**
  * The configuration while the log holds none: the founding members, or no members on a node that has joined a cluster.
@@ -29,11 +30,25 @@ export function recoveredConfiguration(
 }
 
 /**
- * Whether this node runs without a state machine. This is fixed when the node becomes a member; until then `asked`, the
- * operator's setting, applies.
+ * Whether this node runs without a state machine. This is fixed when the node becomes a member; until then the
+ * operator's setting applies.
  */
-export function isWitness(node: NodeId, recovered: RecoveredLog, identity: Identity | null, asked: boolean): boolean {
+export function isWitness(
+  { node, witness = false }: Pick<ReplicatedLogOptions, 'node' | 'witness'>,
+  { recovered, identity }: Pick<Storage, 'recovered' | 'identity'>,
+): boolean {
   const found = recovered.configurations.at(-1)?.configuration;
   if (found !== undefined && membersOf(found).includes(node)) return found.witnesses.includes(node);
-  return identity === null ? asked : (identity.witnesses?.includes(node) ?? false);
+  return identity === null ? witness : (identity.witnesses?.includes(node) ?? false);
+}
+
+/** The state machine of a witness ignores all commands, and only reports leadership changes to the real one. */
+export function chooseStateMachine(options: ReplicatedLogOptions, storage: Storage): StateMachine {
+  if (!isWitness(options, storage)) return options.machine;
+  return {
+    apply: (commands) => commands.length,
+    snapshot: () => [],
+    restore: () => ({ write() {}, finish() {} }),
+    leadershipChanged: (leadership) => options.machine.leadershipChanged(leadership),
+  };
 }

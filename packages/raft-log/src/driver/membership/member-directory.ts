@@ -4,7 +4,7 @@ import { isJoint, membersOf } from '../../node/index.ts';
 import type { Configuration, MembershipChange, RaftStatus } from '../../node/index.ts';
 import { configurationLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
-import type { MemberAddress } from '../replicated-log-options.ts';
+import type { MemberAddress, MemberRole } from '../replicated-log-options.ts';
 
 /** Parses the output of `formatAddress`; null when the text is not an address. */
 function parsePeerAddress(text: string): Address | null {
@@ -31,12 +31,6 @@ export interface MemberDirectoryOptions {
   /** Whether other members can reach this node at its address in `configured`. */
   readonly listens: boolean;
 }
-
-/**
- * Role of a member in the cluster. `joining`: it gets a vote when it has caught up. `leaving`: until the change is
- * complete.
- */
-export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving';
 
 export interface KnownMember {
   readonly id: NodeId;

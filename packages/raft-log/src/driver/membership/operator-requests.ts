@@ -1,9 +1,12 @@
-import type { Clock, NodeId } from '@lockstep/kernel';
-import type { ChangeRefusal, MembershipChange, RaftStatus } from '../../node/index.ts';
+import type { NodeId } from '@lockstep/kernel';
+import type { MembershipChange } from '../../node/index.ts';
+import type { PendingReads } from '../cluster/pending-reads.ts';
+import type { DriverContext } from '../context.ts';
 import { configurationLevel } from '../levels.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
 import type { MemberQuestions, ApplicationQuestion } from './application-questions.ts';
+import type { MembershipDriver } from './membership-driver.ts';
 import { NoAnswerError, PeerRequests } from './peer-requests.ts';
 import type { RequestMessage } from '../peers/messages.ts';
 
@@ -24,22 +27,6 @@ export interface MembersView {
   /** That member leads, and a majority has confirmed it since the request. */
   readonly confirmed: boolean;
   readonly members: readonly MemberStatus[];
-}
-
-export interface OperatorRequestsPorts {
-  readonly clock: Clock;
-  readonly node: NodeId;
-  readonly raft: () => RaftStatus | null;
-  /** The feature level in use. */
-  readonly level: () => number;
-  readonly propose: (change: MembershipChange) => number | ChangeRefusal;
-  /** True: another member leads now. */
-  readonly transfer: (to: NodeId | null) => Promise<boolean>;
-  readonly confirmRead: () => Promise<boolean>;
-  readonly members: () => readonly MemberStatus[];
-  /** Why that node could not take part in the cluster; null: no problem is known. */
-  readonly obstacle: (id: NodeId) => string | null;
-  readonly send: (to: NodeId, message: RequestMessage) => void;
 }
 
 /** A change that is in the leader's log but not committed yet. */
@@ -94,22 +81,27 @@ export interface MemberControl {
  * forwarded to the leader.
  */
 export class OperatorRequests implements MemberControl {
-  readonly #ports: OperatorRequestsPorts;
+  readonly questions: ApplicationQuestions;
+  readonly #context: DriverContext;
+  readonly #membership: MembershipDriver;
+  readonly #reads: PendingReads;
+  readonly #transfer: (to: NodeId | null) => Promise<boolean>;
   readonly #requests: PeerRequests;
-  readonly #applicationQuestions: ApplicationQuestions;
   #pending: Pending[] = [];
 
-  constructor(ports: OperatorRequestsPorts) {
-    this.#ports = ports;
-    const { clock, send, node, raft, confirmRead } = ports;
-    this.#requests = new PeerRequests({ clock, send, serve: (question) => this.#serve(question as Question | null) });
-    const ask = (to: NodeId, question: ApplicationQuestion, ms: number): Promise<unknown> =>
-      this.#requests.ask(to, question, ms);
-    this.#applicationQuestions = new ApplicationQuestions({ node, raft, confirmRead, ask });
-  }
-
-  get questions(): MemberQuestions {
-    return this.#applicationQuestions;
+  /** `transfer`: see `ReplicatedLog.transferLeadership`. */
+  constructor(
+    context: DriverContext,
+    membership: MembershipDriver,
+    reads: PendingReads,
+    transfer: (to: NodeId | null) => Promise<boolean>,
+  ) {
+    this.#context = context;
+    this.#membership = membership;
+    this.#reads = reads;
+    this.#transfer = transfer;
+    this.#requests = new PeerRequests(context, (question) => this.#serve(question as Question | null));
+    this.questions = new ApplicationQuestions(context, this.#requests, reads);
   }
 
   change(change: MembershipChange): Promise<MemberChangeResult> {
@@ -130,11 +122,11 @@ export class OperatorRequests implements MemberControl {
 
   /** Retries while there is no leader: nothing has changed yet, and an election soon ends. */
   async #retryWithoutLeader(attempt: () => Promise<MemberChangeResult>): Promise<MemberChangeResult> {
-    const { clock } = this.#ports;
-    const begunMs = clock.monotonicMs();
+    const { clock } = this.#context;
+    const startedMs = clock.monotonicMs();
     for (;;) {
       const outcome = await attempt();
-      const again = !outcome.done && outcome.why === 'no-leader' && clock.monotonicMs() - begunMs < busyMs;
+      const again = !outcome.done && outcome.why === 'no-leader' && clock.monotonicMs() - startedMs < busyMs;
       if (!again) return outcome;
       await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
     }
@@ -142,7 +134,7 @@ export class OperatorRequests implements MemberControl {
 
   async view(): Promise<MembersView> {
     if (this.#leads) return this.#viewHere();
-    const leader = this.#ports.raft()?.leader ?? null;
+    const leader = this.#context.raft?.leader ?? null;
     if (leader !== null) {
       try {
         const answer = (await this.#requests.ask(leader, { type: 'members' }, readMs)) as MembersView | null;
@@ -151,7 +143,7 @@ export class OperatorRequests implements MemberControl {
         if (!(error instanceof NoAnswerError)) throw error;
       }
     }
-    return { by: this.#ports.node, confirmed: false, members: this.#ports.members() };
+    return { by: this.#context.options.node, confirmed: false, members: this.#membership.statuses };
   }
 
   receive(message: RequestMessage, from: NodeId): void {
@@ -160,7 +152,7 @@ export class OperatorRequests implements MemberControl {
 
   /** Resolves the pending changes that have been committed. */
   tick(): void {
-    const raft = this.#ports.raft();
+    const raft = this.#context.raft;
     if (this.#pending.length === 0 || raft === null) return;
     const waiting: Pending[] = [];
     for (const pending of this.#pending) {
@@ -178,12 +170,12 @@ export class OperatorRequests implements MemberControl {
   }
 
   get #leads(): boolean {
-    return this.#ports.raft()?.role === 'leader';
+    return this.#context.raft?.role === 'leader';
   }
 
   async #forwardToLeader(question: Question): Promise<MemberChangeResult> {
-    const leader = this.#ports.raft()?.leader ?? null;
-    if (leader === null || leader === this.#ports.node) return noLeader;
+    const leader = this.#context.raft?.leader ?? null;
+    if (leader === null || leader === this.#context.options.node) return noLeader;
     try {
       const answer = (await this.#requests.ask(leader, question, answerMs)) as MemberChangeResult | null;
       return answer ?? noLeader;
@@ -199,7 +191,7 @@ export class OperatorRequests implements MemberControl {
   async #serve(question: Question | null): Promise<unknown> {
     if (question?.type === 'ping') return true;
     if (question?.type === 'members') return this.#viewHere();
-    if (question?.type === 'own') return this.#applicationQuestions.serve(question);
+    if (question?.type === 'own') return this.questions.serve(question);
     if (!this.#leads) return noLeader;
     if (question?.type === 'transfer') return this.#transferHere(question.to ?? null);
     if (question?.type === 'change' && question.change !== undefined) return this.#changeHere(question.change);
@@ -207,24 +199,24 @@ export class OperatorRequests implements MemberControl {
   }
 
   async #changeHere(change: MembershipChange): Promise<MemberChangeResult> {
-    const { clock, propose, level, raft } = this.#ports;
-    if (level() < configurationLevel) {
+    const { clock, raft } = this.#context;
+    if (this.#context.members.level < configurationLevel) {
       return refusal(
         'a member runs an older program that does not support membership changes: upgrade all members first',
       );
     }
     const refused = this.#refuseIfHindered(change);
     if (refused !== null) return refused;
-    const begunMs = clock.monotonicMs();
+    const startedMs = clock.monotonicMs();
     for (;;) {
-      const answer = propose(change);
+      const answer = this.#context.changeMembership(change);
       if (typeof answer === 'number') {
-        const { term } = raft()!;
+        const { term } = raft!;
         return new Promise((resolve) => this.#pending.push({ index: answer, term, resolve }));
       }
       if (answer.reason === 'invalid') return refusal(answer.detail);
       if (answer.reason === 'not-leader') return noLeader;
-      if (clock.monotonicMs() - begunMs >= busyMs) return busy(answer.reason);
+      if (clock.monotonicMs() - startedMs >= busyMs) return busy(answer.reason);
       await new Promise<void>((resolve) => void clock.setTimer(retryMs, resolve));
     }
   }
@@ -232,42 +224,44 @@ export class OperatorRequests implements MemberControl {
   /** Refuses to add a node that can't take part: the change would wait for it and block all others. */
   #refuseIfHindered({ add = [] }: MembershipChange): MemberChangeResult | null {
     for (const { id } of add) {
-      const obstacle = this.#ports.obstacle(id);
+      const obstacle = this.#membership.obstacle(id);
       if (obstacle !== null) return refusal(`node ${id}: ${obstacle}`);
     }
     return null;
   }
 
   async #transferHere(to: NodeId | null): Promise<MemberChangeResult> {
-    const { node, members, transfer } = this.#ports;
+    const { node } = this.#context.options;
     if (to === node) return { done: true };
-    const candidates = members().filter(({ id, part, alive }) => id !== node && part === 'voter' && alive !== false);
+    const candidates = this.#membership.statuses.filter(
+      ({ id, part, alive }) => id !== node && part === 'voter' && alive !== false,
+    );
     if (to !== null && !candidates.some(({ id }) => id === to)) {
-      const known = members().some(({ id }) => id === to);
+      const known = this.#membership.statuses.some(({ id }) => id === to);
       return refusal(known ? `node ${to} can't be master now: it has no vote, or it is down` : `${to} is not a member`);
     }
     if (candidates.length === 0) return refusal('there is no other member that could be master now');
-    if (await transfer(to)) return { done: true };
+    if (await this.#transfer(to)) return { done: true };
     return busy('the other member did not become master in time');
   }
 
   async #viewHere(): Promise<MembersView> {
-    const { node, members, confirmRead } = this.#ports;
-    const [confirmed, silent] = await Promise.all([confirmRead(), this.#findSilentMembers()]);
+    const { node } = this.#context.options;
+    const [confirmed, silent] = await Promise.all([this.#reads.confirm(), this.#findSilentMembers()]);
     return {
       by: node,
       confirmed,
-      members: members().map((one) => (silent.has(one.id) ? { ...one, alive: false } : one)),
+      members: this.#membership.statuses.map((one) => (silent.has(one.id) ? { ...one, alive: false } : one)),
     };
   }
 
   /** A reply from before the request does not show that a member is alive. Any answer does, also a refusal. */
   async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
-    const { node, members, level } = this.#ports;
+    const { node } = this.#context.options;
     const silent = new Set<NodeId>();
     // Members of the first level answer no questions.
-    if (level() < configurationLevel) return silent;
-    const asked = members().filter(({ id, alive }) => id !== node && alive);
+    if (this.#context.members.level < configurationLevel) return silent;
+    const asked = this.#membership.statuses.filter(({ id, alive }) => id !== node && alive);
     await Promise.all(
       asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs).catch(() => silent.add(id))),
     );

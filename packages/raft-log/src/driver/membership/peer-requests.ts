@@ -1,13 +1,7 @@
 import { decodeText, encodeText } from '@lockstep/kernel';
-import type { Clock, NodeId, Timer } from '@lockstep/kernel';
+import type { NodeId, Timer } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
 import type { RequestMessage } from '../peers/messages.ts';
-
-export interface PeerRequestsPorts {
-  readonly clock: Clock;
-  readonly send: (to: NodeId, message: RequestMessage) => void;
-  /** Handles another member's request and resolves with the reply. Must not reject. */
-  readonly serve: (question: unknown) => Promise<unknown>;
-}
 
 /** The other member did not reply in time. */
 export class NoAnswerError extends Error {
@@ -24,25 +18,28 @@ const servedMax = 64;
 
 /** Sends requests and replies between members as JSON, for infrequent operations by operators. */
 export class PeerRequests {
-  readonly #ports: PeerRequestsPorts;
+  readonly #context: DriverContext;
+  readonly #answer: (question: unknown) => Promise<unknown>;
   readonly #pending: Map<number, PendingRequest> = new Map();
   #lastRequest = 0;
   #serving = 0;
 
-  constructor(ports: PeerRequestsPorts) {
-    this.#ports = ports;
+  /** `answer` handles another member's request and resolves with the reply. It must not reject. */
+  constructor(context: DriverContext, answer: (question: unknown) => Promise<unknown>) {
+    this.#context = context;
+    this.#answer = answer;
   }
 
   /** Rejects with NoAnswerError. */
   ask(to: NodeId, question: unknown, timeoutMs: number): Promise<unknown> {
     const request = ++this.#lastRequest;
     return new Promise((resolve, reject) => {
-      const timer = this.#ports.clock.setTimer(timeoutMs, () => {
+      const timer = this.#context.clock.setTimer(timeoutMs, () => {
         this.#pending.delete(request);
         reject(new NoAnswerError(`node ${to} did not reply within ${timeoutMs} ms`));
       });
       this.#pending.set(request, { resolve, timer });
-      this.#ports.send(to, { type: 'ask', request, body: encodeText(JSON.stringify(question)) });
+      this.#context.sendNow(to, { type: 'ask', request, body: encodeText(JSON.stringify(question)) });
     });
   }
 
@@ -61,9 +58,9 @@ export class PeerRequests {
   async #serve(request: number, question: unknown, from: NodeId): Promise<void> {
     if (this.#serving >= servedMax) return;
     this.#serving += 1;
-    const answer = await this.#ports.serve(question);
+    const answer = await this.#answer(question);
     this.#serving -= 1;
-    this.#ports.send(from, { type: 'answer', request, body: encodeText(JSON.stringify(answer)) });
+    this.#context.sendNow(from, { type: 'answer', request, body: encodeText(JSON.stringify(answer)) });
   }
 
   /** Stops waiting for replies. */

@@ -126,12 +126,8 @@ export function isMemberMessage(message: MeaningfulMessage): message is MemberMe
   return message.type === 'announce' || message.type === 'prepare' || message.type === 'prepared';
 }
 
-export function isSnapshotMessage(message: MeaningfulMessage): message is SnapshotMessage {
-  return message.type.startsWith('snapshot');
-}
-
-export function isRecordsMessage(message: MeaningfulMessage): message is RecordsMessage {
-  return message.type === 'recordsWant' || message.type === 'records';
+export function isTransferMessage(message: MeaningfulMessage): message is SnapshotMessage | RecordsMessage {
+  return message.type.startsWith('snapshot') || message.type.startsWith('records');
 }
 
 export function isRequestMessage(message: MeaningfulMessage): message is RequestMessage {

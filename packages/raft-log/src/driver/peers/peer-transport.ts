@@ -116,6 +116,7 @@ export class PeerTransport {
   readonly #problems: RecurringProblemLogger;
   readonly #unauthenticated: Map<Connection, () => void> = new Map();
   #listener: Listener | null = null;
+  #hasUnflushed = false;
   #closed = false;
 
   private constructor(options: PeerTransportOptions, events: PeerEvents) {
@@ -183,6 +184,7 @@ export class PeerTransport {
       return;
     }
     peer.idleMs = 0;
+    this.#hasUnflushed = true;
     peer.outgoing.send(encodeMessage(message), message.type === 'records' ? message.taken : undefined);
   }
 
@@ -191,6 +193,8 @@ export class PeerTransport {
   }
 
   flush(): void {
+    if (!this.#hasUnflushed) return;
+    this.#hasUnflushed = false;
     for (const peer of this.#peers.values()) peer.outgoing.flush();
   }
 

@@ -1,24 +1,12 @@
-import type { Clock, NodeId } from '@lockstep/kernel';
+import { crc32 } from 'node:zlib';
+import type { NodeId } from '@lockstep/kernel';
 import { StoppedError, Throttle } from '../compaction/throttle.ts';
-import type { Records, RecordsWant } from '../peers/messages.ts';
+import type { DriverContext } from '../context.ts';
 import { releaseLargeBuffer } from '../large-memory.ts';
+import type { LivePositions } from '../live-set.ts';
+import type { Records, RecordsWant } from '../peers/messages.ts';
+import type { LiveRead } from '../storage-types.ts';
 import { parseRecords } from '../storage/index.ts';
-import { checksumOf } from './cut-records.ts';
-import type { RecordAccess } from './record-access.ts';
-
-export interface RecordServerPorts {
-  readonly clock: Clock;
-  readonly store: Pick<RecordAccess, 'appliedIndex' | 'readLive'>;
-  /** Called when live records are unreadable here. */
-  readonly onMissing: (positions: readonly number[]) => void;
-  readonly send: (to: NodeId, message: Records) => void;
-  readonly failed: (error: unknown) => void;
-}
-
-export interface RecordServerOptions {
-  /** Limit on the answers to all members together, so that they leave capacity for this node's other work. */
-  readonly bytesPerSecond: number;
-}
 
 interface QueuedRequest {
   readonly peer: NodeId;
@@ -32,13 +20,21 @@ const queuedMax = 64;
 /** Upper limit on the missing positions in one answer, so that they fit into an envelope. */
 const missingMax = 4096;
 
+const everyPosition: LivePositions = {
+  size: Number.POSITIVE_INFINITY,
+  has: () => true,
+  countBetween: (first, last) => Math.max(0, last - first + 1),
+  next: (position) => position,
+};
+
 /**
  * Answers other members' requests for records, which come from a snapshot transfer or a repair. It makes one read of
  * bounded size at a time, so that appends can use the disk and the event loop in between. Members take turns.
  */
 export class RecordServer {
-  readonly #options: RecordServerOptions;
-  readonly #ports: RecordServerPorts;
+  readonly #context: DriverContext;
+  readonly #isWitness: boolean;
+  readonly #onMissing: (positions: readonly number[]) => void;
   readonly #throttle: Throttle;
   /**
    * Until the entry at this index has been applied, answers are empty: a record may be missing here only because it is
@@ -49,10 +45,12 @@ export class RecordServer {
   #reading = false;
   #stopped = false;
 
-  constructor(options: RecordServerOptions, ports: RecordServerPorts) {
-    this.#options = options;
-    this.#ports = ports;
-    this.#throttle = new Throttle(ports.clock);
+  /** `onMissing` is called when live records are unreadable here. */
+  constructor(context: DriverContext, isWitness: boolean, onMissing: (positions: readonly number[]) => void) {
+    this.#context = context;
+    this.#isWitness = isWitness;
+    this.#onMissing = onMissing;
+    this.#throttle = new Throttle(context.clock);
   }
 
   receive(want: RecordsWant, peer: NodeId): void {
@@ -81,12 +79,12 @@ export class RecordServer {
       for (let request = this.#takeNext(); request !== null; request = this.#takeNext()) {
         const answer = await this.#answer(request.want);
         if (this.#stopped) return;
-        this.#ports.send(request.peer, { ...answer, taken: () => releaseLargeBuffer(answer.bytes) });
-        const pause = this.#throttle.paceIfDue(answer.bytes.length, this.#options.bytesPerSecond);
+        this.#context.send(request.peer, { ...answer, taken: () => releaseLargeBuffer(answer.bytes) });
+        const pause = this.#throttle.paceIfDue(answer.bytes.length, this.#context.settings.recordBytesPerSecond);
         if (pause !== null) await pause;
       }
     } catch (error) {
-      if (!(error instanceof StoppedError)) this.#ports.failed(error);
+      if (!(error instanceof StoppedError)) this.#context.fail(error);
     }
     this.#reading = false;
   }
@@ -104,19 +102,45 @@ export class RecordServer {
   }
 
   async #answer({ request, from, to, bytesMax }: RecordsWant): Promise<Records> {
-    const { store } = this.#ports;
-    const end = store.appliedIndex < this.completeAt ? from : Math.min(to, store.appliedIndex + 1);
+    const context = this.#context;
+    const last = context.appliedIndex < this.completeAt ? 0 : Math.min(to - 1, context.appliedIndex);
     const answer = (next: number, lacking: readonly number[], bytes: Uint8Array): Records => {
       // Records that stopped being live during the read may be missing too, so report the index after the read.
-      const { appliedIndex } = store;
-      return { type: 'records', request, from, next, appliedIndex, lacking, bytes, checksum: checksumOf(bytes) };
+      const { appliedIndex } = context;
+      return { type: 'records', request, from, next, appliedIndex, lacking, bytes, checksum: crc32(bytes) };
     };
-    if (end <= from) return answer(from, [], new Uint8Array(0));
-    const { next, bytes, lacking } = await store.readLive(from, end, Math.min(bytesMax, answerBytesMax));
-    if (lacking.length > 0) this.#ports.onMissing(lacking);
-    if (lacking.length <= missingMax) return answer(next, lacking, bytes);
-    const cut = lacking[missingMax]!;
-    return answer(cut, lacking.slice(0, missingMax), recordsBelow(bytes, cut));
+    if (last < from) return answer(from, [], new Uint8Array(0));
+    const limit = Math.min(bytesMax, answerBytesMax);
+    const { next, bytes, missing } = await (this.#isWitness
+      ? this.#readLog(from, last, limit)
+      : this.#readLive(from, last, limit));
+    if (missing.length <= missingMax) return answer(next, missing, bytes);
+    const cut = missing[missingMax]!;
+    return answer(cut, missing.slice(0, missingMax), recordsBelow(bytes, cut));
+  }
+
+  async #readLive(from: number, last: number, bytesMax: number): Promise<LiveRead> {
+    const context = this.#context;
+    const read = await context.storage.readLive(context.live, from, last, bytesMax);
+    // A record that is no longer live may have been removed meanwhile, so it does not count as missing.
+    const missing = read.missing.filter((position) => context.live.has(position));
+    if (missing.length > 0) this.#onMissing(missing);
+    return { ...read, missing };
+  }
+
+  /**
+   * Without a state, a witness cannot tell whether a record is live, so it reports every record that it lacks as
+   * missing. It helps when only one other member has a record and that copy is damaged.
+   */
+  async #readLog(from: number, last: number, bytesMax: number): Promise<LiveRead> {
+    const { storage } = this.#context;
+    const read = (): Promise<LiveRead> =>
+      storage.readLive(everyPosition, from, Math.min(last, from + missingMax - 1), bytesMax);
+    const first = await read();
+    // A witness runs no repair, so clear the damage mark of records that a second read finds intact.
+    let intact = 0;
+    for (const position of first.missing) if (await storage.reread(position)) intact += 1;
+    return intact > 0 ? read() : first;
   }
 }
 

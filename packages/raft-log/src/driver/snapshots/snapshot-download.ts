@@ -1,15 +1,16 @@
 import { isOutOfSpace } from '@lockstep/kernel';
-import type { Clock, Logger, NodeId } from '@lockstep/kernel';
-import type { Records, RecordsWant, SnapshotMessage, SnapshotOffer, SnapshotPiece } from '../peers/messages.ts';
-import type { RecordAccess } from '../records/record-access.ts';
-import type { SnapshotReceiver, Storage } from '../storage-types.ts';
-import type { SnapshotRestore, StateMachine } from '../types.ts';
-import { LiveRecordDownload } from './live-record-download.ts';
-import type { LiveRecordDownloadResult } from './live-record-download.ts';
+import type { NodeId } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
 import { LiveSet } from '../live-set.ts';
+import type { SnapshotMessage, SnapshotOffer, SnapshotPiece } from '../peers/messages.ts';
+import { findMissingRecords } from '../records/record-fetcher.ts';
+import type { DownloadResult, RecordFetcher } from '../records/record-fetcher.ts';
+import type { SnapshotReceiver } from '../storage-types.ts';
+import type { SnapshotRestore, StateMachine } from '../types.ts';
+import type { LevelLogger } from './level-logger.ts';
 
 /** A complete and verified snapshot, with the live records that its state refers to. */
-export interface DownloadedSnapshot {
+export interface DownloadedSnapshot extends DownloadResult {
   readonly receiver: SnapshotReceiver;
   readonly from: NodeId;
   /** Term of the leader that offered it. */
@@ -17,33 +18,6 @@ export interface DownloadedSnapshot {
   /** Contains the complete state; only `finish` remains to be called. */
   readonly restore: SnapshotRestore;
   readonly live: LiveSet;
-  /**
-   * From the state at this index on, all live records except those in `lacking` are on this disk; until then a few more
-   * may be missing.
-   */
-  readonly completeAt: number;
-  /** Live records that no reachable member has, ascending. */
-  readonly lacking: readonly number[];
-}
-
-export interface SnapshotDownloadPorts {
-  readonly storage: Pick<Storage, 'receiveSnapshot'>;
-  readonly store: RecordAccess;
-  readonly machine: Pick<StateMachine, 'restore' | 'formats'>;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly send: (to: NodeId, message: SnapshotMessage | RecordsWant) => void;
-  /** Reachable members that store records. */
-  readonly others: () => readonly NodeId[];
-  /** Reachable witnesses. */
-  readonly witnesses: () => readonly NodeId[];
-  /** Called when `missing` live records are requested from these members. */
-  readonly fetching: (missing: number, sources: readonly NodeId[]) => void;
-  /**
-   * Called with a complete snapshot. The callee now owns the receiver, and must call `concluded` when it has finished.
-   */
-  readonly arrived: (snapshot: DownloadedSnapshot) => void;
-  readonly failed: (error: unknown) => void;
 }
 
 /** A snapshot that is being received. */
@@ -51,8 +25,8 @@ interface Incoming {
   from: NodeId;
   offer: SnapshotOffer;
   readonly receiver: SnapshotReceiver;
-  /** Null while the file is being received. */
-  records: LiveRecordDownload | null;
+  /** The file is complete, and the live records are being fetched. */
+  hasFile: boolean;
 }
 
 /**
@@ -61,16 +35,27 @@ interface Incoming {
  * member offers the same snapshot again; when another snapshot replaces it, the records received so far are still used.
  */
 export class SnapshotDownload {
-  readonly #ports: SnapshotDownloadPorts;
+  readonly #context: DriverContext;
+  readonly #fetcher: RecordFetcher;
+  readonly #levelLogger: LevelLogger;
+  readonly #onArrived: (snapshot: DownloadedSnapshot) => void;
   #incoming: Incoming | null = null;
   /** A write or an installation is in progress: messages that arrive meanwhile are repetitions, or will be repeated. */
   #isBusy = false;
-  #stopped = false;
   /** The last snapshot that only a newer program can read; further offers of it are ignored. */
   #unreadable: Pick<Incoming, 'from' | 'offer'> | null = null;
 
-  constructor(ports: SnapshotDownloadPorts) {
-    this.#ports = ports;
+  /** `onArrived` gets each complete snapshot. It then owns the receiver, and must call `concluded` at the end. */
+  constructor(
+    context: DriverContext,
+    fetcher: RecordFetcher,
+    levelLogger: LevelLogger,
+    onArrived: (snapshot: DownloadedSnapshot) => void,
+  ) {
+    this.#context = context;
+    this.#fetcher = fetcher;
+    this.#levelLogger = levelLogger;
+    this.#onArrived = onArrived;
   }
 
   receive(message: SnapshotMessage, from: NodeId): void {
@@ -79,36 +64,21 @@ export class SnapshotDownload {
       void this.#runExclusively(() => this.#receivePiece(message, from));
   }
 
-  receiveRecords(records: Records, from: NodeId): void {
-    this.#incoming?.records?.receive(records, from);
-  }
-
-  /** Called when that member is reachable again: requests to it may be lost. */
-  onReconnect(peer: NodeId): void {
-    this.#incoming?.records?.onReconnect(peer);
-  }
-
   tick(): void {
     const incoming = this.#incoming;
-    incoming?.records?.tick();
     // The log has caught up with the snapshot meanwhile, for example through another leader.
-    if (incoming === null || this.#isBusy || incoming.receiver.index > this.#ports.store.appliedIndex) return;
+    if (incoming === null || this.#isBusy || incoming.receiver.index > this.#context.appliedIndex) return;
     void this.#runExclusively(async () => {
       await this.#abandon();
       return 'done';
     });
   }
 
-  stop(): void {
-    this.#stopped = true;
-    this.#incoming?.records?.stop();
-  }
-
   /** Called when the snapshot is installed, or was not needed. */
   concluded(snapshot: DownloadedSnapshot): void {
     this.#isBusy = false;
     this.#incoming = null;
-    this.#ports.send(snapshot.from, { type: 'snapshotDone', index: snapshot.receiver.index, installed: true });
+    this.#context.send(snapshot.from, { type: 'snapshotDone', index: snapshot.receiver.index, installed: true });
   }
 
   #handleOffer(offer: SnapshotOffer, from: NodeId): void {
@@ -118,31 +88,30 @@ export class SnapshotDownload {
     const same = current !== null && isSame(current, offer, from);
     if (this.#isBusy) {
       // Without this reply, the leader would abort the transfer.
-      if (same) this.#ports.send(from, { type: 'snapshotWorking', index: offer.index });
-    } else if (offer.index <= this.#ports.store.appliedIndex) {
+      if (same) this.#context.send(from, { type: 'snapshotWorking', index: offer.index });
+    } else if (offer.index <= this.#context.appliedIndex) {
       // The snapshot is installed already, or its content has arrived as entries.
-      this.#ports.send(from, { type: 'snapshotDone', index: offer.index, installed: true });
+      this.#context.send(from, { type: 'snapshotDone', index: offer.index, installed: true });
     } else if (!same) {
       void this.#runExclusively(() => this.#begin(offer, from));
-    } else if (current.records === null) {
+    } else if (!current.hasFile) {
       current.offer = offer;
-      this.#ports.send(from, { type: 'snapshotWant', index: offer.index, offset: current.receiver.offset });
+      this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: current.receiver.offset });
     } else {
       current.offer = offer;
-      this.#ports.send(from, { type: 'snapshotWorking', index: offer.index });
-      current.records.onReconnect(from);
+      this.#context.send(from, { type: 'snapshotWorking', index: offer.index });
     }
   }
 
   async #runExclusively(work: () => Promise<'arrived' | 'done'>): Promise<void> {
-    if (this.#stopped) return;
+    if (this.#context.isStopped) return;
     this.#isBusy = true;
     try {
       // After a complete snapshot, this stays busy until `concluded`.
       if ((await work()) === 'done') this.#isBusy = false;
     } catch (error) {
       if (isOutOfSpace(error)) await this.#handleFullDisk();
-      else this.#ports.failed(error);
+      else this.#context.fail(error);
     }
   }
 
@@ -150,34 +119,34 @@ export class SnapshotDownload {
     const current = this.#incoming;
     if (current !== null && current.offer.term > offer.term) return 'done';
     await this.#abandon();
-    const receiver = await this.#ports.storage.receiveSnapshot(offer.index, offer.snapshotTerm, offer.bytes);
+    const receiver = await this.#context.storage.receiveSnapshot(offer.index, offer.snapshotTerm, offer.bytes);
     const there = receiver.offset > 0 ? `, of which ${receiver.offset} have already arrived` : '';
-    this.#ports.log.info(
+    this.#context.log.info(
       `too far behind for the log: receiving a snapshot of ${offer.bytes} bytes (up to entry ${offer.index}) from node ${from}${there}`,
     );
-    this.#incoming = { from, offer, receiver, records: null };
+    this.#incoming = { from, offer, receiver, hasFile: false };
     if (await this.#refuseUnreadable(this.#incoming)) return 'done';
-    this.#ports.send(from, { type: 'snapshotWant', index: offer.index, offset: receiver.offset });
+    this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: receiver.offset });
     return 'done';
   }
 
   /** True: only a newer program can read the snapshot, and its received part has been deleted. */
   async #refuseUnreadable({ from, offer, receiver }: Incoming): Promise<boolean> {
-    const unknown = await receiver.unknownFormat(this.#ports.machine.formats ?? null);
+    const unknown = await receiver.unknownFormat(this.#context.machine.formats ?? null);
     if (unknown === null) return false;
-    this.#ports.log.error(
+    this.#context.log.error(
       `the snapshot from node ${from} holds ${unknown}: this node needs a newer program, and has stored nothing`,
     );
     this.#unreadable = { from, offer };
     await this.#abandon();
-    this.#ports.send(from, { type: 'snapshotDone', index: offer.index, installed: false });
+    this.#context.send(from, { type: 'snapshotDone', index: offer.index, installed: false });
     return true;
   }
 
   async #abandon(): Promise<void> {
     const current = this.#incoming;
     this.#incoming = null;
-    current?.records?.stop();
+    this.#fetcher.abandonDownload();
     await current?.receiver.discard();
   }
 
@@ -185,48 +154,66 @@ export class SnapshotDownload {
     const incoming = this.#incoming;
     if (incoming === null || incoming.from !== from || incoming.offer.index !== piece.index) return 'done';
     const { receiver } = incoming;
-    if (piece.offset !== receiver.offset || incoming.records !== null) return 'done';
+    if (piece.offset !== receiver.offset || incoming.hasFile) return 'done';
     if (piece.bytes.length > 0) {
       await receiver.write(piece.bytes);
       if (piece.offset === 0 && (await this.#refuseUnreadable(incoming))) return 'done';
-      this.#ports.send(from, { type: 'snapshotWant', index: piece.index, offset: receiver.offset });
+      this.#context.send(from, { type: 'snapshotWant', index: piece.index, offset: receiver.offset });
       return 'done';
     }
-    const state = await readDownloadedSnapshot(receiver, this.#ports);
+    const state = await readDownloadedSnapshot(receiver, this.#context);
     if (typeof state === 'string') {
-      this.#ports.log.warn(`the snapshot from node ${from} is damaged; requesting it again: ${state}`);
+      this.#context.log.warn(`the snapshot from node ${from} is damaged; requesting it again: ${state}`);
       await this.#abandon();
-      this.#ports.send(from, { type: 'snapshotDone', index: piece.index, installed: false });
+      this.#context.send(from, { type: 'snapshotDone', index: piece.index, installed: false });
       return 'done';
     }
-    const { restore, live } = state;
-    incoming.records = new LiveRecordDownload(live, this.#ports);
-    this.#ports.send(from, { type: 'snapshotWorking', index: piece.index });
-    void incoming.records.run(from).then(
-      (outcome) => this.#arrived(incoming, restore, live, outcome),
-      (error: unknown) => this.#runExclusively(() => Promise.reject(error)),
-    );
+    incoming.hasFile = true;
+    this.#context.send(from, { type: 'snapshotWorking', index: piece.index });
+    this.#fetchRecords(incoming, state).catch((error: unknown) => this.#runExclusively(() => Promise.reject(error)));
     return 'done';
   }
 
-  #arrived(incoming: Incoming, restore: SnapshotRestore, live: LiveSet, outcome: LiveRecordDownloadResult): void {
-    if (this.#stopped || this.#incoming !== incoming) return;
+  /** Fetches the records that the snapshot's state refers to and this node lacks. */
+  async #fetchRecords(incoming: Incoming, { restore, live }: DownloadedState): Promise<void> {
+    const context = this.#context;
+    const { log, clock, members } = context;
+    const { receiver, from } = incoming;
+    const missing = await findMissingRecords(context, live);
+    if (this.#incoming !== incoming) return;
+    if (missing.size > 0) {
+      log.info(`received the snapshot's state; fetching ${missing.size} of its ${live.size} live records`);
+      const others = [...members.holders, ...members.witnesses].filter((id) => id !== from && context.isReachable(id));
+      this.#levelLogger.checkOwnNode(missing.size, [...others, from]);
+    }
+    const startedMs = clock.monotonicMs();
+    const result = await this.#fetcher.download(missing, live, from);
+    if (context.isStopped || this.#incoming !== incoming) return;
+    const { records, bytes, lacking } = result;
+    if (records > 0) {
+      const seconds = Math.max(0.001, (clock.monotonicMs() - startedMs) / 1000);
+      log.info(`fetched ${records} live records: ${bytes} bytes, ${(bytes / seconds / 1e6).toFixed(1)} MB/s`);
+    }
+    if (lacking.length > 0) {
+      log.error(
+        `${lacking.length} live records are damaged on all reachable members; the first is entry ${lacking[0]!}`,
+      );
+    }
     this.#isBusy = true;
-    const { receiver, from, offer } = incoming;
-    this.#ports.arrived({ receiver, from, term: offer.term, restore, live, ...outcome });
+    this.#onArrived({ receiver, from, term: incoming.offer.term, restore, live, ...result });
   }
 
   /** The disk is full; the leader tries again later. */
   async #handleFullDisk(): Promise<void> {
     const current = this.#incoming;
-    this.#ports.log.warn('not enough disk space for the snapshot from the leader');
+    this.#context.log.warn('not enough disk space for the snapshot from the leader');
     try {
       await this.#abandon();
       this.#isBusy = false;
       if (current === null) return;
-      this.#ports.send(current.from, { type: 'snapshotDone', index: current.offer.index, installed: false });
+      this.#context.send(current.from, { type: 'snapshotDone', index: current.offer.index, installed: false });
     } catch (error) {
-      this.#ports.failed(error);
+      this.#context.fail(error);
     }
   }
 }
@@ -249,7 +236,7 @@ interface DownloadedState {
  * Verifies a received snapshot file and passes its state to a restore that is not finished yet. Resolves with the
  * problem when the file is damaged.
  */
-export async function readDownloadedSnapshot(
+async function readDownloadedSnapshot(
   receiver: SnapshotReceiver,
   { machine }: { readonly machine: Pick<StateMachine, 'restore'> },
 ): Promise<DownloadedState | string> {

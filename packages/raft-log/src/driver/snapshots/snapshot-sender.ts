@@ -1,20 +1,15 @@
-import type { Clock, NodeId } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
 import type { SnapshotMessage, SnapshotWant } from '../peers/messages.ts';
-import type { SnapshotFileReader, Storage } from '../storage-types.ts';
+import type { SnapshotFileReader } from '../storage-types.ts';
 
-export interface SnapshotSenderPorts {
-  readonly clock: Clock;
-  readonly storage: Pick<Storage, 'snapshot' | 'openSnapshot'>;
-  readonly send: (to: NodeId, message: SnapshotMessage) => void;
-  /** Called at the end of a transfer. */
-  readonly sent: (peer: NodeId, index: number, delivered: boolean) => void;
-  readonly failed: (error: unknown) => void;
-}
+/** Called at the end of a transfer. */
+type OnSent = (peer: NodeId, index: number, delivered: boolean) => void;
 
 interface Transfer {
   readonly term: number;
   /** Index of the newest snapshot when the transfer began. */
-  readonly begunAt: number;
+  readonly startIndex: number;
   /** Null until the snapshot's file is open. The file stays readable when a newer snapshot replaces it. */
   reader: SnapshotFileReader | null;
   /** Time of the receiver's last request, or of the last offer. */
@@ -36,28 +31,22 @@ const offersMax = 5;
  * the receiver needs it next. Newer snapshots may be taken meanwhile.
  */
 export class SnapshotSender {
-  readonly #ports: SnapshotSenderPorts;
+  readonly #context: DriverContext;
+  readonly #onSent: OnSent;
   readonly #transfers: Map<NodeId, Transfer> = new Map();
 
-  constructor(ports: SnapshotSenderPorts) {
-    this.#ports = ports;
+  constructor(context: DriverContext, onSent: OnSent) {
+    this.#context = context;
+    this.#onSent = onSent;
   }
 
   /** Entries above this index are still needed; null without a transfer. */
   get heldIndex(): number | null {
     let held: number | null = null;
-    for (const { reader, begunAt } of this.#transfers.values()) {
-      held = Math.min(held ?? Infinity, reader?.info.index ?? begunAt);
+    for (const { reader, startIndex } of this.#transfers.values()) {
+      held = Math.min(held ?? Infinity, reader?.info.index ?? startIndex);
     }
     return held;
-  }
-
-  /**
-   * Offers the newest snapshot; `term` is the leader's. A peer has one transfer at a time: a new one replaces the old
-   * one.
-   */
-  begin(peer: NodeId, term: number): void {
-    void this.#begin(peer, term);
   }
 
   /** Called when the peer is reachable again: messages in flight may be lost. */
@@ -78,12 +67,12 @@ export class SnapshotSender {
   recordProgress(peer: NodeId): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined) return;
-    transfer.movedAtMs = this.#ports.clock.monotonicMs();
+    transfer.movedAtMs = this.#context.clock.monotonicMs();
     transfer.offers = 0;
   }
 
   tick(): void {
-    const now = this.#ports.clock.monotonicMs();
+    const now = this.#context.clock.monotonicMs();
     for (const [peer, transfer] of this.#transfers) {
       if (transfer.reader === null || now - transfer.movedAtMs < offerAgainMs) continue;
       if (transfer.offers >= offersMax) this.#finish(peer, transfer, false);
@@ -97,10 +86,14 @@ export class SnapshotSender {
     this.#transfers.clear();
   }
 
-  async #begin(peer: NodeId, term: number): Promise<void> {
-    const { clock, storage } = this.#ports;
-    const begunAt = storage.snapshot?.index ?? 0;
-    const transfer: Transfer = { term, begunAt, reader: null, movedAtMs: clock.monotonicMs(), offers: 0 };
+  /**
+   * Offers the newest snapshot; `term` is the leader's. A peer has one transfer at a time: a new one replaces the old
+   * one.
+   */
+  async begin(peer: NodeId, term: number): Promise<void> {
+    const { clock, storage } = this.#context;
+    const startIndex = storage.snapshot?.index ?? 0;
+    const transfer: Transfer = { term, startIndex, reader: null, movedAtMs: clock.monotonicMs(), offers: 0 };
     this.#close(this.#transfers.get(peer)?.reader ?? null);
     this.#transfers.set(peer, transfer);
     try {
@@ -109,13 +102,13 @@ export class SnapshotSender {
         this.#close(reader);
       } else if (reader === null) {
         this.#transfers.delete(peer);
-        this.#ports.sent(peer, 0, false);
+        this.#onSent(peer, 0, false);
       } else {
         transfer.reader = reader;
         this.#offer(peer, transfer);
       }
     } catch (error) {
-      this.#ports.failed(error);
+      this.#context.fail(error);
     }
   }
 
@@ -123,24 +116,24 @@ export class SnapshotSender {
     if (transfer.reader === null) return;
     const { index, term: snapshotTerm, bytes } = transfer.reader.info;
     transfer.offers += 1;
-    transfer.movedAtMs = this.#ports.clock.monotonicMs();
-    this.#ports.send(peer, { type: 'snapshotOffer', term: transfer.term, index, snapshotTerm, bytes });
+    transfer.movedAtMs = this.#context.clock.monotonicMs();
+    this.#context.send(peer, { type: 'snapshotOffer', term: transfer.term, index, snapshotTerm, bytes });
   }
 
   async #answer(peer: NodeId, transfer: Transfer, reader: SnapshotFileReader, want: SnapshotWant): Promise<void> {
     try {
       const bytes = await reader.read(want.offset, pieceBytesMax);
       if (this.#transfers.get(peer) !== transfer) return;
-      this.#ports.send(peer, { type: 'snapshotPiece', index: want.index, offset: want.offset, bytes });
+      this.#context.send(peer, { type: 'snapshotPiece', index: want.index, offset: want.offset, bytes });
     } catch (error) {
-      this.#ports.failed(error);
+      this.#context.fail(error);
     }
   }
 
   #finish(peer: NodeId, transfer: Transfer, delivered: boolean): void {
     this.#transfers.delete(peer);
     this.#close(transfer.reader);
-    this.#ports.sent(peer, transfer.reader?.info.index ?? 0, delivered);
+    this.#onSent(peer, transfer.reader?.info.index ?? 0, delivered);
   }
 
   #close(reader: SnapshotFileReader | null): void {

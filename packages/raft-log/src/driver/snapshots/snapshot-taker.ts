@@ -1,39 +1,8 @@
 import { isOutOfSpace } from '@lockstep/kernel';
-import type { Clock, Logger } from '@lockstep/kernel';
-import type { ConfigurationAt } from '../../node/index.ts';
+import type { RaftNode } from '../../node/index.ts';
 import type { DurableSnapshot } from '../compaction/compaction.ts';
-import type { LiveSet } from '../live-set.ts';
-import { ReclaimableBytes } from './reclaimable-bytes.ts';
-import type { Storage } from '../storage-types.ts';
-import type { StateMachine } from '../types.ts';
-
-export interface SnapshotTakerPorts {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly storage: Storage;
-  readonly machine: StateMachine;
-  /** The disk is nearly full. */
-  readonly isDiskNearlyFull: () => boolean;
-  /** A disk limit is exceeded. */
-  readonly isDiskLimitExceeded: () => boolean;
-  /** Called when a snapshot is on disk. */
-  readonly taken: () => void;
-  /** Called when `durableSnapshot` has changed. */
-  readonly durableSnapshotChanged: () => void;
-  readonly failed: (error: unknown) => void;
-}
-
-export interface SnapshotTakerOptions {
-  readonly snapshotBytes: number;
-}
-
-/** The state machine's position, and the records that its state refers to. */
-export interface MachineState {
-  readonly appliedIndex: number;
-  readonly term: number | null;
-  readonly live: LiveSet;
-  readonly configuration: ConfigurationAt | null;
-}
+import type { DriverContext } from '../context.ts';
+import { LiveSet } from '../live-set.ts';
 
 /** Pause after a snapshot failed because the disk was full. */
 const retryMs = 60_000;
@@ -45,63 +14,75 @@ const releasedBytesMax = 1024 * 1024;
 
 /** Takes snapshots of the state when they are due, and knows which records the newest one on disk refers to. */
 export class SnapshotTaker {
-  readonly #ports: SnapshotTakerPorts;
-  readonly #options: SnapshotTakerOptions;
-  readonly #reclaimable: ReclaimableBytes;
-  #durableSnapshot: DurableSnapshot;
-  #taking = false;
+  /** The newest snapshot that is known to be on disk, with the records that its state refers to. */
+  durableSnapshot: DurableSnapshot;
+  /** A snapshot is being written. */
+  isTaking = false;
+  readonly #context: DriverContext;
+  readonly #raft: RaftNode;
+  readonly #onTaken: () => void;
+  /** Index of the state that was captured last. */
+  #capturedIndex: number;
+  /**
+   * Size of the records that the newest snapshot refers to and the current state does not: only another snapshot allows
+   * compaction to remove them. Later records are not counted, because the growth of the log makes one due for them.
+   */
+  #reclaimableBytes = 0;
+  /** On a witness: entries up to this index are no longer needed. Null on other members. */
+  #releasedIndex: number | null;
   #isChecking = false;
   #retryAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `found`: the newest snapshot on disk. */
-  constructor(options: SnapshotTakerOptions, ports: SnapshotTakerPorts, found: DurableSnapshot) {
-    this.#options = options;
-    this.#ports = ports;
-    this.#durableSnapshot = found;
-    this.#reclaimable = new ReclaimableBytes((position) => ports.storage.recordBytes(position), found.index);
+  /** `onTaken` is called when a snapshot is on disk. */
+  constructor(context: DriverContext, raft: RaftNode, isWitness: boolean, onTaken: () => void) {
+    this.#context = context;
+    this.#raft = raft;
+    this.#onTaken = onTaken;
+    this.#releasedIndex = isWitness ? 0 : null;
+    this.#capturedIndex = context.appliedIndex;
+    this.durableSnapshot = { index: context.appliedIndex, live: context.live.freeze() };
   }
 
-  /** The newest snapshot that is known to be on disk, with the records that its state refers to. */
-  get durableSnapshot(): DurableSnapshot {
-    return this.#durableSnapshot;
-  }
-
-  /** A snapshot is being written. */
-  get isTaking(): boolean {
-    return this.#taking;
-  }
-
-  /** Called when a leader's snapshot has been installed. */
-  installed(snapshot: DurableSnapshot): void {
-    this.#reclaimable.capture(snapshot.index)();
-    this.#durableSnapshot = snapshot;
-    this.#ports.durableSnapshotChanged();
+  /** Called when a leader's snapshot has replaced the state. */
+  installed(): void {
+    const { appliedIndex, live } = this.#context;
+    this.#capturedIndex = appliedIndex;
+    this.#reclaimableBytes = 0;
+    this.durableSnapshot = { index: appliedIndex, live: live.freeze() };
   }
 
   /** Called when the state no longer refers to this record. */
   recordReleased(position: number): void {
-    this.#reclaimable.addReleased(position);
+    if (position <= this.#capturedIndex) this.#reclaimableBytes += this.#context.storage.recordBytes(position);
+  }
+
+  /** See `RaftBatch.release`. */
+  releaseUpTo(index: number): void {
+    this.#releasedIndex = Math.max(this.#releasedIndex ?? 0, index);
   }
 
   /**
    * Takes a snapshot if the log has grown enough since the last one, if another one would free as many bytes, or if the
    * last one's file is damaged, since the state in memory is intact. Beyond a disk limit, also when the state refers to
    * at most half as many records as the last snapshot: compaction deletes files by the newest snapshot, and the log may
-   * hardly grow until it has.
+   * hardly grow until it has. A witness replaces the released part of its log with an empty snapshot, a shape.
    */
-  takeIfDue(appliedIndex: number, state: () => MachineState): void {
-    if (this.#isDue(this.#dueBytes, appliedIndex)) this.#take(state());
-    else if (this.#ports.isDiskLimitExceeded() && this.#isDue(0, appliedIndex)) {
-      const now = state();
-      if (now.live.size <= this.#durableSnapshot.live.size / 2) this.#take(now);
+  takeIfDue(): void {
+    const { appliedIndex, live, diskLimits, settings, storage } = this.#context;
+    if (this.#releasedIndex !== null) {
+      const index = Math.min(this.#releasedIndex, appliedIndex);
+      const bytes = Math.min(releasedBytesMax, settings.snapshotBytes);
+      if (index > this.#raft.snapshotIndex && this.#isDue(bytes, index)) void this.#take(index, new LiveSet());
+      return;
     }
-  }
-
-  /** Removes log segments that were kept for followers and that the newest snapshot covers. */
-  async retireSegments(): Promise<void> {
-    const { index, live } = this.#durableSnapshot;
-    await this.#ports.storage.retireSegments(index, live);
-    this.#ports.durableSnapshotChanged();
+    const { pressure } = diskLimits.state;
+    // A large snapshot (of a long queue) is not written again before the log has grown by its size.
+    const bytes = Math.max(
+      settings.snapshotBytes / (pressure === 'hard' ? hurryFactor : 1),
+      storage.snapshot?.bytes ?? 0,
+    );
+    const isUrgent = pressure !== 'none' && live.size <= this.durableSnapshot.live.size / 2;
+    if (this.#isDue(isUrgent ? 0 : bytes, appliedIndex)) void this.#take(appliedIndex, live);
   }
 
   /**
@@ -112,17 +93,8 @@ export class SnapshotTaker {
     if (!this.#isChecking) void this.#checkFile();
   }
 
-  /**
-   * On a witness: the log up to `state`, which is empty, is no longer needed. Replaces it with a shape if it is large
-   * enough.
-   */
-  replaceReleasedLog(state: MachineState): void {
-    const bytes = Math.min(releasedBytesMax, this.#options.snapshotBytes);
-    if (this.#isDue(bytes, state.appliedIndex)) this.#take(state);
-  }
-
   async #checkFile(): Promise<void> {
-    const { storage, log, failed } = this.#ports;
+    const { storage, log, fail } = this.#context;
     this.#isChecking = true;
     try {
       // Without throttling: sending the snapshot has read as much.
@@ -132,16 +104,16 @@ export class SnapshotTaker {
         log.warn(`${file} is damaged at byte ${offset}: ${detail}; taking another snapshot to replace it`);
       }
     } catch (error) {
-      failed(error);
+      fail(error);
     }
     this.#isChecking = false;
   }
 
   #isDue(bytes: number, appliedIndex: number): boolean {
-    const { storage, clock } = this.#ports;
-    const gain = Math.max(this.#bytesUpTo(appliedIndex), this.#reclaimable.bytes);
+    const { storage, clock } = this.#context;
+    const gain = Math.max(this.#bytesUpTo(appliedIndex), this.#reclaimableBytes);
     const wanted = gain > bytes || storage.snapshotDamaged;
-    return !this.#taking && wanted && clock.monotonicMs() >= this.#retryAtMs;
+    return !this.isTaking && wanted && clock.monotonicMs() >= this.#retryAtMs;
   }
 
   /**
@@ -149,51 +121,41 @@ export class SnapshotTaker {
    * cover: unapplied ones would trigger the next snapshot at once. Estimated from the number of entries.
    */
   #bytesUpTo(appliedIndex: number): number {
-    const { bytesSinceSnapshot, lastIndex, snapshot } = this.#ports.storage;
+    const { bytesSinceSnapshot, lastIndex, snapshot } = this.#context.storage;
     const from = snapshot?.index ?? 0;
     if (appliedIndex <= from) return 0;
     return bytesSinceSnapshot * Math.min(1, (appliedIndex - from) / (lastIndex - from));
   }
 
-  #take(now: MachineState): void {
-    const { storage } = this.#ports;
-    const { appliedIndex, term } = now;
+  async #take(index: number, live: LiveSet): Promise<void> {
+    const { storage, machine, clock, log } = this.#context;
+    const term = this.#raft.termAt(index);
     const newest = storage.snapshot?.index ?? 0;
-    if (appliedIndex < newest || term === null) return;
-    if (appliedIndex === newest && !storage.snapshotDamaged) return;
-    this.#taking = true;
-    void this.#save(now, term);
-  }
-
-  get #dueBytes(): number {
-    const { snapshotBytes } = this.#options;
-    const due = this.#ports.isDiskNearlyFull() ? snapshotBytes / hurryFactor : snapshotBytes;
-    // A large snapshot (of a long queue) is not written again before the log has grown by its size.
-    return Math.max(due, this.#ports.storage.snapshot?.bytes ?? 0);
-  }
-
-  async #save({ appliedIndex: index, live, configuration }: MachineState, term: number): Promise<void> {
-    const { storage, machine, clock, log } = this.#ports;
+    if (index < newest || term === null || (index === newest && !storage.snapshotDamaged)) return;
+    this.isTaking = true;
     try {
+      const configuration = this.#raft.configurationAt(index);
+      // Without a configuration in the log, the members are the founding ones, which every identity file names.
+      const stored = configuration.index === 0 ? null : configuration;
       // Both are captured now: later commands change neither.
-      const frozen = live.freeze();
-      const reclaimed = this.#reclaimable.capture(index);
-      await storage.saveSnapshot(index, term, machine.snapshot(), frozen, configuration);
-      this.#taking = false;
+      const [frozen, chunks] = [live.freeze(), machine.snapshot()];
+      const reclaimedBytes = this.#reclaimableBytes;
+      this.#capturedIndex = index;
+      await storage.saveSnapshot(index, term, chunks, frozen, stored);
+      this.isTaking = false;
       // A newer snapshot from a leader may have been installed meanwhile.
       if (storage.snapshot?.index === index) {
-        this.#durableSnapshot = { index, live: frozen };
-        reclaimed();
-        this.#ports.durableSnapshotChanged();
+        this.durableSnapshot = { index, live: frozen };
+        this.#reclaimableBytes -= reclaimedBytes;
       }
-      this.#ports.taken();
+      this.#onTaken();
     } catch (error) {
       if (!isOutOfSpace(error)) {
-        this.#ports.failed(error);
+        this.#context.fail(error);
         return;
       }
       // The previous snapshot and the journal above it are still in use.
-      this.#taking = false;
+      this.isTaking = false;
       this.#retryAtMs = clock.monotonicMs() + retryMs;
       log.warn(`not enough disk space for a snapshot of the state at entry ${index}: the journal keeps growing`);
     }

@@ -3,39 +3,20 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { Applier } from '../../../src/driver/loop/applier.ts';
-import type { ApplierPorts } from '../../../src/driver/loop/applier.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { entryPayload, makeEntry } from '../../../src/driver/storage/index.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import { makeEntry } from '../../../src/driver/storage/index.ts';
 import type { LivePositionSource, StateMachine } from '../../../src/driver/types.ts';
 import { entryKind } from '../../../src/node/index.ts';
-import type { Entry } from '../../../src/node/index.ts';
+import type { Entry, RaftNode } from '../../../src/node/index.ts';
+import { contextWith } from '../records/fakes.ts';
 
 type Apply = StateMachine['apply'];
 
-function applierOf(apply: Apply, more: Partial<ApplierPorts> = {}, live: LiveSet = new LiveSet()): Applier {
-  return new Applier(0, live, {
-    clock: { atNextTurn: () => {} },
-    tail: (from, to) =>
-      Array.from({ length: to - from + 1 }, (_, i) => makeEntry(from + i, 1, entryKind.command, new Uint8Array(1))),
-    storage: {} as Storage,
-    machine: {
-      apply,
-      snapshot: () => [],
-      restore: () => {
-        throw new Error('nothing is restored');
-      },
-      leadershipChanged: () => {},
-    },
-    entryPayload,
-    applied: () => {},
-    released: () => {},
-    again: () => {},
-    failed: (error) => {
-      throw error;
-    },
-    ...more,
-  });
+/** A log whose entries are all commands, except the one at `noopIndex`. */
+function logWith(noopIndex = 0): Pick<RaftNode, 'tail'> {
+  const entry = (index: number): Entry =>
+    makeEntry(index, 1, index === noopIndex ? entryKind.noop : entryKind.command, new Uint8Array(1));
+  return { tail: (from, to) => Array.from({ length: to - from + 1 }, (_, i) => entry(from + i)) };
 }
 
 /** Applies entries 1 … `count`; the machine calls `each` for each command. */
@@ -45,7 +26,7 @@ function apply(count: number, each: (position: LogPosition, records: LivePositio
     for (const { position } of commands) each(position, records);
     return commands.length;
   };
-  const applier = applierOf(all, {}, live);
+  const applier = new Applier(contextWith({ live, machine: { apply: all } }), logWith(), () => {});
   for (let index = 1; index <= count; index++) applier.step(index);
   return live;
 }
@@ -76,28 +57,21 @@ t.test('the applier continues in the next turn if the machine applies only a par
   const next: (() => void)[] = [];
   const appliedIndexes: number[] = [];
   let again = 0;
-  const kindOf = (index: number): Entry['kind'] => (index === 4 ? entryKind.noop : entryKind.command);
-  const applier = applierOf(
-    (commands) => {
-      const taken = commands.slice(0, 2);
-      seen.push(...taken.map(({ position }) => position));
-      return taken.length;
-    },
-    {
-      clock: { atNextTurn: (callback) => void next.push(callback) },
-      tail: (from, to) =>
-        Array.from({ length: to - from + 1 }, (_, i) => makeEntry(from + i, 1, kindOf(from + i), new Uint8Array(1))),
-      applied: (index) => void appliedIndexes.push(index),
-      again: () => void again++,
-    },
-  );
-  applier.step(7);
+  const applyTwo: Apply = (commands) => {
+    const taken = commands.slice(0, 2);
+    seen.push(...taken.map(({ position }) => position));
+    return taken.length;
+  };
+  const clock = { atNextTurn: (callback: () => void) => void next.push(callback) };
+  const context = contextWith({ clock, machine: { apply: applyTwo }, requestTurn: () => void again++ });
+  const applier = new Applier(context, logWith(4), () => {});
+  appliedIndexes.push(applier.step(7).at(-1)!.index);
   applier.step(7);
   t.same(seen, [1, 2], 'a second step in the same turn applies nothing');
   for (const appliedIndex of [5, 7]) {
     next.shift()!();
-    applier.step(7);
-    t.equal(applier.appliedIndex, appliedIndex);
+    appliedIndexes.push(applier.step(7).at(-1)!.index);
+    t.equal(context.appliedIndex, appliedIndex);
   }
   t.same(seen, [1, 2, 3, 5, 6, 7]);
   t.same([appliedIndexes, again, next.length], [[2, 5, 7], 2, 0]);

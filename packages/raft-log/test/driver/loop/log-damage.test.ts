@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { LogDamageError } from '../../../src/driver/loop/log-damage.ts';
+import { LogDamageError } from '../../../src/driver/loop/peer-reads.ts';
 import { Cluster } from '../cluster.ts';
 
 /*

@@ -67,14 +67,11 @@ t.test('clients that send again at the same time share their batches', async (t)
   t.ok(committed > 6500, `${committed} in 1000 ms`);
 });
 
-t.test('a large batch is sent at once, and a single member delays no proposals', async (t) => {
+t.test('a large batch is sent at once', async (t) => {
   const bench = new ProposalBench({ commitMs: 10 });
   bench.propose();
   t.ok(bench.delay.joinsNextBatch(1, 16_000));
   t.notOk(bench.delay.joinsNextBatch(1, 17_000));
-  const alone = new ProposalBench({ commitMs: 10, hasFollowers: false });
-  alone.propose();
-  t.notOk(alone.delay.joinsNextBatch(1, 100));
 });
 
 t.test('a proposal that a client waits for is sent within 3 ms, also while leader and members change', async (t) => {

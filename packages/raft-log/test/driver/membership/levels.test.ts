@@ -2,7 +2,7 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import type { MemberChangeResult } from '../../../src/driver/membership/operator-requests.ts';
-import { PeerLevels } from '../../../src/driver/membership/peer-levels.ts';
+import { PeerLevels } from '../../../src/driver/membership/membership-driver.ts';
 import type { MemberStatus } from '../../../src/driver/replicated-log-options.ts';
 import type { MembershipChange } from '../../../src/node/index.ts';
 import { Cluster } from '../cluster.ts';

@@ -1,7 +1,9 @@
+import { silentLogger } from '@lockstep/kernel';
 import type { Clock, NodeId, Timer } from '@lockstep/kernel';
 
+import type { DriverContext } from '../../../src/driver/context.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import type { LiveRecordBatch, RecordAccess } from '../../../src/driver/records/record-access.ts';
+import type { LiveRead } from '../../../src/driver/storage-types.ts';
 import { makeEntry, parseRecords } from '../../../src/driver/storage/index.ts';
 import { entryKind } from '../../../src/node/index.ts';
 import type { Entry } from '../../../src/node/index.ts';
@@ -75,54 +77,50 @@ export function upTo(count: number, from = 1): number[] {
 }
 
 /** The records of one member, in memory. */
-export class FakeRecords implements RecordAccess {
+export class FakeRecords {
   appliedIndex = 0;
-  readonly live: Set<number> = new Set();
+  readonly live: LiveSet = new LiveSet();
   readonly stored: Map<number, Entry> = new Map();
   /** Records that only a read has damaged: they are intact when they are read again. */
   readonly misread: Map<number, Entry> = new Map();
   readonly rereads: number[] = [];
-  /** The positions of each `addRecords` call. */
+  /** The positions of each `addRecordBatches` call. */
   readonly added: number[][] = [];
-  /** If this is set, each `addRecords` call waits until the test calls its function in the list. */
+  /** If this is set, each `addRecordBatches` call waits until the test calls its function in the list. */
   pendingAdds: (() => void)[] | null = null;
 
   static with(positions: readonly number[], appliedIndex: number, bytes = 20): FakeRecords {
     const records = new FakeRecords();
     records.appliedIndex = appliedIndex;
     for (const position of positions) {
-      records.live.add(position);
+      records.live.retain(position);
       records.stored.set(position, record(position, bytes));
     }
     return records;
-  }
-
-  isLive(position: number): boolean {
-    return this.live.has(position);
   }
 
   heldThrough(position: number): number {
     return this.stored.has(position) ? position : position - 1;
   }
 
-  async readLive(from: number, to: number, bytesMax: number): Promise<LiveRecordBatch> {
+  async readLive(_live: unknown, from: number, last: number, bytesMax: number): Promise<LiveRead> {
     const found: Entry[] = [];
-    const lacking: number[] = [];
+    const missing: number[] = [];
     let bytes = 0;
-    for (let position = from; position < to; position += 1) {
+    for (let position = from; position <= last; position += 1) {
       if (!this.live.has(position)) continue;
       const entry = this.stored.get(position);
       if (entry === undefined) {
-        lacking.push(position);
+        missing.push(position);
         continue;
       }
       if (found.length > 0 && bytes + entry.record.length > bytesMax) {
-        return { next: position, bytes: bytesOf(found), lacking };
+        return { next: position, bytes: bytesOf(found), missing };
       }
       found.push(entry);
       bytes += entry.record.length;
     }
-    return { next: to, bytes: bytesOf(found), lacking };
+    return { next: last + 1, bytes: bytesOf(found), missing };
   }
 
   async reread(position: number): Promise<boolean> {
@@ -132,13 +130,21 @@ export class FakeRecords implements RecordAccess {
     return entry !== undefined;
   }
 
-  async addRecords(entries: readonly Entry[]): Promise<void> {
+  async addRecordBatches(runs: readonly Uint8Array[]): Promise<void> {
+    const entries = runs.flatMap((bytes) => parseRecords(bytes));
+    if (entries.some(({ index }, at) => index <= (entries[at - 1]?.index ?? 0)))
+      throw new Error('positions must ascend');
     if (this.pendingAdds !== null) await new Promise<void>((resolve) => this.pendingAdds?.push(resolve));
     this.added.push(entries.map(({ index }) => index));
     for (const entry of entries) this.stored.set(entry.index, entry);
   }
+}
 
-  addRecordBatches(stretches: readonly Uint8Array[]): Promise<void> {
-    return this.addRecords(stretches.flatMap((bytes) => parseRecords(bytes)));
-  }
+/** A context with the fields that the tested part needs. */
+export function contextWith(fields: { readonly [Name in keyof DriverContext]?: unknown }): DriverContext {
+  const fail = (error: unknown): never => {
+    throw error;
+  };
+  const defaults = { log: silentLogger, raft: null, isStopped: false, appliedIndex: 0, live: new LiveSet(), fail };
+  return Object.defineProperties(defaults, Object.getOwnPropertyDescriptors(fields)) as unknown as DriverContext;
 }

@@ -1,8 +1,8 @@
 import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { findMissingRecords } from '../../../src/driver/records/find-missing-records.ts';
-import { ManualClock } from '../storage/harness.ts';
+import { findMissingRecords } from '../../../src/driver/records/record-fetcher.ts';
+import { contextWith } from './fakes.ts';
 
 t.test('the search for missing records makes one query per missing record and per range of held records', async (t) => {
   const live = new LiveSet();
@@ -13,14 +13,11 @@ t.test('the search for missing records makes one query per missing record and pe
     { from: 4500, through: 9000 },
   ];
   let queries = 0;
-  const missing = await findMissingRecords(
-    live,
-    (position) => {
-      queries++;
-      return held.find(({ from, through }) => position >= from && position <= through)?.through ?? position - 1;
-    },
-    new ManualClock(),
-  );
+  const heldThrough = (position: number): number => {
+    queries++;
+    return held.find(({ from, through }) => position >= from && position <= through)?.through ?? position - 1;
+  };
+  const missing = await findMissingRecords(contextWith({ storage: { heldThrough } }), live);
   const expected = Array.from({ length: 5000 }, (_, i) => i + 1).filter(
     (position) => live.has(position) && !held.some(({ from, through }) => position >= from && position <= through),
   );

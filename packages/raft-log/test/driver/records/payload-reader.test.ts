@@ -1,13 +1,14 @@
 import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { PayloadReader } from '../../../src/driver/records/payload-reader.ts';
-import type { PayloadReaderPorts, RepairOutcome } from '../../../src/driver/records/payload-reader.ts';
-import type { RecordDamage } from '../../../src/driver/storage-types.ts';
-import { entryPayload, makeEntry } from '../../../src/driver/storage/index.ts';
+import type { DriverContext } from '../../../src/driver/context.ts';
+import { payloadInMemory, readPayloads } from '../../../src/driver/records/payload-reader.ts';
+import type { RepairOutcome } from '../../../src/driver/records/repairs.ts';
+import type { RecordDamage, RecordRead } from '../../../src/driver/storage-types.ts';
+import { makeEntry } from '../../../src/driver/storage/index.ts';
 import type { Entry } from '../../../src/node/types.ts';
+import { contextWith } from './fakes.ts';
 
 type OnDisk = Entry | 'missing' | 'damaged';
 
@@ -21,28 +22,22 @@ class Bench {
   failure: unknown = null;
   /** The result of a repair by the other members. */
   repair: (position: number) => RepairOutcome = () => 'lost';
-  readonly reader: PayloadReader;
+  readonly context: DriverContext;
   readonly errors: string[] = [];
 
-  constructor(changes: Partial<PayloadReaderPorts> = {}) {
-    this.reader = new PayloadReader({
-      log: { ...silentLogger, error: (text) => this.errors.push(text) },
-      live: () => this.live,
-      inMemory: (position) => this.memory.get(position) ?? null,
-      readRecords: async (positions) => {
-        this.readsAsked.push(positions);
-        return positions.map((position) => {
-          const record = this.disk.get(position) ?? 'missing';
-          return record === 'damaged' ? { position, file: 'store/x', offset: 64, detail: 'rotten' } : record;
-        });
-      },
-      repair: async (damages) => {
-        this.repairsAsked.push(...damages);
-        return damages.map(({ position }) => this.repair(position));
-      },
-      entryPayload,
-      failed: (error) => (this.failure = error),
-      ...changes,
+  constructor(changes: object = {}) {
+    const readRecords = async (positions: readonly number[]): Promise<readonly RecordRead[]> => {
+      this.readsAsked.push(positions);
+      return positions.map((position) => {
+        const record = this.disk.get(position) ?? 'missing';
+        return record === 'damaged' ? { position, file: 'store/x', offset: 64, detail: 'rotten' } : record;
+      });
+    };
+    this.context = contextWith({
+      log: { ...silentLogger, error: (text: string) => this.errors.push(text) },
+      live: this.live,
+      storage: { cachedRecord: (position: number) => this.memory.get(position) ?? null, readRecords, ...changes },
+      fail: (error: unknown) => (this.failure = error),
     });
   }
 
@@ -53,7 +48,11 @@ class Bench {
   }
 
   async read(...positions: number[]): Promise<readonly string[]> {
-    const found = await this.reader.readPayloads(positions as LogPosition[]);
+    const repair = async (damages: readonly RecordDamage[]): Promise<readonly RepairOutcome[]> => {
+      this.repairsAsked.push(...damages);
+      return damages.map(({ position }) => this.repair(position));
+    };
+    const found = await readPayloads(this.context, { repair }, positions);
     return found.map((one) => (typeof one === 'string' ? one : decodeText(one)));
   }
 }
@@ -64,8 +63,8 @@ t.test('payloads in memory are not read from disk, and the result has the reques
   bench.memory.set(7, bench.record(7));
   t.same(await bench.read(9, 7, 3, 5), ['body 9', 'body 7', 'body 3', 'body 5']);
   t.same(bench.readsAsked, [[9, 3, 5]]);
-  t.equal(decodeText(bench.reader.payload(7 as LogPosition)!), 'body 7');
-  t.equal(bench.reader.payload(3 as LogPosition), null);
+  t.equal(decodeText(payloadInMemory(bench.context, 7)!), 'body 7');
+  t.equal(payloadInMemory(bench.context, 3), null);
 });
 
 t.test('a record that is released before or during its read is reported as gone', async (t) => {

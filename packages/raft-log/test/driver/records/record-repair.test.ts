@@ -1,86 +1,18 @@
-import { DiskError, silentLogger } from '@lockstep/kernel';
-import type { NodeId } from '@lockstep/kernel';
+import { crc32 } from 'node:zlib';
+import { DiskError } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { RepairOutcome } from '../../../src/driver/records/payload-reader.ts';
-import type { Records, RecordsWant } from '../../../src/driver/peers/messages.ts';
-import { checksumOf } from '../../../src/driver/records/cut-records.ts';
-import { RecordRepair } from '../../../src/driver/records/record-repair.ts';
-import { b, bytesOf, c, FakeRecords, record, settled, StepClock, upTo } from './fakes.ts';
-
-/** This member is a; b and c are the others. */
-class Bench {
-  readonly clock = new StepClock();
-  readonly own = FakeRecords.with(upTo(100), 100);
-  readonly others: Map<NodeId, FakeRecords> = new Map();
-  readonly down: Set<NodeId> = new Set();
-  readonly wants: { readonly to: NodeId; readonly want: RecordsWant }[] = [];
-  readonly lines: string[] = [];
-  readonly repair: RecordRepair;
-  outcomes: readonly RepairOutcome[] | null = null;
-
-  constructor(members: readonly NodeId[] = [b, c]) {
-    for (const id of members) this.others.set(id, FakeRecords.with(upTo(100), 100));
-    const say = (text: string): void => void this.lines.push(text);
-    this.repair = new RecordRepair({
-      clock: this.clock,
-      log: { ...silentLogger, info: say, warn: say, error: say },
-      store: this.own,
-      members: () => members,
-      isReachable: (peer) => !this.down.has(peer),
-      send: (to, want) => this.wants.push({ to, want }),
-      failed: (error) => {
-        throw error;
-      },
-    });
-  }
-
-  async damaged(positions: readonly number[], file = 'records/1.store'): Promise<void> {
-    const damages = positions.map((position) => {
-      this.own.stored.delete(position);
-      return { position, file, offset: position * 50, detail: 'the checksum does not match' };
-    });
-    void this.repair.repair(damages).then((outcomes) => (this.outcomes = outcomes));
-    await settled();
-  }
-
-  async answer({ to, want }: { readonly to: NodeId; readonly want: RecordsWant }): Promise<Records> {
-    const { request, from, bytesMax } = want;
-    const store = this.others.get(to)!;
-    const end = Math.min(want.to, store.appliedIndex + 1);
-    const base = { type: 'records', request, from, appliedIndex: store.appliedIndex } as const;
-    if (end <= from) return { ...base, next: from, lacking: [], bytes: new Uint8Array(0), checksum: 0 };
-    const stretch = await store.readLive(from, end, bytesMax);
-    return { ...base, ...stretch, checksum: checksumOf(stretch.bytes) };
-  }
-
-  /** Makes the next read of this record find it intact. */
-  misread(position: number): void {
-    this.own.misread.set(position, record(position));
-  }
-
-  /** Lets the other members answer until there are no more requests. */
-  async serve(): Promise<void> {
-    for (let next = this.wants.shift(); next !== undefined; next = this.wants.shift()) {
-      this.repair.receive(await this.answer(next), next.to);
-      await settled();
-    }
-  }
-
-  async pass(ms: number): Promise<void> {
-    this.clock.pass(ms);
-    this.repair.tick();
-    await settled();
-  }
-}
+import type { RepairOutcome } from '../../../src/driver/records/repairs.ts';
+import { b, bytesOf, c, FakeRecords, record, settled, upTo } from './fakes.ts';
+import { FetcherBench } from './fetcher-bench.ts';
 
 t.test('a damaged record is fetched from another member', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([7]);
   await bench.serve();
   t.same(bench.outcomes, ['repaired']);
   t.same(bench.own.stored.get(7)?.record, record(7).record);
-  t.equal(bench.repair.pendingCount, 0);
+  t.equal(bench.fetcher.missingCount, 0);
   t.match(bench.lines, [
     /^records\/1.store is damaged at byte 350 \(the record of entry 7\): .*; fetching the record from another member$/,
     /^records\/1.store, damaged at byte 350, is repaired: 1 of its records was fetched from node b$/,
@@ -88,7 +20,7 @@ t.test('a damaged record is fetched from another member', async (t) => {
 });
 
 t.test('many damaged records of one file take few requests and two log lines', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([...upTo(30, 40), 3, 90]);
   t.equal(bench.wants.length, 3, 'neighbouring records are requested together');
   await bench.serve();
@@ -98,17 +30,19 @@ t.test('many damaged records of one file take few requests and two log lines', a
 });
 
 t.test('two repairs of the same record share one request', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([7]);
   let other: readonly RepairOutcome[] = [];
-  void bench.repair.repair([{ position: 7, file: 'f', offset: 1, detail: 'd' }]).then((outcomes) => (other = outcomes));
+  void bench.fetcher
+    .repair([{ position: 7, file: 'f', offset: 1, detail: 'd' }])
+    .then((outcomes) => (other = outcomes));
   t.equal(bench.wants.length, 1);
   await bench.serve();
   t.same([bench.outcomes, other], [['repaired'], ['repaired']]);
 });
 
 t.test('a repair asks the members in turn, and reports a record as lost only if none of them has it', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   bench.others.get(b)!.stored.delete(7);
   bench.others.get(b)!.stored.delete(8);
   bench.others.get(c)!.stored.delete(8);
@@ -119,7 +53,7 @@ t.test('a repair asks the members in turn, and reports a record as lost only if 
 });
 
 t.test('a repair waits for an unreachable member that may have the record, but only for a limited time', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   bench.others.get(b)!.stored.delete(7);
   bench.down.add(c);
   await bench.damaged([7]);
@@ -127,7 +61,7 @@ t.test('a repair waits for an unreachable member that may have the record, but o
   await bench.pass(10_000);
   t.equal(bench.outcomes, null);
   bench.down.delete(c);
-  bench.repair.onReconnect(c);
+  bench.fetcher.onReconnect(c);
   await bench.serve();
   t.same(bench.outcomes, ['repaired']);
 
@@ -141,7 +75,7 @@ t.test('a repair waits for an unreachable member that may have the record, but o
 });
 
 t.test('a new repair of a lost record asks the other members again', async (t) => {
-  const bench = new Bench([b]);
+  const bench = new FetcherBench([b]);
   const copy = bench.others.get(b)!;
   copy.stored.delete(7);
   await bench.damaged([7]);
@@ -155,7 +89,7 @@ t.test('a new repair of a lost record asks the other members again', async (t) =
 });
 
 t.test('a single member reports a damaged record as lost', async (t) => {
-  const bench = new Bench([]);
+  const bench = new FetcherBench([]);
   await bench.damaged([7]);
   await settled();
   t.same(bench.outcomes, ['lost']);
@@ -163,7 +97,7 @@ t.test('a single member reports a damaged record as lost', async (t) => {
 });
 
 t.test('after a missing or damaged answer, a repair asks another member', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([7]);
   t.equal(bench.wants.shift()?.to, b);
   await bench.pass(2100);
@@ -172,7 +106,7 @@ t.test('after a missing or damaged answer, a repair asks another member', async 
   const bytes = good.bytes.slice();
   bytes[35]! ^= 1;
   bench.wants.length = 0;
-  bench.repair.receive({ ...good, bytes }, c);
+  bench.fetcher.receive({ ...good, bytes }, c);
   await bench.pass(20);
   t.equal(bench.wants[0]?.to, b, 'the answer of c is damaged');
   await bench.serve();
@@ -180,25 +114,25 @@ t.test('after a missing or damaged answer, a repair asks another member', async 
 });
 
 t.test('a repair does not accept a copy of another record', async (t) => {
-  const bench = new Bench([b]);
+  const bench = new FetcherBench([b]);
   await bench.damaged([7]);
   const [asked] = bench.wants.splice(0);
   const good = await bench.answer(asked!);
   const bytes = bytesOf([record(8)]);
-  bench.repair.receive({ ...good, bytes, checksum: checksumOf(bytes) }, b);
+  bench.fetcher.receive({ ...good, bytes, checksum: crc32(bytes) }, b);
   await settled();
   t.not(bench.own.stored.has(7), 'no record was stored');
 });
 
 t.test('a member cannot report a record as released if it has not applied that position', async (t) => {
-  const bench = new Bench([b]);
+  const bench = new FetcherBench([b]);
   const slow = bench.others.get(b)!;
   slow.appliedIndex = 3;
-  slow.live.delete(7);
+  slow.live.release(7);
   await bench.damaged([7]);
   await bench.serve();
   t.equal(bench.outcomes, null);
-  slow.live.add(7);
+  slow.live.retain(7);
   slow.appliedIndex = 50;
   await bench.pass(1000);
   await bench.serve();
@@ -206,23 +140,23 @@ t.test('a member cannot report a record as released if it has not applied that p
 });
 
 t.test('a record that another member has released counts as gone only when the release is applied here', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   const ahead = bench.others.get(b)!;
-  ahead.live.delete(7);
+  ahead.live.release(7);
   ahead.appliedIndex = 120;
   await bench.damaged([7]);
   await bench.serve();
   await bench.pass(60_000);
   t.equal(bench.outcomes, null, 'the record is still live on this member');
   bench.own.appliedIndex = 120;
-  bench.own.live.delete(7);
+  bench.own.live.release(7);
   await bench.pass(20);
   t.same(bench.outcomes, ['gone']);
 });
 
 t.test('a repair asks another member if one reports a live record as released', async (t) => {
-  const bench = new Bench();
-  bench.others.get(b)!.live.delete(7);
+  const bench = new FetcherBench();
+  bench.others.get(b)!.live.release(7);
   await bench.damaged([7]);
   await bench.serve();
   t.same(bench.outcomes, ['repaired']);
@@ -230,19 +164,19 @@ t.test('a repair asks another member if one reports a live record as released', 
 });
 
 t.test('a record that is released during its repair is reported as gone', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([7]);
-  bench.own.live.delete(7);
+  bench.own.live.release(7);
   await bench.pass(20);
   t.same(bench.outcomes, ['gone']);
 });
 
 t.test('a stopped repair sends no requests and reports nothing', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   await bench.damaged([7]);
   const [asked] = bench.wants.splice(0);
-  bench.repair.stop();
-  bench.repair.receive(await bench.answer(asked!), b);
+  bench.context.isStopped = true;
+  bench.fetcher.receive(await bench.answer(asked!), b);
   await bench.pass(60_000);
   t.equal(bench.outcomes, null);
   t.same(bench.wants, []);
@@ -250,15 +184,15 @@ t.test('a stopped repair sends no requests and reports nothing', async (t) => {
 
 for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG']) {
   t.test(`a repair that fails with ${code} reports the record as lost, and a later one can succeed`, async (t) => {
-    const bench = new Bench();
+    const bench = new FetcherBench();
     const { own } = bench;
-    const addRecords = own.addRecords.bind(own);
-    own.addRecords = () => Promise.reject(new DiskError(code, 'write', 'records/1.store.tmp'));
+    const addRecords = own.addRecordBatches.bind(own);
+    own.addRecordBatches = () => Promise.reject(new DiskError(code, 'write', 'records/1.store.tmp'));
     await bench.damaged([7]);
     await bench.serve();
     t.same(bench.outcomes, ['lost']);
     t.match(bench.lines.at(-1), 'not enough disk space');
-    own.addRecords = addRecords;
+    own.addRecordBatches = addRecords;
     await bench.damaged([7]);
     await bench.pass(250);
     await bench.serve();
@@ -267,7 +201,7 @@ for (const code of ['ENOSPC', 'EDQUOT', 'EFBIG']) {
 }
 
 t.test('a record that is intact when it is read again is not requested from other members', async (t) => {
-  const bench = new Bench();
+  const bench = new FetcherBench();
   bench.misread(7);
   bench.misread(8);
   await bench.damaged([7, 8, 9]);
@@ -286,7 +220,7 @@ t.test('a record that is intact when it is read again is not requested from othe
 });
 
 t.test('each repair of a lost record also reads the local copy again', async (t) => {
-  const bench = new Bench([]);
+  const bench = new FetcherBench([]);
   await bench.damaged([7]);
   t.same(bench.outcomes, ['lost']);
   bench.misread(7);
@@ -296,7 +230,7 @@ t.test('each repair of a lost record also reads the local copy again', async (t)
 });
 
 t.test('two members that lack the same record request it from each other less and less often', async (t) => {
-  const bench = new Bench([b]);
+  const bench = new FetcherBench([b]);
   bench.others.get(b)!.stored.delete(7);
   await bench.damaged([7]);
   await bench.serve();
@@ -319,7 +253,7 @@ t.test('two members that lack the same record request it from each other less an
 
 t.test('a new connection or a new member makes the repair of a lost record ask again at once', async (t) => {
   const members = [b];
-  const bench = new Bench(members);
+  const bench = new FetcherBench(members);
   bench.others.set(c, FakeRecords.with(upTo(100), 100));
   bench.others.get(b)!.stored.delete(7);
   await bench.damaged([7]);
@@ -330,7 +264,7 @@ t.test('a new connection or a new member makes the repair of a lost record ask a
   await bench.serve();
   await bench.pass(10);
   t.same(bench.wants, []);
-  bench.repair.onReconnect(b);
+  bench.fetcher.onReconnect(b);
   await bench.pass(10);
   t.same(
     bench.wants.map(({ to }) => to),
@@ -338,23 +272,24 @@ t.test('a new connection or a new member makes the repair of a lost record ask a
   );
   await bench.serve();
   members.push(c);
+  bench.fetcher.onReconnect(c);
   await bench.pass(10);
   await bench.serve();
-  t.equal(bench.repair.pendingCount, 0, 'c has it');
+  t.equal(bench.fetcher.missingCount, 0, 'c has it');
 });
 
 t.test('each reason for a lost record is logged once', async (t) => {
-  const bench = new Bench([b]);
+  const bench = new FetcherBench([b]);
   bench.others.get(b)!.stored.delete(7);
   bench.down.add(b);
   await bench.damaged([7]);
   for (let turn = 0; turn < 3; turn += 1) {
     bench.down.add(b);
-    bench.repair.onReconnect(b);
+    bench.fetcher.onReconnect(b);
     await bench.pass(10);
     await bench.pass(16_000);
     bench.down.delete(b);
-    bench.repair.onReconnect(b);
+    bench.fetcher.onReconnect(b);
     await bench.pass(10);
     await bench.serve();
   }
@@ -366,11 +301,26 @@ t.test('each reason for a lost record is logged once', async (t) => {
 });
 
 t.test('the repair of a lost record ends when the record is released', async (t) => {
-  const bench = new Bench([]);
+  const bench = new FetcherBench([]);
   await bench.damaged([7]);
-  t.equal(bench.repair.pendingCount, 1);
-  bench.own.live.delete(7);
+  t.equal(bench.fetcher.missingCount, 1);
+  bench.own.live.release(7);
   await bench.pass(250);
-  t.equal(bench.repair.pendingCount, 0);
+  t.equal(bench.fetcher.missingCount, 0);
   t.match(bench.lines.at(-1), /1 is no longer needed$/);
+});
+
+t.test('a node fetches the live records that it lacks at its start, also if they become available later', async (t) => {
+  const bench = new FetcherBench([b]);
+  for (const position of [7, 8]) bench.own.stored.delete(position);
+  bench.others.get(b)!.stored.delete(8);
+  void bench.fetcher.recover();
+  await settled();
+  await bench.serve();
+  t.same(bench.own.added, [[7]]);
+  bench.others.get(b)!.stored.set(8, record(8));
+  await bench.pass(250);
+  await bench.serve();
+  t.same(bench.own.added, [[7], [8]]);
+  t.equal(bench.fetcher.missingCount, 0);
 });

@@ -4,7 +4,7 @@ import t from 'tap';
 import { trimLargeBuffers, allocateLargeBuffer } from '../../../src/driver/large-memory.ts';
 import type { Records, RecordsWant } from '../../../src/driver/peers/messages.ts';
 import { RecordServer } from '../../../src/driver/records/record-server.ts';
-import { a, b, c, FakeRecords, indexesOf, settled, StepClock, upTo } from './fakes.ts';
+import { a, b, c, contextWith, FakeRecords, indexesOf, settled, StepClock, upTo } from './fakes.ts';
 
 interface Sent extends Records {
   readonly to: NodeId;
@@ -21,18 +21,17 @@ function serve(store: FakeRecords, bytesPerSecond = 1e9): Served {
   const sent: Sent[] = [];
   const lacking: number[] = [];
   const clock = new StepClock();
-  const server = new RecordServer(
-    { bytesPerSecond },
-    {
-      clock,
-      store,
-      onMissing: (positions) => lacking.push(...positions),
-      send: (to, message) => sent.push({ ...message, to }),
-      failed: (error) => {
-        throw error;
-      },
+  const context = contextWith({
+    clock,
+    settings: { recordBytesPerSecond: bytesPerSecond },
+    storage: store,
+    live: store.live,
+    get appliedIndex() {
+      return store.appliedIndex;
     },
-  );
+    send: (to: NodeId, message: Records) => sent.push({ ...message, to }),
+  });
+  const server = new RecordServer(context, false, (positions) => lacking.push(...positions));
   return { server, sent, lacking, clock };
 }
 
@@ -102,7 +101,7 @@ t.test('the applied index of an answer covers records that were released during 
   const store = FakeRecords.with([2, 3], 4);
   const read = store.readLive.bind(store);
   store.readLive = async (...range) => {
-    store.live.delete(3);
+    store.live.release(3);
     store.appliedIndex = 5;
     return read(...range);
   };

@@ -2,7 +2,7 @@ import { SimWorld } from '@lockstep/testkit';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import { LeadershipTransferWait } from '../../../src/driver/loop/leadership-transfer-wait.ts';
+import { LeadershipTransferWait } from '../../../src/driver/cluster/leadership-transfer-wait.ts';
 
 const self = 'a' as NodeId;
 const other = 'b' as NodeId;

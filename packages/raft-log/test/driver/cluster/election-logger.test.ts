@@ -1,8 +1,8 @@
 import type { Logger, NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import { ElectionLogger } from '../../../src/driver/loop/election-logger.ts';
-import { LeaderHistory } from '../../../src/driver/loop/leader-history.ts';
+import { ElectionLogger } from '../../../src/driver/cluster/election-logger.ts';
+import { LeaderHistory } from '../../../src/driver/cluster/election-logger.ts';
 import type { RaftMessage } from '../../../src/node/index.ts';
 
 const [a, b, c] = ['a', 'b', 'c'] as [NodeId, NodeId, NodeId];

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import { LeaderHistory } from '../../../src/driver/loop/leader-history.ts';
+import { LeaderHistory } from '../../../src/driver/cluster/election-logger.ts';
 
 t.test(
   'the history contains the last 20 leaders, newest first, with their times and the reason for their end',

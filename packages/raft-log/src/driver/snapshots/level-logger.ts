@@ -1,4 +1,5 @@
-import type { Logger, NodeId } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
 import { recordsLevel } from '../levels.ts';
 import { RecurringProblemLogger } from '../peers/recurring-problem-logger.ts';
 
@@ -10,18 +11,18 @@ import { RecurringProblemLogger } from '../peers/recurring-problem-logger.ts';
 export class LevelLogger {
   readonly #once: RecurringProblemLogger;
   readonly #ownMax: number;
-  readonly #announcedMax: (id: NodeId) => number | null;
+  /** A member that has not connected counts as new enough. */
+  readonly #announcedMax: (id: NodeId) => number;
 
-  /** `announcedMax`: the highest feature level that a member has announced; null: it has not connected. */
-  constructor(log: Logger, ownMax: number, announcedMax: (id: NodeId) => number | null) {
+  constructor({ log, levels, announcedLevels }: DriverContext) {
     this.#once = new RecurringProblemLogger(log);
-    this.#ownMax = ownMax;
-    this.#announcedMax = announcedMax;
+    this.#ownMax = levels.max;
+    this.#announcedMax = (id) => announcedLevels.get(id)?.max ?? recordsLevel;
   }
 
   /** Called when this member, as the leader, sends that one a snapshot whose state refers to `live` records. */
   checkPeer(peer: NodeId, live: number): void {
-    const max = this.#announcedMax(peer) ?? recordsLevel;
+    const max = this.#announcedMax(peer);
     if (live === 0 || max >= recordsLevel) return;
     this.#once.warn(
       peer,
@@ -29,9 +30,9 @@ export class LevelLogger {
     );
   }
 
-  /** Called when that member has installed the snapshot. */
+  /** Called when that member has installed the snapshot, or has reconnected. */
   peerRecovered(peer: NodeId): void {
-    this.#once.resolve(peer);
+    if (this.#announcedMax(peer) >= recordsLevel) this.#once.resolve(peer);
   }
 
   /** Called when this member lacks `missing` records of a snapshot, which only `sources` can provide. */
@@ -44,7 +45,7 @@ export class LevelLogger {
       );
       return;
     }
-    const old = sources.filter((id) => (this.#announcedMax(id) ?? recordsLevel) < recordsLevel);
+    const old = sources.filter((id) => this.#announcedMax(id) < recordsLevel);
     if (old.length === 0 || old.length < sources.length) return;
     this.#once.warn(
       'own',

@@ -8,7 +8,7 @@ const abortedAfter = 1.2;
 const abandonedAfter = 4;
 
 interface PendingTransfer {
-  readonly begunMs: number;
+  readonly startedMs: number;
   readonly result: Promise<boolean>;
   readonly resolve: (handedOver: boolean) => void;
 }
@@ -34,7 +34,7 @@ export class LeadershipTransferWait {
     if (this.#pending === null) {
       let resolve: (handedOver: boolean) => void = () => {};
       const result = new Promise<boolean>((settled) => (resolve = settled));
-      this.#pending = { begunMs: this.#clock.monotonicMs(), result, resolve };
+      this.#pending = { startedMs: this.#clock.monotonicMs(), result, resolve };
       start();
     }
     return this.#pending.result;
@@ -48,7 +48,7 @@ export class LeadershipTransferWait {
     if (this.#pending === null) return;
     const hasMoved = leader !== null && leader !== this.#self;
     const timeouts = leader === this.#self ? abortedAfter : abandonedAfter;
-    const isOverdue = this.#clock.monotonicMs() - this.#pending.begunMs >= timeouts * this.#electionMs;
+    const isOverdue = this.#clock.monotonicMs() - this.#pending.startedMs >= timeouts * this.#electionMs;
     if ((hasMoved && serves) || isOverdue || alone) this.#end(hasMoved);
   }
 

@@ -1,0 +1,225 @@
+import type { Connection, NodeId } from '@lockstep/kernel';
+import { entryKind } from '../../node/index.ts';
+import type { Configuration, Entry, RaftMessage, Standing } from '../../node/index.ts';
+import type { DriverContext } from '../context.ts';
+import { decodeConfiguration } from '../membership/configuration-codec.ts';
+import { recoveredConfiguration } from '../membership/founding-configuration.ts';
+import { MembershipDriver } from '../membership/membership-driver.ts';
+import { OperatorRequests } from '../membership/operator-requests.ts';
+import { isMemberMessage, isRequestMessage } from '../peers/messages.ts';
+import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
+import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
+import { PeerTransport } from '../peers/peer-transport.ts';
+import type { PeerEvents } from '../peers/peer-transport.ts';
+import { entryPayload, parseRecordsOrNull, UnknownFormatError } from '../storage/index.ts';
+import type { MachineFormats } from '../types.ts';
+import { ClusterBootstrap, makeClusterId } from './cluster-bootstrap.ts';
+import { DivergentPeers } from './divergent-peers.ts';
+import { ElectionLogger, LeaderHistory } from './election-logger.ts';
+import { LeadershipTransferWait } from './leadership-transfer-wait.ts';
+import { PendingReads } from './pending-reads.ts';
+
+export type ChannelHandler = (connection: Connection, from: NodeId, kind: ChannelKind) => void;
+/** The messages that only a member handles. */
+export type LoopMessage = RaftMessage | SnapshotMessage | RecordsMessage;
+
+/** The part of `RaftLoop` that the cluster calls. The loop imports the cluster, and not the other way round. */
+interface Loop {
+  receive(message: LoopMessage, from: NodeId): void;
+  onReconnect(peer: NodeId): void;
+}
+
+/** Allowance for the envelope around one record. */
+const envelopeBytesMax = 4096;
+
+/**
+ * Owns everything that concerns the other members: the connections to them, how this node becomes a member, and
+ * changes of membership and leadership.
+ */
+export class Cluster {
+  readonly bootstrap: ClusterBootstrap;
+  readonly membership: MembershipDriver;
+  readonly requests: OperatorRequests;
+  readonly reads: PendingReads;
+  readonly leaders: LeaderHistory;
+  readonly electionLogger: ElectionLogger;
+  /** Identifies this process. */
+  readonly run: string;
+  /** Members whose processes have ended: their connection broke, and their address refuses new ones. */
+  readonly dead: Set<NodeId> = new Set();
+  /** Each is called once for each member that dies. */
+  readonly deathListeners: ((member: NodeId) => void)[] = [];
+  /** See `ReplicatedLog.onChannel`. */
+  onChannel: ChannelHandler | null = null;
+  readonly #context: DriverContext;
+  readonly #divergent: DivergentPeers;
+  readonly #transferWait: LeadershipTransferWait;
+  #loop: Loop | null = null;
+
+  /** `startLoop` is called once, when this node is a member; see `ClusterBootstrap` for its argument. */
+  constructor(context: DriverContext, startLoop: (standing: Standing | null) => Loop) {
+    const { options, settings, clock, log, members } = context;
+    this.#context = context;
+    this.#divergent = new DivergentPeers(context);
+    this.#transferWait = new LeadershipTransferWait(options.node, clock, settings.electionMs);
+    this.bootstrap = new ClusterBootstrap(context, this.#divergent, (standing) => {
+      if (!context.isStopped) this.#connectLoop(startLoop(standing));
+    });
+    this.run = makeClusterId(options.random);
+    this.leaders = new LeaderHistory(clock);
+    this.electionLogger = new ElectionLogger(log, options.node, () => members.voterCount, this.leaders);
+    this.reads = new PendingReads(context);
+    this.membership = new MembershipDriver(context);
+    this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
+  }
+
+  /** Resolves when the listener is open and dialling has begun. Rejects with NetworkError. */
+  async open(): Promise<void> {
+    const { options, settings, storage, members } = this.#context;
+    const { listen, secret, tls = null, clock, random, network, log, machine } = options;
+    const { identity, recovered } = storage;
+    if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
+    this.#context.transport = await PeerTransport.open(
+      {
+        ...{ listen, secret, tls, clock, random, network, log },
+        local: () => this.#localIdentity(),
+        peers: members.peers,
+        parseRecords: recordParser(machine.formats),
+        frameBytesMax: settings.payloadBytesMax + settings.appendBytesMax + envelopeBytesMax,
+        bufferedBytesMax: settings.peerBufferedBytesMax,
+      },
+      this.#peerEvents(),
+    );
+    if (members.configuration !== null) members.tellDifferences();
+  }
+
+  /** See `ReplicatedLog.transferLeadership`. */
+  transferLeadership(to: NodeId | null): Promise<boolean> {
+    const { raft, members } = this.#context;
+    if (raft?.role !== 'leader' || members.peers.size === 0) return Promise.resolve(false);
+    return this.#transferWait.start(() => this.#context.input({ type: 'transfer', to }));
+  }
+
+  /** Called when another configuration takes effect. */
+  useConfiguration(configuration: Configuration): void {
+    this.#context.members.use(configuration);
+    // A joining node learns the other members' addresses from any member.
+    this.bootstrap.announce();
+  }
+
+  /** Called when a term begins in this member's history, before it sends further entries of that term. */
+  announceHistory(): void {
+    this.#divergent.compareAll();
+    this.bootstrap.announce();
+  }
+
+  /** Called periodically, after the loop's `tick`. */
+  tick(): void {
+    const { raft, members } = this.#context;
+    if (raft === null) this.bootstrap.tick();
+    else if (this.#transferWait.isPending) {
+      // A leader commits an entry of its term as soon as it can, and accepts proposals from then on.
+      const serves = raft.leader !== null && raft.termAt(raft.commitIndex) === raft.term;
+      // When a whole cluster is stopped, its leader does not wait for members that have already ended.
+      const isAlone = [...members.peers.keys()].every((id) => this.dead.has(id));
+      this.#transferWait.check(raft.leader, serves, isAlone);
+    }
+    this.requests.tick();
+    this.membership.tick();
+  }
+
+  /** Ends all requests, and closes the listener and all connections. */
+  async close(): Promise<void> {
+    this.reads.stop();
+    this.#transferWait.abort();
+    this.requests.stop();
+    await this.#context.transport?.close();
+  }
+
+  #connectLoop(loop: Loop): void {
+    const context = this.#context;
+    this.#loop = loop;
+    for (const peer of context.members.peers.keys()) if (context.isReachable(peer)) loop.onReconnect(peer);
+    for (const peer of this.dead) context.input({ type: 'peerDown', peer });
+  }
+
+  #localIdentity(): LocalIdentity {
+    const { options, levels, members } = this.#context;
+    const { broker, node, about, witness = false } = options;
+    const { clusterId, state, incarnation } = this.bootstrap;
+    return { broker, node, about, witness, clusterId, state, incarnation, levels, level: members.level, run: this.run };
+  }
+
+  #peerEvents(): PeerEvents {
+    const context = this.#context;
+    const { membership, bootstrap } = this;
+    return {
+      message: (message, from) => this.#receive(message, from),
+      reachable: (peer) => {
+        this.#markAlive(peer);
+        membership.reachable(peer);
+        // The announcement goes first: a member ignores Raft messages from a node that it does not know to be founded.
+        bootstrap.reachable(peer);
+        this.#loop?.onReconnect(peer);
+      },
+      connectionRefused: (peer) => {
+        context.members.connectionRefused(peer);
+        if (context.settings.refusedMeansDead) this.#markDead(peer);
+      },
+      authenticated: (hello) => {
+        this.#markAlive(hello.node);
+        membership.authenticated(hello);
+        bootstrap.handleHello(hello);
+      },
+      identified: (hello) => membership.identified(hello),
+      duplicate: (node, text) => membership.handleDuplicate(node, text),
+      removed: (by) => membership.handleRemovalNotice(by),
+      hasLeft: (node) => context.members.hasLeft(node),
+      acceptsChannels: () => context.leading && this.onChannel !== null,
+      channel: (connection, from, kind) => this.onChannel?.(connection, from, kind),
+    };
+  }
+
+  #receive(message: MeaningfulMessage, from: NodeId): void {
+    if (this.dead.size > 0) this.#markAlive(from);
+    // Each connection begins with an announcement.
+    if (message.type === 'announce') this.#divergent.receive(from, message.history);
+    if (this.#divergent.has(from)) return;
+    if (isMemberMessage(message)) {
+      const encoded = message.type === 'announce' ? message.configuration : null;
+      const configuration = encoded === null ? null : decodeConfiguration(encoded);
+      if (configuration !== null) this.#context.members.hint(configuration, from);
+      this.bootstrap.receive(message, from);
+    } else if (isRequestMessage(message)) this.requests.receive(message, from);
+    else this.#loop?.receive(message, from);
+  }
+
+  #markAlive(peer: NodeId): void {
+    this.electionLogger.peerUp(peer);
+    if (this.dead.delete(peer)) this.#context.input({ type: 'peerUp', peer });
+  }
+
+  #markDead(peer: NodeId): void {
+    if (this.dead.has(peer)) return;
+    this.dead.add(peer);
+    this.electionLogger.peerDown(peer);
+    this.#context.input({ type: 'peerDown', peer });
+    for (const listener of this.deathListeners) listener(peer);
+  }
+}
+
+/**
+ * Like `parseRecordsOrNull`, and checks that the state machine can read each command: a command that it could not apply
+ * must not be stored.
+ */
+function recordParser(machine: MachineFormats | undefined): (bytes: Uint8Array) => readonly Entry[] | null {
+  if (machine === undefined) return parseRecordsOrNull;
+  return (bytes) => {
+    const entries = parseRecordsOrNull(bytes);
+    for (const entry of entries ?? []) {
+      const unknown = entry.kind === entryKind.command ? machine.unknownInCommand(entryPayload(entry)) : null;
+      if (unknown !== null) throw new UnknownFormatError(unknown);
+    }
+    return entries;
+  };
+}

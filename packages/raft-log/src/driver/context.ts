@@ -1,0 +1,192 @@
+import type { Clock, Logger, NodeId } from '@lockstep/kernel';
+import type { ChangeRefusal, MembershipChange, RaftInput, RaftNode } from '../node/index.ts';
+import type { DataDirectory } from './data-directory.ts';
+import { DiskLimits } from './disk-limits/disk-limits.ts';
+import { capLevels } from './levels.ts';
+import type { FeatureLevelRange } from './levels.ts';
+import type { LiveSet } from './live-set.ts';
+import { MemberDirectory } from './membership/member-directory.ts';
+import type { PeerMessage } from './peers/messages.ts';
+import type { PeerTransport } from './peers/peer-transport.ts';
+import type { ReplicatedLogOptions, ReplicatedLogSettings } from './replicated-log-options.ts';
+import type { Storage } from './storage-types.ts';
+import type { HistoryFile } from './storage/history-file.ts';
+import type { StateMachine } from './types.ts';
+
+/**
+ * The state that `RaftLoop`, `Snapshots` and `Cluster` share, and the way in which they give inputs to the Raft node.
+ * Where a field changes, its comment names the writer.
+ */
+export class DriverContext {
+  readonly options: ReplicatedLogOptions;
+  readonly settings: ReplicatedLogSettings;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly storage: Storage;
+  readonly history: HistoryFile;
+  readonly diskLimits: DiskLimits;
+  readonly members: MemberDirectory;
+  /** The feature levels that this node supports. */
+  readonly levels: FeatureLevelRange;
+  /** The feature levels that other members have announced (`Cluster`). */
+  readonly announcedLevels: Map<NodeId, FeatureLevelRange> = new Map();
+  /** Null until the listener is open (`Cluster`). */
+  transport: PeerTransport | null = null;
+  /** Null until this node is a member (`start`). */
+  raft: RaftNode | null = null;
+  /** On a witness, a machine without state (`start`). */
+  machine: StateMachine;
+  /** The last entry that the state machine has applied (`Applier`, and `Snapshots` when it installs one). */
+  appliedIndex: number;
+  /** The records that the state at `appliedIndex` refers to. */
+  live: LiveSet;
+  /** The state machine has been told that this member leads (`RaftLoop`). */
+  isLeadershipReported = false;
+  /** The log has failed or is closing, and nothing may be changed any more. */
+  isStopped = false;
+  readonly #onFailure: (error: unknown) => void;
+  #runTurn: () => void = () => {};
+  #isTurnRequested = false;
+  #tickedAtMs = 0;
+  /** All data that had arrived from the peers by this time has been read. */
+  #readToMs = 0;
+  #isAwaitingRead = false;
+
+  /** `onFailure` is called at most once, and not after `isStopped` was set. */
+  constructor(
+    options: ReplicatedLogOptions,
+    settings: ReplicatedLogSettings,
+    { disk, storage, history, live }: DataDirectory,
+    onFailure: (error: unknown) => void,
+  ) {
+    const { node, members: configured, listen, clock, log } = options;
+    this.options = options;
+    this.settings = settings;
+    this.clock = clock;
+    this.log = log;
+    this.storage = storage;
+    this.history = history;
+    this.levels = capLevels(options.levelMax ?? null);
+    this.machine = options.machine;
+    this.appliedIndex = storage.recovered.snapshotIndex;
+    this.live = live;
+    this.#onFailure = onFailure;
+    this.diskLimits = new DiskLimits(settings, {
+      clock,
+      log,
+      disk,
+      ownBytes: () => storage.diskBytes,
+      failed: this.fail,
+    });
+    this.members = new MemberDirectory(
+      { node, configured, listens: listen !== null },
+      { clock, log, setPeers: (peers) => this.transport?.setPeers(peers) },
+    );
+    storage.onFailure(this.fail);
+    history.onFailure = this.fail;
+  }
+
+  /** Called when this node is a member. `runTurn` is called at the end of each turn that `requestTurn` asks for. */
+  start(raft: RaftNode, machine: StateMachine, runTurn: () => void): void {
+    this.raft = raft;
+    this.machine = machine;
+    this.#runTurn = runTurn;
+    this.#tickedAtMs = this.#readToMs = this.clock.monotonicMs();
+    this.requestTurn();
+  }
+
+  /** See `ReplicatedLog.leading`. */
+  get leading(): boolean {
+    if (!this.isLeadershipReported || this.isStopped) return false;
+    this.elapse();
+    // A node that serves is the leader.
+    return this.raft!.isServing;
+  }
+
+  /** The Raft node handles the input at once, and the loop executes its effects at the end of the turn. */
+  input(input: RaftInput): void {
+    if (this.raft === null || this.isStopped) return;
+    try {
+      this.elapse();
+      this.raft.step(input);
+    } catch (error) {
+      this.fail(error);
+    }
+    this.requestTurn();
+  }
+
+  /** Returns the index of the change's first entry, or the reason for a refusal. */
+  changeMembership(change: MembershipChange): number | ChangeRefusal {
+    if (this.raft === null || this.isStopped) return { reason: 'not-leader', leader: null };
+    this.elapse();
+    this.requestTurn();
+    return this.raft.changeMembership(change);
+  }
+
+  /**
+   * Tells the Raft node how many ticks have passed. This precedes every other input, so that after a stall no message is
+   * handled, and no leadership trusted, by an old clock.
+   */
+  elapse(): void {
+    const { raft, clock } = this;
+    const { tickMs } = this.settings;
+    const nowMs = clock.monotonicMs();
+    const ticks = Math.floor((nowMs - this.#tickedAtMs) / tickMs);
+    if (ticks < 1 || raft === null || this.isStopped) return;
+    this.#tickedAtMs += ticks * tickMs;
+    // Without a stall, the last turn was one tick ago.
+    const unread = Math.max(0, Math.floor((nowMs - this.#readToMs) / tickMs) - 1);
+    raft.step({ type: 'tick', ticks, unread });
+    // This process may be too busy to read from its peers, so their silence counts only up to the last read. While they
+    // are heard, that does not matter: the first tick after that records it.
+    if (!this.#isAwaitingRead && !raft.isInContact) this.#recordReadTime(nowMs);
+  }
+
+  requestTurn(): void {
+    if (this.#isTurnRequested || this.isStopped) return;
+    this.#isTurnRequested = true;
+    this.clock.atTurnEnd(this.#endTurn);
+  }
+
+  isReachable(peer: NodeId): boolean {
+    return this.transport?.isUp(peer) === true;
+  }
+
+  /** Sends a message at the end of the turn, in one write with all others. See `PeerTransport.send`. */
+  send(to: NodeId, message: PeerMessage): void {
+    this.transport?.send(to, message);
+    this.requestTurn();
+  }
+
+  /** Sends a message without the loop, which a node has only when it is a member. */
+  sendNow(to: NodeId, message: PeerMessage): void {
+    this.transport?.send(to, message);
+    this.transport?.flush();
+  }
+
+  /** Stops the log: the disk has failed, or an invariant is violated. */
+  readonly fail = (error: unknown): void => {
+    if (this.isStopped) return;
+    this.isStopped = true;
+    this.#onFailure(error);
+  };
+
+  readonly #endTurn = (): void => {
+    this.#isTurnRequested = false;
+    if (this.isStopped) return;
+    try {
+      this.elapse();
+      this.#runTurn();
+    } catch (error) {
+      this.fail(error);
+    }
+  };
+
+  #recordReadTime(nowMs: number): void {
+    this.#isAwaitingRead = true;
+    this.clock.atNextTurn(() => {
+      this.#isAwaitingRead = false;
+      this.#readToMs = nowMs;
+    });
+  }
+}

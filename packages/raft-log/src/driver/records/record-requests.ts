@@ -1,0 +1,93 @@
+import { Buffer } from 'node:buffer';
+import { crc32 } from 'node:zlib';
+import type { NodeId } from '@lockstep/kernel';
+import type { LivePositions } from '../live-set.ts';
+import type { Records } from '../peers/messages.ts';
+import { walkRecords } from '../storage/index.ts';
+
+/** Neighbouring missing records that one `recordsWant` asks for, from one member after the other. */
+export interface RecordRequest {
+  /** The same for each member and each repetition, so that a late answer still counts. */
+  readonly id: number;
+  /** The requested range; `to` is exclusive. */
+  readonly from: number;
+  readonly to: number;
+  /** The records in the range that are still needed, ascending. */
+  positions: readonly number[];
+  /** Members that have answered without a copy. */
+  readonly withoutCopy: readonly NodeId[];
+  /** Members that have been asked, and may still answer. */
+  readonly asked: Set<NodeId>;
+  readonly createdAtMs: number;
+  /** The pause before this attempt; 0 in the first one. */
+  readonly delayMs: number;
+  /** According to another member, the records are dead once the entry at this index is applied; 0: none says so. */
+  readonly deadAtIndex: number;
+}
+
+/** Adjacent records of an answer, as a view of its bytes. */
+export interface RecordRun {
+  readonly positions: readonly number[];
+  readonly bytes: Uint8Array;
+}
+
+/** A request skips longer runs of live records that it does not need. Shorter runs are transferred again. */
+const unwantedMax = 16;
+
+/**
+ * Returns the positions for one request, from `first` on. `next` returns the wanted position after the given one.
+ * `live`: all positions that a member may send.
+ */
+export function planRequest(
+  first: number,
+  next: (position: number) => number | null,
+  live: LivePositions,
+  countMax: number,
+): readonly number[] {
+  const positions = [first];
+  for (let last = first, at = next(last); at !== null && positions.length < countMax; last = at, at = next(at)) {
+    if (at - last > unwantedMax && live.countBetween(last + 1, at - 1) > unwantedMax) break;
+    positions.push(at);
+  }
+  return positions;
+}
+
+/**
+ * Finds the requested records in an answer, without an object for each record. Returns null if the answer is damaged,
+ * covers nothing, or holds positions outside its range. The sender has checked each record, and the answer's checksum
+ * covers the transfer, so the records' own checksums are not computed again.
+ */
+export function selectRecords(answer: Records, { positions, from, to }: RecordRequest): readonly RecordRun[] | null {
+  const { bytes, next } = answer;
+  if (answer.from !== from || next <= from || next > to || crc32(bytes) !== answer.checksum) return null;
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const runs: { readonly positions: number[]; readonly start: number; end: number }[] = [];
+  let previous = from - 1;
+  let at = 0;
+  const isValid = walkRecords(buffer, (position, offset, length) => {
+    if (position <= previous || position >= next) return false;
+    previous = position;
+    while (at < positions.length && positions[at]! < position) at++;
+    if (positions[at] !== position) return true;
+    if (runs.at(-1)?.end !== offset) runs.push({ positions: [], start: offset, end: offset });
+    const run = runs.at(-1)!;
+    run.positions.push(position);
+    run.end += length;
+    return true;
+  });
+  return isValid ? runs.map((run) => ({ positions: run.positions, bytes: buffer.subarray(run.start, run.end) })) : null;
+}
+
+/**
+ * Orders runs for the record store, in whose files positions ascend. The runs of different requests seldom interleave,
+ * so the result is nearly always one file.
+ */
+export function arrangeInFiles(runs: readonly RecordRun[]): readonly (readonly Uint8Array[])[] {
+  const files: RecordRun[][] = [];
+  for (const run of runs.toSorted((one, other) => one.positions[0]! - other.positions[0]!)) {
+    const file = files.find((earlier) => earlier.at(-1)!.positions.at(-1)! < run.positions[0]!);
+    if (file === undefined) files.push([run]);
+    else file.push(run);
+  }
+  return files.map((file) => file.map(({ bytes }) => bytes));
+}

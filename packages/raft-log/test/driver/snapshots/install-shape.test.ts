@@ -1,0 +1,33 @@
+import t from 'tap';
+
+import { defaultSettings } from '../../../src/driver/replicated-log-options.ts';
+import { Snapshots } from '../../../src/driver/snapshots/snapshots.ts';
+import { configurationOf } from '../../../src/node/index.ts';
+import type { RaftNode } from '../../../src/node/index.ts';
+import { contextWith, settled, StepClock } from '../records/fakes.ts';
+
+t.test('a witness reports the installation of a shape until the shape is on disk', async (t) => {
+  let done = (): void => {};
+  const context = contextWith({
+    clock: new StepClock(),
+    options: { witness: true },
+    settings: defaultSettings,
+    levels: { max: 2 },
+    members: { peers: new Map(), holders: [], witnesses: [] },
+    storage: {
+      identity: null,
+      recovered: { configurations: [], lastIndex: 0 },
+      setLogRetention: () => {},
+      createSnapshot: async (index: number) => ({ index }),
+      installSnapshot: () => new Promise<void>((resolve) => (done = resolve)),
+    },
+  });
+  const snapshots = new Snapshots(context, {} as RaftNode);
+  const configuration = { index: 0, configuration: configurationOf([]) };
+  const installed = snapshots.install({ index: 7, term: 1, configuration, shape: true }, null);
+  await settled();
+  t.same([snapshots.isInstallingShape, context.appliedIndex], [true, 0], 'the disk is still writing the shape');
+  done();
+  await installed;
+  t.same([snapshots.isInstallingShape, context.appliedIndex], [false, 7]);
+});
