@@ -12,7 +12,7 @@ const ids = (names: string): NodeId[] => Array.from(names) as NodeId[];
 /** The identity of `node` in a cluster that `members` founded. */
 function identityOf(node: string, members: string, witnesses: string): Identity {
   return {
-    ...{ formatVersion: 2, broker: 'b', node as NodeId, clusterId: 'x', incarnation: 'i', state: 'founded' },
+    ...{ formatVersion: 2, broker: 'b', node: node as NodeId, clusterId: 'x', incarnation: 'i', state: 'founded' },
     ...{ members: ids(members), witnesses: ids(witnesses) },
   };
 }
@@ -49,7 +49,11 @@ t.test('a witness stays a witness when a configuration does not contain it', (t)
     const without = configurationAt(7, 'ab', '');
     const next = identityWithMembers(identity, without)!;
     t.same([next.members, next.witnesses], [ids('ab'), ids('c')], what);
-    t.equal(isWitness({ node: 'c' as NodeId, witness: false }, { recovered: logOf(without), identity: next }), true, what);
+    t.equal(
+      isWitness({ node: 'c' as NodeId, witness: false }, { recovered: logOf(without), identity: next }),
+      true,
+      what,
+    );
     t.equal(identityWithMembers(next, configurationAt(9, 'ab', '')), null, `${what}: the identity is up to date`);
   }
   t.end();
@@ -60,7 +64,13 @@ t.test('a configuration that contains a node determines whether it is a witness'
   const next = identityWithMembers(identityOf('c', '', 'c'), named)!;
   t.same(next.witnesses, ids('c'), 'the witness is listed once');
   t.equal(isWitness({ node: 'c' as NodeId, witness: false }, { recovered: logOf(named), identity: next }), true);
-  t.equal(isWitness('b' as NodeId, logOf(named), identityOf('b', 'abc', 'c'), true), false);
+  t.equal(
+    isWitness(
+      { node: 'b' as NodeId, witness: true },
+      { recovered: logOf(named), identity: identityOf('b', 'abc', 'c') },
+    ),
+    false,
+  );
   t.same(identityWithMembers(identityOf('b', 'abc', 'c'), configurationAt(7, 'ac', 'c'))!.witnesses, ids('c'));
   t.end();
 });
