@@ -82,9 +82,10 @@ t.test('a download sends no requests while its disk queue is full', async (t) =>
   t.equal(pendingAdds.length, 1, 'one file is written at a time');
   pendingAdds.shift()!();
   await settled();
-  t.ok(bench.wants.length > 0, 'the rest is requested only now');
   bench.own.pendingAdds = null;
   pendingAdds.shift()!();
+  await settled();
+  t.ok(bench.wants.length > 0, 'the rest is requested only now');
   await bench.serve();
   t.equal(bench.result?.records, 4000);
 });
@@ -142,8 +143,11 @@ t.test('a download does without a record only when the leader has said that it h
       await bench.pass(1000);
     }
     t.same(bench.result?.lacking, silent === b ? undefined : [2]);
-    await bench.pass(8000);
-    await bench.serve();
+    // The current attempt may end first.
+    for (let attempts = 0; attempts < 2; attempts++) {
+      await bench.pass(8000);
+      await bench.serve();
+    }
     t.same(bench.result?.lacking, [2]);
   }
 });
