@@ -7,7 +7,6 @@
 export { NewerFormatError, UnknownFormatError } from './newer-format-error.ts';
 export { openStorage } from './open-storage.ts';
 export {
-  splitRecords,
   entryPayload,
   makeConfigurationEntry,
   makeEntry,

@@ -223,17 +223,6 @@ export function walkRecords(bytes: Buffer, visit: (index: number, offset: number
   return true;
 }
 
-/** Like `parseRecords`, for bytes that `walkRecords` accepts. Null when it does not accept them. */
-export function splitRecords(bytes: Buffer): Entry[] | null {
-  const entries: Entry[] = [];
-  const isComplete = walkRecords(bytes, (index, offset, length) => {
-    const record = bytes.subarray(offset, offset + length);
-    entries.push({ index, term: readU64(record, 16), kind: entryKind.command, record });
-    return true;
-  });
-  return isComplete ? entries : null;
-}
-
 /** Length of the record at `offset`. */
 export function recordLengthAt(bytes: Buffer, offset: number): number {
   return readU32(bytes, offset);
