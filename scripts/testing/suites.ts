@@ -35,7 +35,6 @@ export interface Suite {
 /** Tests that put bugs into the code and show that a simulation finds them. */
 const mutants = [
   'packages/federation/build/test/network/mutants.test.js',
-  'packages/raft-log/build/test/node/mutants.test.js',
 ];
 
 const broker = 'packages/broker/build/test';

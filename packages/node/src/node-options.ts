@@ -13,7 +13,7 @@ import type {
   Random,
 } from '@lockstep/kernel';
 import type { Dial } from '@lockstep/client/connection';
-import type { RaftNode, RaftOptions, ReplicatedLogSettings } from '@lockstep/raft-log';
+import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 
 import type { AlarmCheck } from './alarms/types.ts';
 import type { DestinationDirectory } from './destination-directory.ts';
@@ -62,8 +62,8 @@ export interface BrokerNodeOptions {
   readonly logSettings?: Partial<ReplicatedLogSettings>;
   /** See `ReplicatedLogOptions.levelMax`. */
   readonly levelMax?: number | null;
-  /** See `ReplicatedLogOptions.makeNode`. */
-  readonly makeRaftNode?: (options: RaftOptions) => RaftNode;
+  /** See `ReplicatedLogOptions.observeRaft`. */
+  readonly observeRaft?: (node: RaftNode) => void;
 }
 
 /** Protocols below STOMP: TCP, TLS, WebSocket, WebSocket over TLS. */
