@@ -24,10 +24,9 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     edits: [
       {
         file: 'driver/storage/group-writer.js',
-        from: "entries, this.#options.fsync === 'always'",
-        to: 'entries, false',
+        from: "isSynced = this.#options.fsync === 'always'",
+        to: 'isSynced = false',
       },
-      { file: 'driver/storage/group-writer.js', from: 'await this.#syncPerPolicy();', to: '' },
     ],
     nemeses: ['power'],
     breaks: 'lost',

@@ -28,12 +28,12 @@ export const sourceMutants: readonly Mutant[] = [
   {
     name: 'a torn write is treated as corruption',
     trial: crash,
-    edits: [{ file: scan, from: 'torn, damage: torn ? null : damage };', to: 'torn: false, damage };' }],
+    edits: [{ file: scan, from: 'if (!isSynced && visitor.mayBeTorn() && lacksSectors(write))', to: 'if (false)' }],
   },
   {
     name: 'corruption is treated as a torn write',
     trial: damage,
-    edits: [{ file: scan, from: 'torn, damage: torn ? null : damage };', to: 'torn: true, damage: null };' }],
+    edits: [{ file: scan, from: 'if (!isSynced && visitor.mayBeTorn() && lacksSectors(write))', to: 'if (true)' }],
   },
   {
     name: 'a torn write is accepted',
@@ -41,27 +41,29 @@ export const sourceMutants: readonly Mutant[] = [
     edits: [
       {
         file: scan,
-        from: 'return { end: offset, syncedTo: Math.min(syncedTo, offset), torn, damage',
-        to: 'if (torn) { offset += paddedWriteBytes(header.byteCount); continue; } return { end: offset, syncedTo, torn, damage',
+        from: 'place.syncedTo = Math.max(place.syncedTo, write.header?.syncedTo ?? 0);',
+        to: 'place.offset += write.bytes.length; continue;',
       },
     ],
   },
   {
     name: 'a damaged write header is treated as the end of the journal',
     trial: damage,
-    edits: [
-      { file: scan, from: 'const torn = !isSynced && isHeaderMissing(bytes, offset);', to: 'const torn = true;' },
-    ],
+    edits: [{ file: scan, from: 'if (!isSynced && visitor', to: 'if (write.header === null || !isSynced && visitor' }],
   },
   {
     name: 'a journal counts as intact without a check of its checksums',
     trial: damage,
-    edits: [{ file: `${storage}/read-intact-journal.js`, from: '!areRecordsIntact(bytes, from, to)', to: 'false' }],
+    edits: [
+      { file: scan, from: 'areIntact = areRecordsIntact(bytes, from, end)', to: 'areIntact = to <= bytes.length' },
+    ],
   },
   {
     name: 'the unsynced end of the journal is not written again',
     trial: failingSync,
-    edits: [{ file: `${storage}/journal-tail.js`, from: 'if (unsynced.length > 0)', to: 'if (unsynced.length < 0)' }],
+    edits: [
+      { file: `${storage}/recover-journal.js`, from: 'if (unsynced.length > 0)', to: 'if (unsynced.length < 0)' },
+    ],
   },
   {
     name: 'a failed fsync counts as completed',
@@ -69,8 +71,8 @@ export const sourceMutants: readonly Mutant[] = [
     edits: [
       {
         file: groupWriter,
-        from: 'await this.#syncPerPolicy();',
-        to: 'await this.#syncPerPolicy().catch(() => {});',
+        from: 'await this.#journal.sync();',
+        to: 'await this.#journal.sync().catch(() => {});',
       },
     ],
   },
@@ -80,13 +82,13 @@ export const sourceMutants: readonly Mutant[] = [
     edits: [
       {
         file: groupWriter,
-        from: 'if (hardState !== null)\n            await this.#ports.hardState.write(hardState);\n        if (entries',
-        to: 'if (entries',
+        from: 'if (hardState !== null)',
+        to: 'if (false)',
       },
       {
         file: groupWriter,
-        from: 'for (const { done } of group)',
-        to: 'if (hardState !== null)\n            await this.#ports.hardState.write(hardState);\n        for (const { done } of group)',
+        from: 'for (const done of callbacks)',
+        to: 'if (hardState !== null) await this.#hardState.write(hardState); for (const done of callbacks)',
       },
     ],
   },

@@ -2,10 +2,7 @@ import type { Clock, Disk, Logger, NodeId } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../node/index.ts';
 import type { DurableWrite, Entry, HardState, RecoveredLog } from '../node/types.ts';
 import type { LivePositions } from './live-set.ts';
-import type { RecordFileInfo } from './storage/records/record-file.ts';
 import type { MachineFormats } from './types.ts';
-import type { IoPace } from './storage/records/merge-records.ts';
-import type { RewriteResult } from './storage/records/record-store.ts';
 
 /**
  * The owner of this data directory. Written when the cluster is founded or joined, and again when its membership
@@ -99,6 +96,35 @@ export interface KeptRecords {
 
 /** For a log whose records are not needed once they are applied. */
 export const noLiveRecords: LivePositions = { size: 0, has: () => false, countBetween: () => 0, next: () => null };
+
+/** A file of the record store, as compaction sees it. */
+export interface RecordFileInfo {
+  readonly id: number;
+  readonly path: string;
+  /**
+   * `segment`: a retired segment with everything that was ever written to it. `store`: a file that was written for its
+   * records.
+   */
+  readonly kind: 'segment' | 'store';
+  readonly firstPosition: number;
+  readonly lastPosition: number;
+  readonly count: number;
+  /** Size of the file without its sidecar. */
+  readonly bytes: number;
+  /** Number of records that were found damaged. */
+  readonly damagedCount: number;
+}
+
+/** Limits the rate of reads and writes: called after each number of bytes; the work continues when it resolves. */
+export type IoPace = (bytes: number) => Promise<void>;
+
+export interface RewriteResult {
+  /** Number of records in the new files. */
+  readonly kept: number;
+  readonly bytes: number;
+  /** Wanted records without an intact copy in any file. For `rewrite`: if there are any, nothing was changed. */
+  readonly damaged: readonly number[];
+}
 
 /**
  * The record store for compaction and scrubbing: files of committed records that have left the log; the files may

@@ -3,17 +3,15 @@
  * Damage is reported, not thrown, and functions that take a `ReadableDisk` change nothing. Also exports the storage
  * itself, for benchmarks.
  */
-export { LogRows } from './log-rows.ts';
-export { RecordFinder } from './record-finder.ts';
-export { SurveyedRecordReader, readSuspectPayload } from './surveyed-record-reader.ts';
-export { createMissingSegments } from './missing-segments.ts';
-export { RecordTable } from './record-table.ts';
+export { LogRows, RecordTable } from './record-table.ts';
+export { RecordFinder, SurveyedRecordReader, readSuspectPayload } from './record-finder.ts';
+export { createMissingSegments, acceptMissingSegments, rewriteSegments, resetHardState } from './rewrite.ts';
 export { rewriteRecords } from './rewrite-records.ts';
-export { acceptMissingSegments, rewriteSegments, resetHardState } from './rewrite.ts';
 export { becomeSoleMember, skipLostEntries } from './sole-member.ts';
 export { readSnapshotChunks, surveyData } from './survey.ts';
 export type { Survey, SurveyedSnapshot } from './survey.ts';
-export type { Damage, DamageKind, OnProgress, ReadableDisk } from './types.ts';
+export type { Damage, DamageKind, OnProgress } from './damage.ts';
+export type { ReadableDisk } from '../driver/storage/files.ts';
 export { checkStoredFormats } from '../driver/storage/check-formats.ts';
 export { historyPath } from '../driver/storage/history-file.ts';
 export { openStorage } from '../driver/storage/open-storage.ts';

@@ -1,14 +1,27 @@
 import type { StoredHardState } from '../driver/storage/hard-state-file.ts';
-import { journalDirectory } from '../driver/storage/journal.ts';
+import { journalDirectory, findLogStart } from '../driver/storage/segment-format.ts';
+import type { SegmentFile } from '../driver/storage/segment-format.ts';
 import { findLostEnd } from '../driver/storage/recover-journal.ts';
 import { snapshotDirectory } from '../driver/storage/snapshot-store.ts';
-import { damageAt, indexBeforeLog } from './survey-journal.ts';
-import type { FoundDamage } from './survey-journal.ts';
-import type { Survey } from './survey.ts';
+import { indexBeforeLog } from './survey-journal.ts';
+import { damageAt } from './damage.ts';
+import type { FoundDamage } from './damage.ts';
+import type { RecordTable } from './record-table.ts';
+import type { Identity } from '../driver/storage-types.ts';
 
-type SurveyedFiles = Pick<Survey, 'identity' | 'snapshot' | 'segments' | 'records' | 'ends' | 'alone'> & {
+/** The parts of a `Survey` that show gaps in the log. */
+interface SurveyedLog {
+  readonly segments: readonly SegmentFile[];
+  readonly records: RecordTable;
+  readonly snapshot: { readonly index: number; readonly term: number; readonly intact: boolean } | null;
+}
+
+interface SurveyedFiles extends SurveyedLog {
+  readonly identity: Identity | null;
   readonly votes: StoredHardState | null;
-};
+  readonly ends: readonly number[];
+  readonly alone: boolean;
+}
 
 /**
  * Reports files that must exist because others do. A node creates the hard state first, then the journal, then the
@@ -78,4 +91,59 @@ function reportLostEnd({ snapshot, segments, records, ends }: SurveyedFiles, fou
   const entries = { from: lastIndex + 1, to: snapshot.index };
   found.push({ damage: { ...damage, entries }, row: null, single: false });
   return true;
+}
+
+/** Files that are missing between two segments of the log, or between the snapshot and the first segment. */
+export interface MissingSegments {
+  /** Number of the segment before them; -1: there is none. */
+  readonly after: number;
+  readonly sequences: { readonly from: number; readonly to: number };
+  /** The entries that only they held; `to` is lower than `from` if there are none. */
+  readonly entries: { readonly from: number; readonly to: number };
+  /** Term of the entry before them. */
+  readonly term: number;
+}
+
+/** Above this number, one of the files does not belong to this log. */
+const missingEntriesMax = 100_000_000;
+
+export function findMissingSegments({ segments, records, snapshot }: SurveyedLog): readonly MissingSegments[] {
+  const missing: MissingSegments[] = [];
+  const first = findLogStart(segments);
+  const start = segments[first];
+  const isAfterSnapshot = snapshot?.intact === true && start !== undefined && start.previousIndex > snapshot.index;
+  if (isAfterSnapshot && start.header?.reset !== true && start.sequence > 1) {
+    const sequence = start.sequence - 1;
+    const entries = { from: snapshot.index + 1, to: start.previousIndex };
+    missing.push({ after: first - 1, sequences: { from: sequence, to: sequence }, entries, term: snapshot.term });
+  }
+  let row = -1;
+  for (let after = first; after < segments.length - 1; after++) {
+    while (row + 1 < records.count && records.file(row + 1) <= after) row++;
+    const [before, next] = [segments[after]!, segments[after + 1]!];
+    const sequences = { from: before.sequence + 1, to: next.sequence - 1 };
+    if (sequences.from > sequences.to) continue;
+    const isKnown = row >= 0 && records.file(row) >= first;
+    const [last, term] = isKnown ? [records.index(row), records.term(row)] : [before.previousIndex, 0];
+    missing.push({ after, sequences, entries: { from: last + 1, to: next.previousIndex }, term });
+  }
+  return missing;
+}
+
+/**
+ * Reports files that are missing between others, or after the snapshot. Files that the snapshot covers may leave the
+ * log, but never one between two others.
+ */
+export function reportMissingSegments(survey: SurveyedLog, found: FoundDamage[]): void {
+  for (const { sequences, entries } of findMissingSegments(survey)) {
+    const { from, to } = sequences;
+    const detail = from === to ? `its file number ${from} is missing` : `its files number ${from} to ${to} are missing`;
+    const kind = entries.to - entries.from < missingEntriesMax ? 'record' : 'missing';
+    const { damage } = damageAt(journalDirectory, 0, 0, kind, detail);
+    found.push({
+      damage: { ...damage, entries: entries.from > entries.to ? null : entries },
+      row: null,
+      single: false,
+    });
+  }
 }

@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { readOpenFile, temporaryEnding } from '../driver/storage/files.ts';
+import { readFile, temporaryEnding } from '../driver/storage/files.ts';
 import { decodeRecord } from '../driver/storage/record.ts';
 import { recordsDirectory } from '../driver/storage/records/open-records.ts';
 import { sidecarEnding } from '../driver/storage/records/sidecar-format.ts';
@@ -39,9 +39,7 @@ function serialOf(path: string): number {
 
 async function writeIntact(disk: Disk, { path, table }: RecordStoreFile, serial: number): Promise<void> {
   if (table.count === 0) return;
-  const source = await disk.open(path, 'read');
-  const bytes = await readOpenFile(source);
-  await source.close();
+  const bytes = await readFile(disk, path);
   const temporary = `${recordsDirectory}/${serial}.store${temporaryEnding}`;
   const writer = await StoreWriter.create(disk, temporary);
   for (let slot = 0; slot < table.count; slot++) {

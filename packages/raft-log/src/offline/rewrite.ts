@@ -1,12 +1,24 @@
+import { Buffer } from 'node:buffer';
+import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { createAtomically } from '../driver/storage/files.ts';
 import { HardStateFile } from '../driver/storage/hard-state-file.ts';
 import { makeEntry } from '../driver/storage/record.ts';
 import { entryKind } from '../node/index.ts';
 import type { Entry } from '../node/index.ts';
-import { SegmentImage } from './segment-image.ts';
-import { SurveyedRecordReader } from './surveyed-record-reader.ts';
+import { SurveyedRecordReader } from './record-finder.ts';
 import type { Survey } from './survey.ts';
+import {
+  journalDirectory,
+  segmentName,
+  encodeSegmentHeader,
+  segmentHeaderBytes,
+  paddedWriteBytes,
+} from '../driver/storage/segment-format.ts';
+import type { SegmentFile } from '../driver/storage/segment-format.ts';
+import { findMissingSegments } from './missing-files.ts';
+import type { MissingSegments } from './missing-files.ts';
+import { WriteAssembler } from '../driver/storage/write-assembler.ts';
 
 /** The new commands of entries, by index. */
 export type Replacements = ReadonlyMap<number, Uint8Array>;
@@ -120,4 +132,93 @@ export async function resetHardState(disk: Disk, { records, snapshot }: Survey):
   const file = await HardStateFile.create(disk);
   await file.write({ term: term + 1, votedFor: null, standing: 'voter' });
   await file.close();
+}
+
+/**
+ * Creates the files that `reportMissingSegments` reports, with the command that `placeholderOf` returns for each lost entry.
+ * Returns whether there were any: then the survey is outdated. Only for a log that no other member holds.
+ */
+export async function createMissingSegments(
+  disk: Disk,
+  survey: Survey,
+  placeholderOf: (index: number) => Uint8Array,
+): Promise<boolean> {
+  const missing = findMissingSegments(survey);
+  for (const one of missing) {
+    const next = survey.segments[one.after + 1]!;
+    let lost = makePlaceholders(one, next.header?.previousTerm ?? 0, survey, placeholderOf);
+    let previousIndex = Math.min(one.entries.from - 1, next.previousIndex);
+    let previousBytes = survey.ends[one.after] ?? 0;
+    for (let sequence = one.sequences.from; sequence <= one.sequences.to; sequence++) {
+      const header = { sequence, reset: false, previousIndex, previousTerm: 0, previousBytes };
+      const image = new SegmentImage({ ...header, header }, previousBytes);
+      image.add(lost);
+      if (sequence === one.sequences.to && next.header !== null) image.fillTo(next.header.previousBytes);
+      await createAtomically(disk, `${journalDirectory}/${segmentName(header)}`, image.pieces);
+      [lost, previousIndex, previousBytes] = [[], next.previousIndex, image.length];
+    }
+  }
+  return missing.length > 0;
+}
+
+function makePlaceholders(
+  { entries: { from, to }, term }: MissingSegments,
+  lastTerm: number,
+  { snapshot }: Survey,
+  placeholderOf: (index: number) => Uint8Array,
+): readonly Entry[] {
+  const entries: Entry[] = [];
+  let current = Math.max(1, term);
+  for (let index = from; index <= to; index++) {
+    // The log must agree with the snapshot, and with the header of the next segment.
+    if (index === snapshot?.index) current = snapshot.term;
+    if (index === to && lastTerm > 0) current = lastTerm;
+    entries.push(makeEntry(index, current, entryKind.command, placeholderOf(index)));
+  }
+  return entries;
+}
+
+const writeBytesMax = 1024 * 1024;
+
+/** The complete content of a new segment file. */
+class SegmentImage {
+  readonly pieces: Uint8Array[] = [];
+  readonly #sequence: number;
+  readonly #assembler = new WriteAssembler();
+  length: number = segmentHeaderBytes;
+
+  constructor(
+    { header, sequence, previousIndex }: Pick<SegmentFile, 'header' | 'sequence' | 'previousIndex'>,
+    previousBytes: number,
+  ) {
+    this.#sequence = sequence;
+    // Rebuild a damaged header: the file's name gives the index and the sequence, and the rest may be unknown.
+    const rebuilt = { sequence, reset: false, previousIndex, previousTerm: 0, previousBytes };
+    this.pieces.push(encodeSegmentHeader(header ?? rebuilt));
+  }
+
+  add(entries: readonly Entry[]): void {
+    for (let from = 0; from < entries.length;) {
+      let to = from;
+      let bytes = 0;
+      while (to < entries.length && (to === from || bytes + entries[to]!.record.length <= writeBytesMax)) {
+        bytes += entries[to++]!.record.length;
+      }
+      this.#write(entries, from, to, bytes);
+      from = to;
+    }
+  }
+
+  /** Adds empty writes up to the length that the next segment's header records. */
+  fillTo(length: number): void {
+    assert(this.length <= length, 'a segment does not grow when records are discarded');
+    while (this.length < length) this.#write([], 0, 0, 0);
+  }
+
+  #write(entries: readonly Entry[], from: number, to: number, bytes: number): void {
+    const place = { sequence: this.#sequence, offset: this.length, syncedTo: this.length };
+    // Copy: the assembler reuses its memory for the next write.
+    for (const piece of this.#assembler.assemble(entries, from, to, bytes, place)) this.pieces.push(Buffer.from(piece));
+    this.length += paddedWriteBytes(bytes);
+  }
 }

@@ -1,157 +1,174 @@
-import { Buffer } from 'node:buffer';
-import { CorruptionError } from '../driver/storage-types.ts';
-import { readOpenFile } from '../driver/storage/files.ts';
-import { journalDirectory } from '../driver/storage/journal.ts';
-import { scanSegment } from '../driver/storage/scan-segment.ts';
-import {
-  decodeSegmentHeader,
-  segmentHeaderBytes,
-  segmentName,
-  segmentSequence,
-} from '../driver/storage/segment-format.ts';
-import type { ReplayedConfigurations } from '../driver/storage/replayed-configurations.ts';
-import type { SegmentHeader } from '../driver/storage/segment-format.ts';
+import type { Buffer } from 'node:buffer';
+import { RecordTable } from './record-table.ts';
 import type { Entry } from '../node/index.ts';
-import type { RecordTable } from './record-table.ts';
-import { scanDamaged } from './scan-damaged.ts';
-import type { Damage, DamageKind, ReadableDisk } from './types.ts';
-
-/** Damage whose entries are determined only after all records have been found. */
-export interface FoundDamage {
-  readonly damage: Damage;
-  /** The first row after it if it lies among records, else null. */
-  readonly row: number | null;
-  /** Whether it has the size of exactly one record. */
-  readonly single: boolean;
-}
-
-export interface SurveyedSegment {
-  readonly path: string;
-  readonly sequence: number;
-  /** Index of the log's last entry before this segment, according to its name. */
-  readonly previousIndex: number;
-  /** Null when the header is damaged. */
-  readonly header: SegmentHeader | null;
-}
-
-/**
- * Lists the journal's segments in the order of the sequence numbers in their names.
- * @throws NewerFormatError
- */
-export async function listSegments(disk: ReadableDisk, found: FoundDamage[]): Promise<SurveyedSegment[]> {
-  const files: SurveyedSegment[] = [];
-  for (const name of await disk.list(journalDirectory)) {
-    const sequence = segmentSequence(name);
-    if (sequence === null) continue;
-    const path = `${journalDirectory}/${name}`;
-    const previousIndex = Number(name.slice(0, name.indexOf('-'))) - 1;
-    files.push({ path, sequence, previousIndex, header: await readHeader(disk, path, name, found) });
-  }
-  return files.sort((a, b) => a.sequence - b.sequence);
-}
+import { damageAt } from './damage.ts';
+import type { FoundDamage } from './damage.ts';
+import { withFile } from '../driver/storage/files.ts';
+import type { ReadableDisk } from '../driver/storage/files.ts';
+import { decodeRecord, recordHeaderBytes, decodeIntactRecord, recordLengthAt } from '../driver/storage/record.ts';
+import { paddedWriteBytes, writeHeaderBytes, findLogStart, isZero } from '../driver/storage/segment-format.ts';
+import type { SegmentFile } from '../driver/storage/segment-format.ts';
+import { SegmentScanner, LogConfigurations } from '../driver/storage/scan-segment.ts';
+import type { WriteVisitor, DamagedWrite } from '../driver/storage/scan-segment.ts';
+import { describeLengthMismatch } from '../driver/storage/replay-journal.ts';
 
 /** Index of the entry before the first segment of the log; 0 if the log begins at entry 1. */
-export function indexBeforeLog(segments: readonly SurveyedSegment[]): number {
-  const first = segments.findLast(({ header }) => header?.reset === true) ?? segments[0];
-  return first?.previousIndex ?? 0;
+export function indexBeforeLog(segments: readonly SegmentFile[]): number {
+  return segments[findLogStart(segments)]?.previousIndex ?? 0;
 }
 
-async function readHeader(
-  disk: ReadableDisk,
-  path: string,
-  name: string,
-  found: FoundDamage[],
-): Promise<SegmentHeader | null> {
-  const file = await disk.open(path, 'read');
-  try {
-    const bytes = Buffer.alloc(segmentHeaderBytes);
-    const header = decodeSegmentHeader(path, bytes.subarray(0, await file.read(bytes, 0)));
-    if (segmentName(header) === name) return header;
-    found.push(damageAt(path, 0, segmentHeaderBytes, 'segment', `its header is that of ${segmentName(header)}`));
-  } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error;
-    found.push(damageAt(path, 0, segmentHeaderBytes, 'segment', error.detail));
-  } finally {
-    await file.close();
+/** Checks every byte of the journal, segment by segment. */
+export class JournalSurvey {
+  /** The intact records, in the order in which they were written. */
+  readonly records: RecordTable = new RecordTable();
+  readonly configurations: LogConfigurations = new LogConfigurations();
+  /** End of the last write in each segment, as far as it can be determined. */
+  readonly ends: number[] = [];
+  readonly #scanner = new SegmentScanner(null);
+  readonly #found: FoundDamage[];
+  readonly #leastIndex: number;
+
+  /**
+   * @param leastIndex an entry that the log is known to have reached; 0: none. A write before it was acknowledged, so a
+   * crash did not interrupt it.
+   */
+  constructor(found: FoundDamage[], leastIndex: number) {
+    this.#found = found;
+    this.#leastIndex = leastIndex;
   }
-  return null;
+
+  /**
+   * @param next the following segment; null for the active one.
+   * @throws NewerFormatError, DiskError
+   */
+  async addSegment(disk: ReadableDisk, segment: SegmentFile, next: SegmentFile | null): Promise<void> {
+    const { path, sequence, header } = segment;
+    const { records } = this;
+    const found = this.#found;
+    let isDamaged = false;
+    const sink: RecordSink = {
+      entry: (entry, offset) => {
+        records.push(entry.index, entry.term, this.ends.length, offset, entry.record.length);
+        this.configurations.add(entry);
+      },
+      damage: (from, to, what) => {
+        isDamaged = true;
+        const isFrame = what === 'frame';
+        const detail = isFrame ? 'bytes between records are damaged' : 'the checksum of the data here does not match';
+        const { damage, row } = damageAt(path, from, to - from, isFrame ? 'frame' : 'record', detail, records.count);
+        found.push({ damage, row, single: what === 'record' });
+      },
+    };
+    const mayBeTorn = (): boolean =>
+      next === null && !isDamaged && (records.count === 0 ? 0 : records.index(records.count - 1)) >= this.#leastIndex;
+    const visitor = { ...salvageRecords(sink), mayBeTorn };
+    const { size, end, isTorn } = await withFile(disk, path, (file) => this.#scanner.scan(file, segment, visitor));
+    this.ends.push(isDamaged ? size : end);
+    if (isDamaged) return;
+    if (isTorn)
+      found.push(damageAt(path, end, size - end, 'torn', 'a crash interrupted this write before it was acknowledged'));
+    const expectedEnd = next?.header?.sequence === sequence + 1 && !next.header.reset ? next.header.previousBytes : 0;
+    if (header === null || expectedEnd === 0 || expectedEnd === end) return;
+    const detail = describeLengthMismatch(next!.path, expectedEnd, end);
+    found.push(
+      damageAt(path, Math.min(expectedEnd, end), Math.abs(expectedEnd - end), 'record', detail, records.count),
+    );
+  }
 }
 
-export function damageAt(
-  file: string,
-  offset: number,
-  bytes: number,
-  kind: DamageKind,
-  detail: string,
-  row: number | null = null,
-): FoundDamage {
-  return { damage: { file, offset, bytes, kind, detail, entries: null }, row, single: false };
+export interface RecordSink {
+  entry(entry: Entry, offset: number): void;
+  /**
+   * Bytes from `from` up to but not including `to` are damaged. `what` was there: one record, an unknown number of
+   * records, or no record.
+   */
+  damage(from: number, to: number, what: 'record' | 'records' | 'frame'): void;
+}
+
+/** Passes all intact records of a segment to the sink, also those that follow damage in the same write. */
+export function salvageRecords(sink: RecordSink): WriteVisitor {
+  return {
+    onRecords: (bytes, from, to, offset) => {
+      for (let at = from; at < to; at += recordLengthAt(bytes, at)) {
+        sink.entry(decodeIntactRecord(bytes, at) as Entry, offset + at - from);
+      }
+    },
+    onDamage: (write) =>
+      salvageWrite(write, {
+        entry: (entry, at) => sink.entry(entry, write.offset + at),
+        damage: (from, to, what) => sink.damage(write.offset + from, write.offset + to, what),
+      }),
+    mayBeTorn: () => false,
+  };
+}
+
+/** The sink gets offsets within the write. */
+function salvageWrite({ header, bytes }: DamagedWrite, sink: RecordSink): void {
+  const end = bytes.length;
+  if (header === null) {
+    // Only the header is lost; the records after it may be intact.
+    const recordsFrom = Math.min(end, writeHeaderBytes);
+    sink.damage(0, recordsFrom, 'frame');
+    scanRecords(bytes, recordsFrom, findDataEnd(bytes, recordsFrom, end), true, sink);
+    return;
+  }
+  const recordsTo = Math.min(end, writeHeaderBytes + header.byteCount);
+  scanRecords(bytes, writeHeaderBytes, recordsTo, false, sink);
+  if (writeHeaderBytes + header.byteCount > end) sink.damage(end, end, 'records');
+  else if (paddedWriteBytes(header.byteCount) > end) sink.damage(end, end, 'frame');
+  if (!isZero(bytes, recordsTo, end)) sink.damage(recordsTo, end, 'frame');
+}
+
+/** Returns the end of the data: the offset after the last byte that is not zero, plus at most one header length. */
+function findDataEnd(bytes: Buffer, from: number, to: number): number {
+  let end = to;
+  while (end > from && bytes[end - 1] === 0) end--;
+  // The last zeros may belong to a record. Including too many is harmless, since they count as padding.
+  for (let padding = 0; padding < writeHeaderBytes && end < to; padding++) end++;
+  return end;
+}
+
+/** `isPadded`: zeros may be padding. Otherwise they are lost records, because the write's header counts them. */
+function scanRecords(bytes: Buffer, from: number, to: number, isPadded: boolean, sink: RecordSink): void {
+  let last: Entry | null = null;
+  for (let at = from; at < to;) {
+    const entry = decodeRecord(bytes, at, to);
+    if (typeof entry !== 'string') {
+      sink.entry(entry, at);
+      last = entry;
+      at += entry.record.length;
+      continue;
+    }
+    const next = findNextRecord(bytes, at, to, last);
+    const isLost = !isPadded || !isZero(bytes, at, next);
+    if (isLost) sink.damage(at, next, claimedEnd(bytes, at, to) === next ? 'record' : 'records');
+    at = next;
+  }
+}
+
+/** End of a record according to its own length field. */
+function claimedEnd(bytes: Buffer, at: number, to: number): number {
+  return at + (to - at < 4 ? 0 : bytes.readUInt32LE(at));
 }
 
 /**
- * Checks every byte of a segment. Adds its intact records to the table in the order in which they were written.
- * @param next the following segment; null for the active one.
- * @param leastIndex an entry that the log is known to have reached; 0: none. A write before it was acknowledged, so a
- * crash did not interrupt it.
- * @returns `end`: end of the last write, as far as it can be determined.
+ * Returns the offset of the next intact record after a damaged one, or `to` when there is none. `last` is the previous
+ * entry, if known.
  */
-export async function surveySegment(
-  disk: ReadableDisk,
-  { path, sequence, header }: SurveyedSegment,
-  next: SurveyedSegment | null,
-  fileNumber: number,
-  into: { readonly table: RecordTable; readonly configurations: ReplayedConfigurations },
-  found: FoundDamage[],
-  leastIndex: number,
-): Promise<{ readonly size: number; readonly end: number }> {
-  const file = await disk.open(path, 'read');
-  const bytes = await readOpenFile(file);
-  await file.close();
-  const { table, configurations } = into;
-  const firstRow = table.count;
-  const push = (entry: Entry, offset: number): void => {
-    table.push(entry.index, entry.term, fileNumber, offset, entry.record.length);
-    configurations.addEntry(entry);
-  };
-  const scan = scanSegment(bytes, sequence, next !== null, (entries, offset) => {
-    let at = offset;
-    for (const entry of entries) {
-      push(entry, at);
-      at += entry.record.length;
-    }
-    return null;
-  });
-  const lastIndex = table.count === 0 ? 0 : table.index(table.count - 1);
-  if (scan.damage !== null || (scan.torn && lastIndex < leastIndex)) {
-    table.truncate(firstRow);
-    scanDamaged(bytes, sequence, {
-      entry: push,
-      damage: (from, to, what) => {
-        const isFrame = what === 'frame';
-        const detail = isFrame ? 'bytes between records are damaged' : 'the checksum of the data here does not match';
-        const { damage, row } = damageAt(path, from, to - from, isFrame ? 'frame' : 'record', detail, table.count);
-        found.push({ damage, row, single: what === 'record' });
-      },
-    });
-    return { size: bytes.length, end: bytes.length };
+function findNextRecord(bytes: Buffer, at: number, to: number, last: Entry | null): number {
+  const claimed = claimedEnd(bytes, at, to);
+  if (claimed > at && (claimed === to || (claimed < to && typeof decodeRecord(bytes, claimed, to) !== 'string'))) {
+    return claimed;
   }
-  if (scan.torn) {
-    const detail = 'a crash interrupted this write before it was acknowledged';
-    found.push(damageAt(path, scan.end, bytes.length - scan.end, 'torn', detail));
+  for (let next = at + 1; next <= to - recordHeaderBytes; next++) {
+    const length = bytes.readUInt32LE(next);
+    if (length < recordHeaderBytes || length > to - next) continue;
+    const entry = decodeRecord(bytes, next, to);
+    // A message body may look like a record, so accept one only if it continues the log or replaces its end.
+    if (typeof entry === 'string') continue;
+    const replaces = last !== null && entry.index <= last.index && entry.term > last.term;
+    const lost = last === null ? 0 : entry.index - last.index - 1;
+    if (replaces || (lost >= 0 && lost <= (next - at) / recordHeaderBytes)) return next;
   }
-  const expectedBytes = next?.header?.sequence === sequence + 1 && !next.header.reset ? next.header.previousBytes : 0;
-  if (header !== null && expectedBytes !== 0 && expectedBytes !== scan.end) {
-    const detail = `the header of ${next!.path} gives its length as ${expectedBytes} bytes, but its last write ends at ${scan.end}`;
-    found.push(
-      damageAt(
-        path,
-        Math.min(expectedBytes, scan.end),
-        Math.abs(expectedBytes - scan.end),
-        'record',
-        detail,
-        table.count,
-      ),
-    );
-  }
-  return { size: bytes.length, end: scan.end };
+  return to;
 }

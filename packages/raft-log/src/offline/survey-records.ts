@@ -1,18 +1,20 @@
 import type { Buffer } from 'node:buffer';
 import { decodeExpectedRecord, describeUnknownFormat } from '../driver/storage/record.ts';
-import { recordsDirectory } from '../driver/storage/records/open-records.ts';
-import { scanStoreRecords } from '../driver/storage/records/scan-records.ts';
+import { recordsDirectory, scanStoreRecords } from '../driver/storage/records/open-records.ts';
 import { decodeSidecar, sidecarEnding } from '../driver/storage/records/sidecar-format.ts';
 import { SlotTableBuilder } from '../driver/storage/records/slot-table.ts';
 import type { SlotTable } from '../driver/storage/records/slot-table.ts';
 import { parseStoreName, readStoreTable, storeHeaderBytes } from '../driver/storage/records/store-format.ts';
-import { scanSegment } from '../driver/storage/scan-segment.ts';
 import { segmentSequence } from '../driver/storage/segment-format.ts';
-import { scanDamaged } from './scan-damaged.ts';
-import { damageAt } from './survey-journal.ts';
-import type { FoundDamage } from './survey-journal.ts';
-import type { ReadableDisk } from './types.ts';
-import { readWholeFile } from './read-whole-file.ts';
+import type { SegmentName } from '../driver/storage/segment-format.ts';
+import { damageAt } from './damage.ts';
+import type { FoundDamage } from './damage.ts';
+import { readFile } from '../driver/storage/files.ts';
+import type { ReadableDisk } from '../driver/storage/files.ts';
+import { SegmentScanner, ignoreWrites } from '../driver/storage/scan-segment.ts';
+import type { WriteVisitor, DamagedWrite } from '../driver/storage/scan-segment.ts';
+import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
+import { salvageRecords } from './survey-journal.ts';
 
 /** A file of the record store. */
 export interface RecordStoreFile {
@@ -41,15 +43,15 @@ export async function surveyRecordFile(
   found: FoundDamage[],
 ): Promise<RecordStoreFile> {
   const before = found.length;
-  const bytes = await readWholeFile(disk, path);
+  const bytes = await readFile(disk, path);
   const sequence = segmentSequence(path.slice(recordsDirectory.length + 1));
   const table =
     sequence === null ? await readTable(path, bytes, found) : await readSidecar(disk, path, sequence, found);
   const intact = new SlotTableBuilder();
   if (table !== null) checkSlots(path, bytes, table, intact, found);
   else if (sequence === null) scanStore(path, bytes, intact, found);
-  else scanRetired(path, bytes, sequence, intact, found);
-  if (sequence !== null && table !== null && found.length === before) checkFrames(path, bytes, sequence, found);
+  else await scanRetired(path, bytes, sequence, intact, found);
+  if (sequence !== null && table !== null && found.length === before) await checkFrames(path, bytes, sequence, found);
   return { path, table: intact.build(bytes.length), damaged: found.length > before };
 }
 
@@ -62,7 +64,7 @@ async function readSidecar(
   const name = `${path}${sidecarEnding}`;
   // A crash may leave no sidecar, so its absence is not damage.
   if (!(await disk.list(recordsDirectory)).includes(name.slice(recordsDirectory.length + 1))) return null;
-  const table = decodeSidecar(name, await readWholeFile(disk, name), sequence);
+  const table = decodeSidecar(name, await readFile(disk, name), sequence);
   if (table === null) found.push(damageAt(name, 0, 0, 'index', 'its checksum does not match'));
   return table;
 }
@@ -110,20 +112,20 @@ function scanStore(path: string, bytes: Buffer, intact: SlotTableBuilder, found:
 }
 
 /** Scans a retired segment without a table like a segment of the log. Its records follow one another without a gap. */
-function scanRetired(
+async function scanRetired(
   path: string,
   bytes: Buffer,
   sequence: number,
   intact: SlotTableBuilder,
   found: FoundDamage[],
-): void {
+): Promise<void> {
   let pending: FoundDamage[] = [];
   const place = (to: number): void => {
     const entries = intact.count > 0 && to > intact.last ? { from: intact.last + 1, to } : null;
     for (const { damage, ...rest } of pending) found.push({ ...rest, damage: { ...damage, entries } });
     pending = [];
   };
-  scanDamaged(bytes, sequence, {
+  const visitor = salvageRecords({
     entry: (entry, offset) => {
       if (intact.count > 0 && entry.index <= intact.last) return;
       place(entry.index - 1);
@@ -134,11 +136,30 @@ function scanRetired(
       pending.push(damageAt(path, from, to - from, kind, 'the checksum of the data here does not match'));
     },
   });
+  await scanBytes(bytes, { path, sequence }, visitor, found);
   place(0);
 }
 
 /** Checks the bytes between the records, which are intact themselves. */
-function checkFrames(path: string, bytes: Buffer, sequence: number, found: FoundDamage[]): void {
-  const { damage } = scanSegment(bytes, sequence, true, () => null);
-  if (damage !== null) found.push(damageAt(path, damage.offset, 0, 'frame', damage.detail));
+async function checkFrames(path: string, bytes: Buffer, sequence: number, found: FoundDamage[]): Promise<void> {
+  const onDamage = ({ damageOffset, detail }: DamagedWrite): void =>
+    void found.push(damageAt(path, damageOffset, 0, 'frame', detail));
+  await scanBytes(bytes, { path, sequence }, { ...ignoreWrites, onDamage }, found);
+}
+
+/** Scans a segment that is in memory. */
+async function scanBytes(
+  bytes: Buffer,
+  segment: SegmentName,
+  visitor: WriteVisitor,
+  found: FoundDamage[],
+): Promise<void> {
+  const size = (): Promise<number> => Promise.resolve(bytes.length);
+  const read = (into: Uint8Array, position: number): Promise<number> => Promise.resolve(bytes.copy(into, 0, position));
+  try {
+    await new SegmentScanner(null).scan({ size, read }, segment, visitor);
+  } catch (error) {
+    if (!(error instanceof NewerFormatError)) throw error;
+    found.push(damageAt(segment.path, 0, 0, 'newer', error.message));
+  }
 }

@@ -2,22 +2,25 @@ import { membersOf } from '../node/index.ts';
 import type { ConfigurationAt, HardState } from '../node/index.ts';
 import { CorruptionError } from '../driver/storage-types.ts';
 import type { Identity } from '../driver/storage-types.ts';
-import { ReplayedConfigurations } from '../driver/storage/replayed-configurations.ts';
 import { readHardState } from '../driver/storage/hard-state-file.ts';
 import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
 import { recordHeaderBytes } from '../driver/storage/record.ts';
 import { scanSnapshot } from '../driver/storage/snapshot-format.ts';
-import { snapshotDirectory } from '../driver/storage/snapshot-store.ts';
-import { LogRows } from './log-rows.ts';
-import { reportMissingFiles } from './missing-files.ts';
-import { reportMissingSegments } from './missing-segments.ts';
-import { RecordTable } from './record-table.ts';
-import { damageAt, indexBeforeLog, listSegments, surveySegment } from './survey-journal.ts';
-import type { FoundDamage, SurveyedSegment } from './survey-journal.ts';
+import { snapshotDirectory, listSnapshots } from '../driver/storage/snapshot-store.ts';
+import { LogRows } from './record-table.ts';
+import type { RecordTable } from './record-table.ts';
+import { reportMissingFiles, reportMissingSegments } from './missing-files.ts';
+import { indexBeforeLog, JournalSurvey } from './survey-journal.ts';
+import { damageAt } from './damage.ts';
+import type { FoundDamage, Damage, OnProgress } from './damage.ts';
+import { segmentHeaderBytes, listSegments } from '../driver/storage/segment-format.ts';
+import type { SegmentFile } from '../driver/storage/segment-format.ts';
+import { withFile } from '../driver/storage/files.ts';
+import type { ReadableDisk } from '../driver/storage/files.ts';
 import { listRecordFiles, surveyRecordFile } from './survey-records.ts';
 import type { RecordStoreFile } from './survey-records.ts';
-import type { Damage, OnProgress, ReadableDisk } from './types.ts';
+import type { LogConfigurations } from '../driver/storage/scan-segment.ts';
 
 export interface SurveyedSnapshot {
   readonly path: string;
@@ -47,7 +50,7 @@ export interface Survey {
   readonly records: RecordTable;
   /** Paths of the files by the number that the rows of `records` use. */
   readonly paths: readonly string[];
-  readonly segments: readonly SurveyedSegment[];
+  readonly segments: readonly SegmentFile[];
   /** End of the last write in each segment. */
   readonly ends: readonly number[];
   /** The log above the snapshot; all of it if there is no intact snapshot. */
@@ -63,7 +66,10 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   const identity = await readOrReport(() => readIdentity(disk), 'identity', found);
   const votes = await readOrReport(() => readHardState(disk), 'votes', found);
   const hardState = votes?.state ?? null;
-  const segments = await listSegments(disk, found);
+  const segments = await listSegments(disk);
+  for (const one of segments) {
+    if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
+  }
   const snapshotPath = await newestSnapshot(disk);
   const leastIndex = snapshotPath !== null && identity?.members.length === 1 ? indexOfSnapshot(snapshotPath) : 0;
   const recordFiles = await listRecordFiles(disk);
@@ -74,17 +80,14 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   ]);
   const total = sizes.reduce((sum, size) => sum + size, 0);
   let done = 0;
-  const table = new RecordTable();
-  const configurations = new ReplayedConfigurations();
-  const ends: number[] = [];
+  const journal = new JournalSurvey(found, leastIndex);
+  const { records: table, configurations, ends } = journal;
   let logFrom = 0;
   for (const [i, segment] of segments.entries()) {
     // Like a start: earlier segments are remnants of the log that an installed snapshot replaced.
     if (segment.header?.reset === true) logFrom = table.count;
-    const next = segments[i + 1] ?? null;
-    const { size, end } = await surveySegment(disk, segment, next, i, { table, configurations }, found, leastIndex);
-    ends.push(end);
-    done += size;
+    await journal.addSegment(disk, segment, segments[i + 1] ?? null);
+    done += sizes[i]!;
     onProgress(done, total);
   }
   const stored: RecordStoreFile[] = [];
@@ -131,7 +134,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
 function knownMembers(
   identity: Identity | null,
   snapshot: SurveyedSnapshot | null,
-  configurations: ReplayedConfigurations,
+  configurations: LogConfigurations,
 ): readonly string[] {
   const newest = configurations.list.at(-1) ?? snapshot?.configuration ?? null;
   return newest !== null ? membersOf(newest.configuration) : (identity?.members ?? []);
@@ -153,8 +156,7 @@ async function readOrReport<T>(
 }
 
 async function newestSnapshot(disk: ReadableDisk): Promise<string | null> {
-  const names = (await disk.list(snapshotDirectory)).filter((name) => /^\d{16}-\d+\.snap$/.test(name)).sort();
-  const newest = names.at(-1);
+  const newest = (await listSnapshots(disk)).at(-1);
   return newest === undefined ? null : `${snapshotDirectory}/${newest}`;
 }
 
@@ -164,11 +166,7 @@ function indexOfSnapshot(path: string): number {
 
 async function sizesOf(disk: ReadableDisk, paths: readonly string[]): Promise<number[]> {
   const sizes: number[] = [];
-  for (const path of paths) {
-    const file = await disk.open(path, 'read');
-    sizes.push(await file.size());
-    await file.close();
-  }
+  for (const path of paths) sizes.push(await withFile(disk, path, (file) => file.size()));
   return sizes;
 }
 
@@ -201,7 +199,7 @@ async function surveySnapshot(disk: ReadableDisk, path: string, found: FoundDama
 }
 
 /** Reports missing entries that no other damage explains: a file must be missing. */
-function reportHoles(log: LogRows, segments: readonly SurveyedSegment[], found: FoundDamage[]): void {
+function reportHoles(log: LogRows, segments: readonly SegmentFile[], found: FoundDamage[]): void {
   const explained = found.some(({ damage }) => damage.kind === 'record' || damage.kind === 'segment');
   const first = segments[0]?.path ?? 'journal';
   if (explained) return;
@@ -243,11 +241,6 @@ export async function readSnapshotChunks(
   { path }: SurveyedSnapshot,
   onChunk: (chunk: Uint8Array) => void,
 ): Promise<void> {
-  const file = await disk.open(path, 'read');
-  try {
-    const scan = await scanSnapshot(file, path, onChunk);
-    if ('detail' in scan) throw new CorruptionError(path, scan.offset, scan.detail);
-  } finally {
-    await file.close();
-  }
+  const scan = await withFile(disk, path, (file) => scanSnapshot(file, path, onChunk));
+  if ('detail' in scan) throw new CorruptionError(path, scan.offset, scan.detail);
 }

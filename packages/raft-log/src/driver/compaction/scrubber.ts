@@ -2,8 +2,7 @@ import type { Logger } from '@lockstep/kernel';
 import type { DurableSnapshot } from './compaction.ts';
 import { isRecordNeeded } from './compaction.ts';
 import type { Throttle } from './throttle.ts';
-import type { CorruptionError, RecordDamage, RecordFiles } from '../storage-types.ts';
-import type { IoPace } from '../storage/records/merge-records.ts';
+import type { CorruptionError, RecordDamage, RecordFiles, IoPace } from '../storage-types.ts';
 
 export interface ScrubberPorts {
   readonly log: Logger;

@@ -3,8 +3,7 @@ import { Compaction } from './compaction.ts';
 import type { DurableSnapshot } from './compaction.ts';
 import { StoppedError, Throttle } from './throttle.ts';
 import { Scrubber } from './scrubber.ts';
-import type { CorruptionError, RecordDamage, RecordFiles } from '../storage-types.ts';
-import type { IoPace } from '../storage/records/merge-records.ts';
+import type { CorruptionError, RecordDamage, RecordFiles, IoPace } from '../storage-types.ts';
 
 export interface StoreMaintenancePorts {
   readonly clock: Clock;

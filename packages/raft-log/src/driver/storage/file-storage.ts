@@ -14,6 +14,7 @@ import type {
   SnapshotFileReader,
   Storage,
   StorageOptions,
+  IoPace,
 } from '../storage-types.ts';
 import { GroupWriter } from './group-writer.ts';
 import type { HardStateFile } from './hard-state-file.ts';
@@ -27,8 +28,6 @@ import type { RecordStore } from './records/record-store.ts';
 import type { LocalSnapshotReceiver, ReadySnapshot } from './snapshot-files.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 import { UnwrittenEntries } from './unwritten-entries.ts';
-import { WriteQueue } from './write-queue.ts';
-import type { IoPace } from './records/merge-records.ts';
 
 const defaultCacheBytes = 64 * 1024 * 1024;
 
@@ -54,7 +53,6 @@ export class FileStorage implements Storage {
   readonly #unwritten = new UnwrittenEntries();
   readonly #logReader: LogReader;
   readonly #writer: GroupWriter;
-  readonly #queue: WriteQueue;
   readonly records: RecordStore;
   readonly damages: readonly CorruptionError[];
   readonly #reader: StoredRecordReader;
@@ -85,17 +83,7 @@ export class FileStorage implements Storage {
     const cache = new ChunkCache(options.cacheBytes ?? defaultCacheBytes);
     this.#reader = new StoredRecordReader(this.#unwritten, journal.index, records.fileIndex, cache);
     this.#logReader = new LogReader(journal, this.#unwritten, () => this.lastIndex);
-    this.#writer = new GroupWriter(options, {
-      hardState,
-      journal,
-      unwritten: this.#unwritten,
-      // `WriteQueue` reports the failure.
-      syncLater: () => void this.#queue.runTask(() => journal.sync()).catch(() => {}),
-    });
-    this.#queue = new WriteQueue(
-      (group) => this.#writer.write(group),
-      (error) => this.#fail(error),
-    );
+    this.#writer = new GroupWriter(options, parts, this.#unwritten, (error) => this.#fail(error));
     const { index } = journal;
     this.recovered = {
       hardState: hardState.state,
@@ -128,7 +116,7 @@ export class FileStorage implements Storage {
   }
 
   writeIdentity(identity: Identity): Promise<void> {
-    return this.#queue.runTask(() => this.#writeIdentity(identity));
+    return this.#writer.runTask(() => this.#writeIdentity(identity));
   }
 
   async #writeIdentity(identity: Identity): Promise<void> {
@@ -137,7 +125,7 @@ export class FileStorage implements Storage {
   }
 
   updateIdentityMembers(configuration: ConfigurationAt): Promise<void> {
-    return this.#queue.runTask(() => this.#followMembers(configuration));
+    return this.#writer.runTask(() => this.#followMembers(configuration));
   }
 
   async #followMembers(configuration: ConfigurationAt): Promise<void> {
@@ -162,8 +150,7 @@ export class FileStorage implements Storage {
   }
 
   get lastIndex(): number {
-    if (!this.#unwritten.isEmpty) return this.#unwritten.lastIndex;
-    return this.#installing ?? this.#journal.index.lastIndex;
+    return this.#unwritten.lastIndex ?? this.#installing ?? this.#journal.index.lastIndex;
   }
 
   write(write: DurableWrite, done: () => void): void {
@@ -171,17 +158,17 @@ export class FileStorage implements Storage {
     if (this.#failure !== null) return;
     const first = write.entries[0];
     if (first !== undefined) {
-      assert(first.index <= this.lastIndex + 1, 'the log has no holes');
-      const replaces = first.index <= this.lastIndex;
+      const { lastIndex } = this;
+      assert(first.index <= lastIndex + 1, 'the log has no holes');
       this.#unwritten.add(write.entries);
-      if (replaces) {
+      if (first.index <= lastIndex) {
         this.#logReader.entriesReplaced();
         this.#bytesSinceSnapshot = this.#countBytesSinceSnapshot();
       } else {
         for (const entry of write.entries) this.#bytesSinceSnapshot += entry.record.length;
       }
     }
-    this.#queue.addWrite({ write, done });
+    this.#writer.add(write, done);
   }
 
   read(from: number, to: number, bytesMax: number): Promise<readonly Entry[]> {
@@ -239,8 +226,8 @@ export class FileStorage implements Storage {
     return this.#addToStore(() => this.records.add(entries));
   }
 
-  addRecordBatches(stretches: readonly Uint8Array[]): Promise<void> {
-    return this.#addToStore(() => this.records.addRecordBatches(stretches));
+  addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
+    return this.#addToStore(() => this.records.addRecordBatches(batches));
   }
 
   async #addToStore(add: () => Promise<void>): Promise<void> {
@@ -264,7 +251,7 @@ export class FileStorage implements Storage {
       await this.#snapshotWrites.withLock(async () => {
         const ready = await this.#snapshots.prepare(index, term, configuration, this.#untilClosed(chunks));
         if (this.#closed) await this.#snapshots.discard(ready);
-        else await this.#queue.runTask(() => this.#adoptSnapshot(ready));
+        else await this.#writer.runTask(() => this.#adoptSnapshot(ready));
       });
       await this.#segmentMoves.withLock(() => this.#retire(index, live));
     } catch (error) {
@@ -355,7 +342,7 @@ export class FileStorage implements Storage {
     this.#logReader.entriesReplaced();
     // Both places are taken now: in the queue before later writes, and between the moves before and after this call.
     const segmentMove = this.#segmentMoves.lock();
-    const installed = this.#queue.runTask(async () => {
+    const installed = this.#writer.runTask(async () => {
       await segmentMove;
       if (hardState !== null) await this.#hardState.write(hardState);
       await this.#keepRecords(kept);
@@ -397,7 +384,7 @@ export class FileStorage implements Storage {
     await this.#snapshotWrites.withLock(() => {});
     await this.#segmentMoves.withLock(() => {});
     if (this.#failure === null) {
-      await this.#queue.runTask(async () => {
+      await this.#writer.runTask(async () => {
         await this.#journal.close();
         const { sequence, end } = this.#journal.index.active;
         await this.#hardState.writeNewestSegment(sequence, end);

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
+import { CorruptionError } from '../storage-types.ts';
 
 /** The part of a disk that a read-only inspection needs. */
 export type ReadableDisk = Pick<Disk, 'list'> & { open(path: string, mode: 'read'): ReturnType<Disk['open']> };
@@ -8,11 +9,32 @@ export type ReadableDisk = Pick<Disk, 'list'> & { open(path: string, mode: 'read
 /** Suffix of unfinished files. The next start removes those that a crash left. */
 export const temporaryEnding = '.tmp';
 
-/** Reads the whole file. */
-export async function readOpenFile(file: DiskFile): Promise<Buffer> {
-  const bytes = Buffer.allocUnsafeSlow(await file.size());
-  const length = await file.read(bytes, 0);
-  return bytes.subarray(0, length);
+/** Opens a file for reading, and closes it when `read` has ended. */
+export async function withFile<T>(disk: ReadableDisk, path: string, read: (file: DiskFile) => Promise<T>): Promise<T> {
+  const file = await disk.open(path, 'read');
+  try {
+    return await read(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Returns fewer bytes at the end of the file. */
+export async function readPart(file: Pick<DiskFile, 'read'>, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  return bytes.subarray(0, await file.read(bytes, position));
+}
+
+export function readFile(disk: ReadableDisk, path: string): Promise<Buffer> {
+  return withFile(disk, path, async (file) => readPart(file, 0, await file.size()));
+}
+
+/** Turns an unreadable sector into damage, and rethrows any error that is neither. */
+export function asDamage(path: string, error: unknown): CorruptionError {
+  if (error instanceof CorruptionError) return error;
+  if (error instanceof DiskError && error.code === 'EIO')
+    return new CorruptionError(path, 0, 'the disk cannot read it');
+  throw error;
 }
 
 const blockBytes = 256 * 1024;
@@ -22,23 +44,18 @@ const sectorBytes = 4096;
  */
 const unreadableFill = 0xff;
 
-/**
- * Like `readOpenFile`, but treats unreadable sectors as overwritten. Rejects with `EIO` only when the disk cannot even
- * return the size.
- */
-export async function readFileSalvaging(file: DiskFile): Promise<Buffer> {
-  const size = await file.size();
-  const bytes = Buffer.allocUnsafeSlow(size);
-  if (await readInto(file, bytes, 0)) return bytes;
-  for (let at = 0; at < size; at += blockBytes) {
-    const block = bytes.subarray(at, at + blockBytes);
-    if (await readInto(file, block, at)) continue;
-    for (let offset = 0; offset < block.length; offset += sectorBytes) {
-      const sector = block.subarray(offset, offset + sectorBytes);
-      if (!(await readInto(file, sector, at + offset))) sector.fill(unreadableFill);
+/** The same file, but unreadable sectors count as overwritten. Reads must stay within its size. */
+export function salvaging(file: DiskFile): Pick<DiskFile, 'size' | 'read'> {
+  const read = async (into: Uint8Array, position: number, unit = blockBytes): Promise<number> => {
+    if (await readInto(file, into, position)) return into.length;
+    if (unit === 0) return into.fill(unreadableFill).length;
+    for (let at = 0, end; at < into.length; at = end) {
+      end = at + unit - ((position + at) % unit);
+      await read(into.subarray(at, end), position + at, unit === blockBytes ? sectorBytes : 0);
     }
-  }
-  return bytes;
+    return into.length;
+  };
+  return { size: () => file.size(), read };
 }
 
 /** Returns false when the disk cannot read it. */

@@ -3,7 +3,7 @@ import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { configurationVersion } from '../membership/configuration-codec.ts';
 import type { MachineFormats } from '../types.ts';
-import { createAtomically, readOpenFile } from './files.ts';
+import { createAtomically, readFile } from './files.ts';
 import type { ReadableDisk } from './files.ts';
 import { hardStateVersion } from './hard-state-file.ts';
 import { identityVersion } from './identity-file.ts';
@@ -17,7 +17,7 @@ import { snapshotVersion } from './snapshot-format.ts';
 const formatsPath = 'formats.json';
 
 /** Formats that a data directory may contain. A new format gets a new name, so that older programs refuse it. */
-const ownFormats: Readonly<Record<string, number>> = {
+const storageFormats: Readonly<Record<string, number>> = {
   identity: identityVersion,
   'hard state': hardStateVersion,
   segment: segmentVersion,
@@ -38,7 +38,7 @@ export interface FormatsFile {
 }
 
 function formatsWith(machine: MachineFormats | null): Readonly<Record<string, number>> {
-  return { ...ownFormats, ...machine?.versions };
+  return { ...storageFormats, ...machine?.versions };
 }
 
 function checksumOf(stored: object): string {
@@ -48,15 +48,12 @@ function checksumOf(stored: object): string {
 /** Null when there is none or it is damaged. That is harmless, because each file also has its own version. */
 export async function readStoredFormats(disk: ReadableDisk): Promise<FormatsFile | null> {
   if (!(await disk.list('.')).includes(formatsPath)) return null;
-  const file = await disk.open(formatsPath, 'read');
   try {
-    const envelope: unknown = JSON.parse(decodeTextStrictly(await readOpenFile(file)) ?? '');
+    const envelope: unknown = JSON.parse(decodeTextStrictly(await readFile(disk, formatsPath)) ?? '');
     const { crc32: checksum, stored } = envelope as { readonly crc32: string; readonly stored: FormatsFile };
     return checksumOf(stored) === checksum ? stored : null;
   } catch {
     return null;
-  } finally {
-    await file.close();
   }
 }
 

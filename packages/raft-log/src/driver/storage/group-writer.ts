@@ -1,46 +1,97 @@
 import type { Timer } from '@lockstep/kernel';
-import type { Entry, HardState } from '../../node/index.ts';
+import { Lock } from '@rocicorp/lock';
+import type { DurableWrite, Entry, HardState } from '../../node/index.ts';
 import type { StorageOptions } from '../storage-types.ts';
 import type { HardStateFile } from './hard-state-file.ts';
 import type { Journal } from './journal.ts';
 import type { UnwrittenEntries } from './unwritten-entries.ts';
-import type { QueuedWrite } from './write-queue.ts';
 
 const syncIntervalMs = 1000;
 
-export interface GroupWriterPorts {
-  readonly hardState: HardStateFile;
-  readonly journal: Journal;
-  readonly unwritten: UnwrittenEntries;
-  /** Syncs the journal between two groups. */
-  readonly syncLater: () => void;
+interface WriteGroup {
+  /** The newest one of its writes. */
+  hardState: HardState | null;
+  readonly entries: Entry[];
+  readonly callbacks: (() => void)[];
 }
 
-/** Writes groups of the `WriteQueue` to hard state and journal, and syncs them as the option `fsync` says. */
+/**
+ * Group commit: writes that arrive while a group is being written form the next group, which takes the lock once and is
+ * synced as the option `fsync` says. Tasks run between groups, in the order in which they were queued. After the first
+ * failure nothing runs any more.
+ */
 export class GroupWriter {
   readonly #options: Pick<StorageOptions, 'fsync' | 'clock'>;
-  readonly #ports: GroupWriterPorts;
+  readonly #hardState: HardStateFile;
+  readonly #journal: Journal;
+  readonly #unwritten: UnwrittenEntries;
+  readonly #onFailure: (error: unknown) => void;
+  readonly #lock = new Lock();
+  /** The last group in the queue, while it accepts writes. */
+  #openGroup: WriteGroup | null = null;
   #syncTimer: Timer | null = null;
+  #failed = false;
 
-  constructor(options: Pick<StorageOptions, 'fsync' | 'clock'>, ports: GroupWriterPorts) {
+  constructor(
+    options: Pick<StorageOptions, 'fsync' | 'clock'>,
+    { hardState, journal }: { readonly hardState: HardStateFile; readonly journal: Journal },
+    unwritten: UnwrittenEntries,
+    onFailure: (error: unknown) => void,
+  ) {
     this.#options = options;
-    this.#ports = ports;
+    this.#hardState = hardState;
+    this.#journal = journal;
+    this.#unwritten = unwritten;
+    this.#onFailure = onFailure;
   }
 
-  async write(group: readonly QueuedWrite[]): Promise<void> {
-    const { journal, unwritten } = this.#ports;
-    let hardState: HardState | null = null;
-    let entries: readonly Entry[] = group[0]!.write.entries;
-    if (group.length > 1) entries = group.flatMap(({ write }) => write.entries);
-    for (const { write } of group) hardState = write.hardState ?? hardState;
-    // Write the term first: after a crash the log must not hold an entry of a term that the hard state does not know.
-    if (hardState !== null) await this.#ports.hardState.write(hardState);
-    if (entries.length > 0) {
-      await journal.append(entries, this.#options.fsync === 'always');
-      await this.#syncPerPolicy();
-      unwritten.markWritten(entries);
+  add({ hardState, entries }: DurableWrite, done: () => void): void {
+    const open = this.#openGroup;
+    if (open === null) {
+      this.#openGroup = { hardState, entries: entries.slice(), callbacks: [done] };
+      void this.#write(this.#openGroup);
+      return;
     }
-    for (const { done } of group) done();
+    open.hardState = hardState ?? open.hardState;
+    for (const entry of entries) open.entries.push(entry);
+    open.callbacks.push(done);
+  }
+
+  async #write(group: WriteGroup): Promise<void> {
+    const release = await this.#lock.lock();
+    if (this.#openGroup === group) this.#openGroup = null;
+    const { hardState, entries, callbacks } = group;
+    try {
+      if (this.#failed) return;
+      // Write the term first: after a crash the log must not hold an entry of a term that the hard state does not know.
+      if (hardState !== null) await this.#hardState.write(hardState);
+      if (entries.length > 0) {
+        const isSynced = this.#options.fsync === 'always';
+        await this.#journal.append(entries, isSynced);
+        if (isSynced) await this.#journal.sync();
+        else if (this.#options.fsync === 'interval') this.#syncLater();
+        this.#unwritten.markWritten(entries);
+      }
+      for (const done of callbacks) done();
+    } catch (error) {
+      this.#fail(error);
+    } finally {
+      release();
+    }
+  }
+
+  /** Rejects with the task's error, after which all other calls reject. */
+  runTask(task: () => Promise<void>): Promise<void> {
+    this.#openGroup = null;
+    return this.#lock.withLock(async () => {
+      if (this.#failed) throw new Error('the storage has already failed');
+      try {
+        await task();
+      } catch (error) {
+        this.#fail(error);
+        throw error;
+      }
+    });
   }
 
   /** Cancels the sync that `fsync: interval` has scheduled. */
@@ -48,13 +99,16 @@ export class GroupWriter {
     this.#syncTimer?.cancel();
   }
 
-  async #syncPerPolicy(): Promise<void> {
-    const { fsync, clock } = this.#options;
-    if (fsync === 'always') await this.#ports.journal.sync();
-    if (fsync !== 'interval' || this.#syncTimer !== null) return;
-    this.#syncTimer = clock.setTimer(syncIntervalMs, () => {
+  #syncLater(): void {
+    this.#syncTimer ??= this.#options.clock.setTimer(syncIntervalMs, () => {
       this.#syncTimer = null;
-      this.#ports.syncLater();
+      // `runTask` has reported the error.
+      this.runTask(() => this.#journal.sync()).catch(() => {});
     });
+  }
+
+  #fail(error: unknown): void {
+    this.#failed = true;
+    this.#onFailure(error);
   }
 }

@@ -6,7 +6,7 @@ import { entryKind } from '../../node/index.ts';
 import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
-import { readOpenFile } from './files.ts';
+import { readPart } from './files.ts';
 
 /*
  * Two blocks, each overwritten in place. A damaged block counts as empty: the log does not depend on this file.
@@ -95,7 +95,7 @@ export class HistoryFile implements History {
     const file = (await disk.list('.')).includes(historyPath) ? await disk.open(historyPath, 'update') : null;
     let bytes: Buffer = Buffer.alloc(0);
     try {
-      if (file !== null) bytes = await readOpenFile(file);
+      if (file !== null) bytes = await readPart(file, 0, await file.size());
     } catch (error) {
       if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
     }

@@ -5,7 +5,7 @@ import { isJoint, membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { Identity } from '../storage-types.ts';
-import { createAtomically, readOpenFile } from './files.ts';
+import { createAtomically, readFile } from './files.ts';
 import { refuseNewer } from './newer-format-error.ts';
 
 const identityPath = 'identity.json';
@@ -24,9 +24,7 @@ function checksumOf(identity: object): string {
  */
 export async function readIdentity(disk: Pick<Disk, 'list' | 'open'>): Promise<Identity | null> {
   if (!(await disk.list('.')).includes(identityPath)) return null;
-  const file = await disk.open(identityPath, 'read');
-  const text = decodeTextStrictly(await readOpenFile(file));
-  await file.close();
+  const text = decodeTextStrictly(await readFile(disk, identityPath));
   const identity = text === null ? null : parseIdentity(text);
   if (identity === null) throw new CorruptionError(identityPath, 0, 'its checksum does not match its content');
   refuseNewer(identityPath, 'identity format', identity.formatVersion, identityVersion);

@@ -1,10 +1,10 @@
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
 import { DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { Entry } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
 import { CorruptionError } from '../storage-types.ts';
-import { createAtomically } from './files.ts';
+import { createAtomically, readPart } from './files.ts';
 import type { LogIndex } from './log-index.ts';
 import { areRecordsIntact, decodeExpectedRecord, decodeIntactRecord, decodeRecord } from './record.ts';
 import type { RecordStore } from './records/record-store.ts';
@@ -14,13 +14,12 @@ import {
   segmentName,
   paddedWriteBytes,
   writeHeaderBytes,
+  journalDirectory,
 } from './segment-format.ts';
 import type { SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
 import type { RecordPlace } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
-
-export const journalDirectory = 'journal';
 
 /** A segment that cannot leave the log because some of its live records have no intact copy. */
 export interface BlockedSegment {
@@ -58,21 +57,18 @@ export class Journal {
       let segment = this.index.active;
       let byteCount = entries[from]!.record.length;
       // An entry larger than a segment gets a segment of its own.
-      if (segment.end > segmentHeaderBytes && !this.#fits(segment, byteCount)) {
+      if (segment.end > segmentHeaderBytes && segment.end + paddedWriteBytes(byteCount) > this.#segmentBytes) {
         segment = await this.#beginSegment(entries[from]!.index - 1);
       }
       let to = from + 1;
-      while (to < entries.length && this.#fits(segment, byteCount + entries[to]!.record.length)) {
-        byteCount += entries[to]!.record.length;
-        to++;
+      for (; to < entries.length; to++) {
+        const withNext = byteCount + entries[to]!.record.length;
+        if (segment.end + paddedWriteBytes(withNext) > this.#segmentBytes) break;
+        byteCount = withNext;
       }
       await this.#writeInto(segment, entries, from, to, byteCount, isSynced);
       from = to;
     }
-  }
-
-  #fits(segment: Segment, byteCount: number): boolean {
-    return segment.end + paddedWriteBytes(byteCount) <= this.#segmentBytes;
   }
 
   async #writeInto(
@@ -206,14 +202,14 @@ export class Journal {
       places.push(next);
       end = next.offset + next.length;
     }
-    const bytes = await readPart(segment, place.offset, end - place.offset);
+    const bytes = await readIfReadable(segment, place.offset, end - place.offset);
     const entries = bytes === null ? [] : decodeEntries(bytes, places, from);
     return entries.length > 0 ? entries : [await this.#readAlone(segment, place, from)];
   }
 
   /** Reads one record by itself: an unreadable sector makes a larger read fail for its intact neighbours too. */
   async #readAlone(segment: Segment, { offset, length }: RecordPlace, index: number): Promise<Entry> {
-    const bytes = await readPart(segment, offset, length);
+    const bytes = await readIfReadable(segment, offset, length);
     const entry = bytes === null ? 'the disk cannot read it' : decodeExpectedRecord(index, bytes, 0, bytes.length);
     if (typeof entry === 'string') throw new CorruptionError(segment.path, offset, entry);
     return entry;
@@ -261,10 +257,9 @@ function decodeEntries(bytes: Buffer, places: readonly RecordPlace[], from: numb
 }
 
 /** Null when the disk cannot read it. */
-async function readPart(segment: Segment, offset: number, length: number): Promise<Buffer | null> {
-  const bytes = Buffer.allocUnsafeSlow(length);
+async function readIfReadable(segment: Segment, offset: number, length: number): Promise<Buffer | null> {
   try {
-    return bytes.subarray(0, await segment.read(bytes, offset));
+    return await readPart(segment, offset, length);
   } catch (error) {
     if (error instanceof DiskError && error.code === 'EIO') return null;
     throw error;

@@ -1,9 +1,27 @@
 import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import type { LogBeforeDamage } from './log-before-damage.ts';
 import { FilePool } from './records/file-pool.ts';
 import type { RecordPlace, Segment } from './segment.ts';
-import { TermRuns } from './term-runs.ts';
+import type { RecordSourceFile } from './records/record-store.ts';
+
+/**
+ * The entry before the log's first: the last one that the newest snapshot covers; index 0 and term 0 without a
+ * snapshot.
+ */
+export interface LogBase {
+  readonly index: number;
+  readonly term: number;
+}
+
+/**
+ * Consecutive entries that were found before damage. They are no longer part of the log, which starts after the damage.
+ */
+export interface LogBeforeDamage {
+  readonly sources: readonly RecordSourceFile[];
+  /** Runs of equal terms, oldest first. */
+  readonly terms: readonly LogBase[];
+  readonly lastIndex: number;
+}
 
 /** The newest segments keep their files open. As many files of older ones stay open after they were read. */
 const openSegmentsMax = 8;
@@ -47,7 +65,7 @@ export class LogIndex {
   push(index: number, term: number, offset: number, length: number): void {
     assert(index <= this.#lastIndex + 1, 'the log has no holes');
     if (index <= this.#lastIndex) for (const segment of this.segments) segment.truncateFrom(index);
-    this.active.push(index, offset, length);
+    this.segments[this.segments.length - 1]!.push(index, offset, length);
     this.#terms.push(index, term);
     this.#lastIndex = index;
   }
@@ -99,13 +117,13 @@ export class LogIndex {
    */
   detachEntries(): LogBeforeDamage {
     const sources = this.segments.filter(({ count }) => count > 0);
-    const former = {
+    const detached = {
       sources: sources.map((segment) => ({ source: segment, table: segment.table() })),
       terms: this.terms(),
       lastIndex: this.#lastIndex,
     };
     for (const segment of this.segments) segment.dropEntries();
-    return former;
+    return detached;
   }
 
   /** Removes the oldest segment from the index. */
@@ -116,5 +134,45 @@ export class LogIndex {
     );
     this.segments.shift();
     this.#terms.forgetBelow(this.firstIndex - 1);
+  }
+}
+
+/** The terms of consecutive entries, stored as runs of equal terms. */
+class TermRuns {
+  #runs: LogBase[] = [];
+
+  /** Drops everything and starts with one entry. */
+  begin(index: number, term: number): void {
+    this.#runs = [{ index, term }];
+  }
+
+  /** Adds the next entry, or one that replaces the entry at its index and all later ones. */
+  push(index: number, term: number): void {
+    let last = this.#runs[this.#runs.length - 1];
+    while (last !== undefined && last.index >= index) {
+      this.#runs.pop();
+      last = this.#runs.at(-1);
+    }
+    if (last === undefined || last.term !== term) this.#runs.push({ index, term });
+  }
+
+  /** Null when the entry is before the first known one. The caller must ensure that it is not after the last. */
+  termAt(index: number): number | null {
+    return this.#runs.findLast((run) => run.index <= index)?.term ?? null;
+  }
+
+  /** Drops terms of entries before `index`. */
+  forgetBelow(index: number): void {
+    const first = this.#runs.findLastIndex((run) => run.index <= index);
+    if (first > 0) this.#runs.splice(0, first);
+  }
+
+  /** The runs from `index` on, the first cut to start there. */
+  from(index: number): LogBase[] {
+    const first = Math.max(
+      0,
+      this.#runs.findLastIndex((run) => run.index <= index),
+    );
+    return this.#runs.slice(first).map((run) => (run.index < index ? { index, term: run.term } : run));
   }
 }

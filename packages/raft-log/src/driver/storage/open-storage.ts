@@ -1,22 +1,20 @@
+import { ReplayedJournal } from './replay-journal.ts';
 import { membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { Identity, Storage, StorageOptions } from '../storage-types.ts';
-import { checkStoredFormats } from './check-formats.ts';
-import { removeDamagedCopies } from './damaged-copies.ts';
+import type { Identity, Storage, StorageOptions, SnapshotInfo } from '../storage-types.ts';
+import { removeDamagedCopies, recoverJournal } from './recover-journal.ts';
 import { removeTemporaries } from './files.ts';
 import { FileStorage } from './file-storage.ts';
 import { writeStoredFormats } from './formats-file.ts';
 import { HardStateFile } from './hard-state-file.ts';
 import { readIdentity } from './identity-file.ts';
-import { journalDirectory } from './journal.ts';
-import { createJournal, hasSegments, newestSegment, recoverJournal } from './recover-journal.ts';
-import { closeSegments, readIntactJournal } from './read-intact-journal.ts';
+import { journalDirectory } from './segment-format.ts';
 import { recordsDirectory } from './records/open-records.ts';
 import { RecordStore } from './records/record-store.ts';
-import type { ReplayedJournal } from './replay-journal.ts';
-import { readSnapshotConfiguration, findNewestConfiguration } from './find-newest-configuration.ts';
-import { hasSnapshots, SnapshotStore } from './snapshot-store.ts';
+import { SnapshotStore, checkNewestSnapshot } from './snapshot-store.ts';
+import { nameWriter, checkFormatsOutsideJournal, newerConfiguration, checkLevel } from './check-formats.ts';
+import type { LogBase } from './log-index.ts';
 
 const costAboveSnapshot =
   'This node fetches the lost data from the other members and has no vote until it has everything again';
@@ -30,83 +28,92 @@ const costBelowSnapshot =
  * of a newer program, DiskError.
  */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
-  const journal = await readIntactJournal(options.disk, options.machine ?? null);
+  const { disk, machine = null } = options;
+  let replayed: ReplayedJournal | null = null;
   try {
-    await checkStoredFormats(options.disk, options, journal?.replayed.configurations.list ?? null);
-    return await recoverStorage(options, journal);
+    const inSnapshot = await checkFormatsOutsideJournal(disk, options);
+    const identity = await readIdentity(disk);
+    // A member of a cluster can replace a damaged snapshot, so the whole file is checked now. The identity and the
+    // snapshot's own configuration tell whether there are other members.
+    const checkFully = !(options.alone ?? (isAlone(identity, null) && isAlone(identity, inSnapshot)));
+    const snapshot = await checkNewestSnapshot(disk, checkFully);
+    const base = snapshot === null || snapshot instanceof CorruptionError ? { index: 0, term: 0 } : snapshot;
+    replayed = new ReplayedJournal(base, machine);
+    await replayed.read(disk);
+    const inJournal = replayed.newestReadableConfiguration;
+    checkLevel(inJournal, inSnapshot, options);
+    const isOnlyMember = isAlone(identity, newerConfiguration(inJournal, inSnapshot));
+    return await recoverStorage(options, { identity, snapshot, base, replayed, isOnlyMember });
   } catch (error) {
-    if (journal !== null) await closeSegments(journal.replayed.index);
-    throw error;
+    await replayed?.close();
+    throw await nameWriter(error, disk, options);
   }
 }
 
-/** `intact`: the journal, if it has been read already. */
-async function recoverStorage(options: StorageOptions, intact: ReplayedJournal | null): Promise<Storage> {
-  const { disk, log, machine = null, program = null } = options;
+/** What a start has read before it changes anything. */
+interface FoundData {
+  readonly identity: Identity | null;
+  readonly snapshot: SnapshotInfo | CorruptionError | null;
+  readonly base: LogBase;
+  readonly replayed: ReplayedJournal;
+  readonly isOnlyMember: boolean;
+}
+
+async function recoverStorage(options: StorageOptions, found: FoundData): Promise<Storage> {
+  const { identity, snapshot, base, replayed, isOnlyMember } = found;
+  const { disk, log, machine = null, program = null, alone = isOnlyMember } = options;
   if (program !== null) await writeStoredFormats(disk, program, machine);
   await removeTemporaries(disk, '.');
-  const identity = await readIdentity(disk);
-  const segments = await hasSegments(disk);
-  const hasData = segments || identity !== null || (await hasSnapshots(disk));
+  const newestSegment = replayed.index.segments.at(-1)?.sequence ?? 0;
+  const hasData = newestSegment > 0 || identity !== null || snapshot !== null;
   const damages: CorruptionError[] = [];
-  let alone = options.alone ?? null;
-  const reportDamage = async (damage: CorruptionError, cost: string): Promise<void> => {
-    // Determined once, before anything is truncated.
-    alone ??= isAlone(identity, await findNewestConfiguration(disk));
+  const reportDamage = (damage: CorruptionError, cost: string): void => {
     if (alone) throw damage;
     damages.push(damage);
     const { file, offset, detail } = damage;
     log.error(`${file} is damaged at byte ${offset}: ${detail}. ${cost}`);
   };
-  const reportLoss = (damage: CorruptionError): Promise<void> => reportDamage(damage, costAboveSnapshot);
+  const reportLoss = (damage: CorruptionError): void => reportDamage(damage, costAboveSnapshot);
   const hardState = await openHardState(options, hasData, reportLoss);
   const beforeLoss = async (damage: CorruptionError): Promise<void> => {
-    await reportLoss(damage);
+    reportLoss(damage);
     // Persisted before anything is truncated: like a node whose disk was lost, this one may have acknowledged what it
     // is about to remove.
     if (hardState.state.standing === 'voter') await hardState.write({ ...hardState.state, standing: 'abstaining' });
     // Recovery may delete the newest segment.
     if (hardState.newestSegment > 0) await hardState.writeNewestSegment(0);
   };
-  // A member of a cluster can replace a damaged snapshot, so the whole file is checked now. The identity and the
-  // snapshot's own configuration tell whether there are other members.
-  const candidates = [null, await readSnapshotConfiguration(disk)];
-  const checkFully = !(options.alone ?? candidates.every((configuration) => isAlone(identity, configuration)));
   // Other members have brought this one up to date. One that became the only member never got the lost entries.
   if (hardState.state.standing === 'voter' && (identity?.members.length ?? 0) > 1) await removeDamagedCopies(disk);
-  const snapshots = await SnapshotStore.open(disk, checkFully, beforeLoss);
+  const snapshots = await SnapshotStore.open(disk, snapshot, beforeLoss);
   await disk.makeDirectory(journalDirectory);
   await disk.makeDirectory(recordsDirectory);
   await disk.syncDirectory('.');
-  if (!segments && (hardState.state.term > 0 || hasData)) {
+  if (newestSegment === 0 && (hardState.state.term > 0 || hasData)) {
     await beforeLoss(new CorruptionError(journalDirectory, 0, 'all its segments are missing'));
   }
-  const newest = await newestSegment(disk);
-  if (segments && newest < hardState.newestSegment) {
+  if (newestSegment > 0 && newestSegment < hardState.newestSegment) {
     const detail = `its newest file, number ${hardState.newestSegment}, is missing`;
     await beforeLoss(new CorruptionError(journalDirectory, 0, detail));
   }
-  const base = { index: snapshots.info?.index ?? 0, term: snapshots.info?.term ?? 0 };
-  if (!segments) await createJournal(disk);
   const records = await RecordStore.open(disk, log, options.segmentBytes);
-  const beforeSkip = (damage: CorruptionError): Promise<void> => reportDamage(damage, costBelowSnapshot);
+  const beforeSkip = (damage: CorruptionError): void => reportDamage(damage, costBelowSnapshot);
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
     // `options.alone` does not count: `becomeSoleMember` also opens the data of members that were installing a
     // snapshot.
-    if (identity !== null && isAlone(identity, await findNewestConfiguration(disk))) throw damage;
+    if (identity !== null && isOnlyMember) throw damage;
     if (isTorn) await beforeLoss(damage);
   };
   const ports = { disk, log, records, hardState, beforeTruncation: beforeLoss, beforeSkip, beforeReset };
-  const { journal, configurations } = await recoverJournal(ports, options.segmentBytes, base, intact);
+  const { journal, configurations } = await recoverJournal(ports, options.segmentBytes, base, replayed);
   const { sequence } = journal.index.active;
   // The journal changes from now on.
   if (hardState.newestSegment !== sequence || hardState.journalEnd > 0) await hardState.writeNewestSegment(sequence);
   const term = journal.index.termAt(journal.index.lastIndex) ?? 0;
   // A term is on disk before any entry of it, so the vote of this term is lost. A node that is alone needs no vote.
-  if (hardState.state.standing === 'voter' && hardState.state.term < term) {
-    alone ??= isAlone(identity, await findNewestConfiguration(disk));
+  if (hardState.state.standing === 'voter' && hardState.state.term < term && !alone) {
     const detail = `it knows no term above ${hardState.state.term}, but the log has entries of term ${term}`;
-    if (!alone) await beforeLoss(new CorruptionError('hard-state', 0, detail));
+    await beforeLoss(new CorruptionError('hard-state', 0, detail));
   }
   // A replaced hard state must not have a lower term than the log. (A crash at an earlier start may have left it that
   // way.)
@@ -136,16 +143,16 @@ function isAlone(identity: Identity | null, configuration: ConfigurationAt | nul
 async function openHardState(
   { disk }: StorageOptions,
   hasData: boolean,
-  reportLoss: (damage: CorruptionError) => Promise<void>,
+  reportLoss: (damage: CorruptionError) => void,
 ): Promise<HardStateFile> {
   try {
     const found = await HardStateFile.open(disk);
     if (found !== null) return found;
     if (!hasData) return await HardStateFile.create(disk);
-    await reportLoss(new CorruptionError('hard-state', 0, 'the file is missing, so the last vote is lost'));
+    reportLoss(new CorruptionError('hard-state', 0, 'the file is missing, so the last vote is lost'));
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
-    await reportLoss(error);
+    reportLoss(error);
   }
   return HardStateFile.create(disk, { term: 0, votedFor: null, standing: 'abstaining' });
 }

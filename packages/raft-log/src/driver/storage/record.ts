@@ -112,11 +112,11 @@ export function decodeIntactRecord(bytes: Buffer, offset: number): Entry | Recor
   return { index, term, kind, record, configuration };
 }
 
-/** Whether `decodeIntactRecord` accepts the header of the record at `offset`. */
-export function isHeaderValid(bytes: Buffer, offset: number): boolean {
-  return (
-    unknownInHeader(bytes, offset) === null && isInRange(recordIndexAt(bytes, offset), recordTermAt(bytes, offset))
-  );
+/** Whether the intact record at `offset` is a no-op or a command that `decodeIntactRecord` accepts. */
+export function isPlainRecord(bytes: Buffer, offset: number): boolean {
+  const kind = readU32(bytes, offset + 24) ^ (recordVersion << 8);
+  const isKnown = (kind === entryKind.command || kind === entryKind.noop) && readU32(bytes, offset + 28) === 0;
+  return isKnown && isInRange(readU64(bytes, offset + 8), readU64(bytes, offset + 16));
 }
 
 function isInRange(index: number, term: number): boolean {

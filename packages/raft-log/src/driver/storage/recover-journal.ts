@@ -1,21 +1,16 @@
+import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
+import { ReplayedJournal } from './replay-journal.ts';
+import type { JournalTail } from './replay-journal.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { StoredHardState } from './hard-state-file.ts';
-import { copyDamagedFiles } from './damaged-copies.ts';
-import { truncateJournal } from './truncate-journal.ts';
-import { removeTemporaries } from './files.ts';
-import { salvageCommitted } from './log-before-damage.ts';
-import type { LogBase } from './log-before-damage.ts';
-import { createSegment, Journal, journalDirectory } from './journal.ts';
-import type { LogIndex } from './log-index.ts';
-import type { RecordStore } from './records/record-store.ts';
-import { makeTailDurable } from './journal-tail.ts';
-import type { JournalTail } from './journal-tail.ts';
-import { replayJournal } from './replay-journal.ts';
-import type { ReplayedJournal } from './replay-journal.ts';
-import { segmentSequence } from './segment-format.ts';
+import { removeTemporaries, createAtomically, directoryOf, withFile, readPart, salvaging } from './files.ts';
+import type { LogBase, LogIndex, LogBeforeDamage } from './log-index.ts';
+import { createSegment, Journal } from './journal.ts';
+import { journalDirectory, segmentSequence } from './segment-format.ts';
 import type { SegmentHeader } from './segment-format.ts';
+import type { RecordStore } from './records/record-store.ts';
 
 const firstSegment: SegmentHeader = { sequence: 1, reset: false, previousIndex: 0, previousTerm: 0, previousBytes: 0 };
 
@@ -25,31 +20,15 @@ export interface RecoveredJournal {
   readonly configurations: readonly ConfigurationAt[];
 }
 
-export async function hasSegments(disk: Disk): Promise<boolean> {
-  return (await newestSegment(disk)) > 0;
-}
-
-/** Returns the highest number of a segment; 0: there is none. */
-export async function newestSegment(disk: Pick<Disk, 'list'>): Promise<number> {
-  const names = await disk.list(journalDirectory);
-  return names.reduce((newest, name) => Math.max(newest, segmentSequence(name) ?? 0), 0);
-}
-
-/** Creates an empty journal in an empty directory. */
-export async function createJournal(disk: Disk): Promise<void> {
-  const segment = await createSegment(disk, firstSegment);
-  await segment.close();
-}
-
 /**
- * The caller decides whether recovery may lose data. Both callbacks are awaited before anything is changed, and reject
- * to abort recovery.
+ * The caller decides whether recovery may lose data. Each callback runs before anything is changed, and throws to
+ * abort recovery.
  */
 export interface DamageCallbacks {
   /** Entries above the snapshot may be lost. When it resolves, the journal is truncated at the damage. */
   readonly beforeTruncation: (damage: CorruptionError) => Promise<void>;
-  /** Only entries that the snapshot covers are lost. When it resolves, the journal continues without them. */
-  readonly beforeSkip: (damage: CorruptionError) => Promise<void>;
+  /** Only entries that the snapshot covers are lost. When it returns, the journal continues without them. */
+  readonly beforeSkip: (damage: CorruptionError) => void;
   /**
    * The journal ends before the snapshot. When it resolves, the journal is deleted, with all records in it. `isTorn`:
    * its last file ends within a write.
@@ -65,12 +44,12 @@ export interface RecoveryPorts extends DamageCallbacks {
 }
 
 /**
- * Reads the journal unless `intact` is given, truncates a torn write, and removes files that are no longer part of the
+ * Truncates a torn write, and removes files that are no longer part of the
  * journal. The recovered journal is entirely on disk. A journal that ends before the snapshot or disagrees with it was
  * left by an interrupted installation of that snapshot, and is void. A node without other members installs no
  * snapshots, so its journal has lost its end.
  *
- * `ReplayedLog` defines the consequences of damage that no crash explains. Intact committed records before the damage
+ * `ReplayedJournal` defines the consequences of damage that no crash explains. Intact committed records before the damage
  * go to the record store. Damage below the snapshot changes nothing else: the damaged file stays as it is until it
  * leaves the log, so after a crash the next start finds the same state.
  * @throws CorruptionError from the callbacks, NewerFormatError
@@ -79,22 +58,39 @@ export async function recoverJournal(
   ports: RecoveryPorts,
   segmentBytes: number,
   snapshot: LogBase,
-  intact: ReplayedJournal | null,
+  found: ReplayedJournal,
 ): Promise<RecoveredJournal> {
   const { disk, log, records, beforeSkip } = ports;
   await removeTemporaries(disk, journalDirectory);
-  const { found, wasTruncated } =
-    intact === null ? await replayAndTruncate(ports, snapshot) : { found: intact, wasTruncated: false };
-  const { replayed, remnants, tail } = found;
-  const { index, configurations, former } = replayed;
-  for (const damage of replayed.skippedDamages) await beforeSkip(damage);
+  for (const name of await disk.list(journalDirectory)) {
+    if (segmentSequence(name) !== null) continue;
+    log.warn('ignoring a file in the journal directory that is not a segment', { path: `${journalDirectory}/${name}` });
+  }
+  let replayed = found;
+  while (replayed.loss !== null) {
+    await ports.beforeTruncation(replayed.loss.damage);
+    const paths = replayed.index.segments.map(({ path }) => path);
+    const affected = paths.slice(paths.indexOf(replayed.loss.damage.file));
+    await replayed.close();
+    await copyDamagedFiles(disk, log, affected);
+    await truncateJournal(disk, affected, replayed.loss.end);
+    // The recovery continues with exactly what the next start would find.
+    replayed = new ReplayedJournal(snapshot, null);
+    await replayed.read(disk);
+  }
+  const wasTruncated = replayed !== found;
+  const { index, configurations, detachedEntries, remnants, tail } = replayed;
+  for (const damage of replayed.skippedDamages) beforeSkip(damage);
   if (index.lastIndex < snapshot.index && index.segments.length > 0 && !wasTruncated) {
     await ports.beforeReset(describeLostEnd(index, snapshot), tail !== null && tail.size > tail.end);
   }
   const lostEnd = tail === null || wasTruncated ? null : findLostEnd(ports.hardState, index.active.sequence, tail);
   if (lostEnd !== null) await ports.beforeTruncation(lostEnd);
   if (tail !== null) await makeTailDurable(log, tail);
-  if (index.segments.length === 0) index.segments.push(await createSegment(disk, firstSegment));
+  if (index.segments.length === 0) {
+    index.segments.push(await createSegment(disk, firstSegment));
+    index.restartAfter(0, 0);
+  }
   const journal = new Journal(disk, segmentBytes, index);
   let voidReason = findVoidReason(index, snapshot);
   if (index.firstIndex > snapshot.index + 1) {
@@ -103,8 +99,9 @@ export async function recoverJournal(
     voidReason = 'it starts too late';
   }
   const firstTerm = voidReason === null && index.firstIndex <= snapshot.index ? index.termAt(index.firstIndex) : null;
-  if (voidReason !== null && (wasTruncated || index.lastIndex < snapshot.index)) former.push(index.detachEntries());
-  await salvageCommitted(former, firstTerm ?? snapshot.term, snapshot, records, log);
+  if (voidReason !== null && (wasTruncated || index.lastIndex < snapshot.index))
+    detachedEntries.push(index.detachEntries());
+  await salvageCommitted(detachedEntries, firstTerm ?? snapshot.term, snapshot, records, log);
   if (voidReason !== null) {
     log.warn(`the journal is void: ${voidReason}`, {
       snapshotIndex: snapshot.index,
@@ -117,21 +114,6 @@ export async function recoverJournal(
   for (const path of remnants) await disk.remove(path);
   await disk.syncDirectory(journalDirectory);
   return { journal, configurations: configurations.list };
-}
-
-/** Replays the journal and truncates it at damage, until a replay finds nothing to truncate. */
-async function replayAndTruncate(
-  { disk, log, beforeTruncation }: RecoveryPorts,
-  snapshot: LogBase,
-): Promise<{ readonly found: ReplayedJournal; readonly wasTruncated: boolean }> {
-  for (let wasTruncated = false; ; wasTruncated = true) {
-    const found = await replayJournal(disk, log, snapshot);
-    if (found.truncation === null) return { found, wasTruncated };
-    await beforeTruncation(found.truncation.damage);
-    for (const segment of found.replayed.index.segments) await segment.close();
-    await copyDamagedFiles(disk, log, found.truncation);
-    await truncateJournal(disk, found.truncation);
-  }
 }
 
 /** Describes what is missing from the end of the journal since a clean stop. Null: nothing, as far as known. */
@@ -156,4 +138,101 @@ function findVoidReason(index: LogIndex, snapshot: LogBase): string | null {
   const term = index.termAt(snapshot.index);
   const differs = term !== null && term !== 0 && term !== snapshot.term;
   return differs ? 'the installation of a newer snapshot was interrupted' : null;
+}
+
+/**
+ * Truncates a torn write at the end of the journal, then makes the rest durable, because recovery is about to report it
+ * as being on disk. A killed process may have left it only in the page cache. If a sync had failed before, the system
+ * marks the lost pages as clean, and another sync would not write them. So everything that is not known to have been
+ * synced is written again.
+ */
+async function makeTailDurable(log: Logger, { path, file, size, end, unsynced }: JournalTail): Promise<void> {
+  if (size > end) {
+    log.warn('truncating a write that a crash interrupted', { path, offset: end, bytes: size - end });
+    await file.truncate(end);
+  }
+  if (unsynced.length > 0) await file.write([unsynced], end - unsynced.length);
+  await file.sync();
+}
+
+/**
+ * Truncates the first of these segments at `end` and removes the others, durably when it resolves. A crash before that leaves the damage and possibly some later
+ * segments; the next start truncates at the same place.
+ */
+async function truncateJournal(disk: Disk, paths: readonly string[], end: number | null): Promise<void> {
+  const path = paths[0]!;
+  for (const later of paths.slice(1)) await disk.remove(later);
+  if (end === null) await disk.remove(path);
+  await disk.syncDirectory(journalDirectory);
+  if (end === null) return;
+  const file = await disk.open(path, 'update');
+  await file.truncate(end);
+  await file.sync();
+  await file.close();
+}
+
+/**
+ * Copies of journal files from which recovery has removed entries. The other members should have these entries. If they
+ * turn out to be lost, the copies are the last ones.
+ */
+const copiesDirectory = 'damaged';
+
+async function copyDamagedFiles(disk: Disk, log: Logger, paths: readonly string[]): Promise<void> {
+  try {
+    await disk.makeDirectory(copiesDirectory);
+    await disk.syncDirectory('.');
+    const copied = await disk.list(copiesDirectory);
+    for (const source of paths) {
+      const name = source.slice(directoryOf(source).length + 1);
+      // Another place in it was damaged, too. The first copy has more entries.
+      if (copied.includes(name)) continue;
+      const bytes = await withFile(disk, source, async (file) => readPart(salvaging(file), 0, await file.size()));
+      await createAtomically(disk, `${copiesDirectory}/${name}`, [bytes]);
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    log.warn(`the damaged files could not be copied: ${error.message}`);
+  }
+}
+
+/** Call this when the node has all data again. */
+export async function removeDamagedCopies(disk: Disk): Promise<void> {
+  for (const name of await disk.list(copiesDirectory)) await disk.remove(`${copiesDirectory}/${name}`);
+}
+
+/**
+ * Copies those entries before damage that are certainly committed to the record store. It copies all of them, because
+ * recovery does not know yet which records are live.
+ *
+ * Not every intact entry there is committed. The damaged part may have replaced some, and then other members have
+ * different records at these positions. But all entries of a term T come from one leader, which never replaces its own
+ * entries. So if the log after the damage (or the snapshot) has an entry of term T, an older entry of term T before the
+ * damage belongs to the same log, and so does everything before that entry (Log Matching, Raft §5.3).
+ *
+ * @param detached oldest first.
+ * @param term term of the first entry after all of them.
+ */
+async function salvageCommitted(
+  detached: readonly LogBeforeDamage[],
+  term: number,
+  snapshot: LogBase,
+  records: RecordStore,
+  log: Logger,
+): Promise<void> {
+  let knownTerm = term;
+  for (const { sources, terms, lastIndex } of detached.toReversed()) {
+    const run = terms.findLastIndex((one) => one.term === knownTerm);
+    if (run === -1) continue;
+    const through = Math.min(terms[run + 1] === undefined ? lastIndex : terms[run + 1]!.index - 1, snapshot.index);
+    knownTerm = terms[0]!.term;
+    try {
+      await records.copy(sources, (position) => position <= through && records.fileIndex.find(position) === null);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      log.warn(
+        'not enough disk space to keep the records before the damage; live ones are fetched from the other members',
+      );
+      return;
+    }
+  }
 }

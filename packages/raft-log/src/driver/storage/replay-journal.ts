@@ -1,172 +1,184 @@
-import { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
-import type { Disk, Logger } from '@lockstep/kernel';
-import type { Entry } from '../../node/index.ts';
+import type { Buffer } from 'node:buffer';
+import type { Disk, DiskFile } from '@lockstep/kernel';
+import { entryKind } from '../../node/index.ts';
+import type { ConfigurationAt, Entry } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { JournalTruncation } from './truncate-journal.ts';
-import { readFileSalvaging } from './files.ts';
-import type { LogBase } from './log-before-damage.ts';
-import { journalDirectory } from './journal.ts';
-import type { JournalTail } from './journal-tail.ts';
-import type { LogIndex } from './log-index.ts';
-import { ReplayedLog } from './replayed-log.ts';
-import { findScanResumeOffset, scanSegment } from './scan-segment.ts';
-import type { SegmentScan } from './scan-segment.ts';
-import { decodeSegmentHeader, segmentHeaderBytes, segmentName, segmentSequence } from './segment-format.ts';
-import type { SegmentHeader } from './segment-format.ts';
+import type { MachineFormats } from '../types.ts';
+import { asDamage, salvaging, withFile } from './files.ts';
+import { LogIndex } from './log-index.ts';
+import type { LogBase, LogBeforeDamage } from './log-index.ts';
+import { decodeIntactRecord, recordIndexAt, recordLengthAt, recordTermAt } from './record.ts';
+import { ignoreWrites, LogConfigurations, SegmentScanner } from './scan-segment.ts';
+import type { SegmentEnd, WriteVisitor } from './scan-segment.ts';
+import { findLogStart, listSegments, segmentHeaderBytes, writeHeaderBytes } from './segment-format.ts';
+import type { SegmentFile, SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
 
-interface SegmentFile {
+/** Where the log is damaged. Entries after it are not known to be part of the log. */
+export interface LogLoss {
+  readonly damage: CorruptionError;
+  /** Length of the damaged segment's valid part; null when it has none. */
+  readonly end: number | null;
+}
+
+/** The end of the last segment as it was read. */
+export interface JournalTail extends SegmentEnd {
   readonly path: string;
-  readonly sequence: number;
-  readonly header: SegmentHeader | CorruptionError;
+  readonly file: DiskFile;
 }
 
-export interface ReplayedJournal {
+/**
+ * Rebuilds the log while its segments are read from first to last, and decides what damage costs.
+ *
+ * By its vote and its acknowledgements a node promises that it has every entry that it acknowledged, and so votes for
+ * no candidate that lacks one (Raft §5.4.1). For entries up to *S*, the last one in the newest snapshot, the snapshot
+ * keeps this promise: it is durable and holds only committed entries. The log up to S exists only for followers that
+ * are slightly behind and for the records of live messages. So damage there breaks no promise and does not require the
+ * node to be `abstaining`. That standing protects only entries above S, where this node's acknowledgement may have
+ * completed a majority.
+ *
+ * Damaged bytes do not show how many entries they held, or whether these replaced older ones, but the entries after
+ * them do. An entry voids the entry at its index and all later ones, so the log above an intact entry F consists of
+ * what was written from F on. If F ≤ S, everything above S is intact whatever was damaged, and the log restarts at F.
+ * To rule out the log of an interrupted snapshot installation, which differs from the snapshot, either the entry S must
+ * follow, so that its term can be compared with the snapshot's, or F must be the entry S + 1 and have the term of S,
+ * because then its leader had S before it (§5.3). If no such entry follows, something above S may be lost: the log ends
+ * before the damage, and the node abstains.
+ */
+export class ReplayedJournal {
   /** The files of its newest segments are open. */
-  readonly replayed: Pick<ReplayedLog, 'index' | 'configurations' | 'skippedDamages' | 'former'>;
+  readonly index: LogIndex = new LogIndex();
+  readonly configurations: LogConfigurations = new LogConfigurations();
+  /** Damage below the snapshot, at which the log restarted. */
+  readonly skippedDamages: CorruptionError[] = [];
+  /** The entries before each of `skippedDamages`. */
+  readonly detachedEntries: LogBeforeDamage[] = [];
   /** Files of segments before a reset, which are no longer part of the journal. */
-  readonly remnants: readonly string[];
-  /** Where to truncate the journal; null when no entry above the snapshot is lost. */
-  readonly truncation: JournalTruncation | null;
-  /** The active segment, for `makeTailDurable`. Null when there is none or `truncation` is not null. */
-  readonly tail: JournalTail | null;
-}
+  readonly remnants: string[] = [];
+  /** The first damage since the log last restarted. Null when no entry above the snapshot is lost. */
+  loss: LogLoss | null = null;
+  /** Null when there is no segment. Valid only without a `loss`. */
+  tail: JournalTail | null = null;
+  readonly #snapshot: LogBase;
+  readonly #scanner: SegmentScanner;
 
-/**
- * Reads all segments in order. Changes nothing.
- * @throws NewerFormatError, DiskError
- */
-export async function replayJournal(disk: Disk, log: Logger, snapshot: LogBase): Promise<ReplayedJournal> {
-  const files = await listSegments(disk, log);
-  // The log starts at the last segment with the reset flag.
-  const first = Math.max(
-    0,
-    files.findLastIndex(({ header }) => !(header instanceof CorruptionError) && header.reset),
-  );
-  const chain = files.slice(first);
-  const replayed = new ReplayedLog(snapshot);
-  const remnants = files.slice(0, first).map(({ path }) => path);
-  let tail: JournalTail | null = null;
-  for (const [i, file] of chain.entries()) {
-    const previous = i === 0 ? null : chain[i - 1]!;
-    const next = chain[i + 1] ?? null;
-    tail = await readSegment(disk, replayed, { file, previous, next });
+  constructor(snapshot: LogBase, machine: MachineFormats | null) {
+    this.#snapshot = snapshot;
+    this.#scanner = new SegmentScanner(machine);
   }
-  const { loss } = replayed;
-  if (loss === null) return { replayed, remnants, truncation: null, tail };
-  const laterPaths = chain.slice(chain.findIndex(({ path }) => path === loss.path) + 1).map(({ path }) => path);
-  return { replayed, remnants, truncation: { ...loss, behind: laterPaths }, tail: null };
-}
 
-/** Segment files by sequence, oldest first. */
-async function listSegments(disk: Disk, log: Logger): Promise<SegmentFile[]> {
-  const files: SegmentFile[] = [];
-  for (const name of await disk.list(journalDirectory)) {
-    const path = `${journalDirectory}/${name}`;
-    const sequence = segmentSequence(name);
-    if (sequence === null) log.warn('ignoring a file in the journal directory that is not a segment', { path });
-    else files.push({ path, sequence, header: await readHeader(disk, path, name) });
+  /** See `SegmentScanner.configurations`. */
+  get newestReadableConfiguration(): ConfigurationAt | null {
+    return this.#scanner.configurations.list.at(-1) ?? null;
   }
-  return files.sort((a, b) => a.sequence - b.sequence);
-}
 
-async function readHeader(disk: Disk, path: string, name: string): Promise<SegmentHeader | CorruptionError> {
-  const file = await disk.open(path, 'read');
-  try {
-    const bytes = Buffer.alloc(segmentHeaderBytes);
-    const header = decodeSegmentHeader(path, bytes.subarray(0, await file.read(bytes, 0)));
-    if (segmentName(header) === name) return header;
-    return new CorruptionError(path, 0, `its header is that of ${segmentName(header)}`);
-  } catch (error) {
-    return toCorruptionError(path, error);
-  } finally {
-    await file.close();
+  /**
+   * Reads all segments in order, and changes nothing. The caller must `close` the journal if it does not use it.
+   * @throws NewerFormatError, DiskError
+   */
+  async read(disk: Disk): Promise<void> {
+    const files = await listSegments(disk);
+    for (const remnant of files.splice(0, findLogStart(files))) {
+      this.remnants.push(remnant.path);
+      await withFile(disk, remnant.path, (file) => this.#scanner.scan(salvaging(file), remnant, ignoreWrites));
+      this.#scanner.configurations.clear();
+    }
+    for (const [i, file] of files.entries()) await this.#readSegment(disk, file, files[i + 1] ?? null);
   }
-}
 
-/** Turns an unreadable sector into damage and rethrows any other error. */
-function toCorruptionError(path: string, error: unknown): CorruptionError {
-  if (error instanceof CorruptionError) return error;
-  if (error instanceof DiskError && error.code === 'EIO')
-    return new CorruptionError(path, 0, 'the disk cannot read it');
-  throw error;
-}
-
-/** Returns the tail if this is the last segment and it can be read, else null. */
-async function readSegment(
-  disk: Disk,
-  replayed: ReplayedLog,
-  { file, previous, next }: { file: SegmentFile; previous: SegmentFile | null; next: SegmentFile | null },
-): Promise<JournalTail | null> {
-  const { index } = replayed;
-  const { path, header, sequence } = file;
-  if (header instanceof CorruptionError) {
-    replayed.recordLoss({ damage: header, path, end: null });
-  } else {
-    if (previous === null) index.restartAfter(header.previousIndex, header.previousTerm);
-    const mismatch = replayed.loss === null ? findMismatch(index, header, previous) : null;
-    replayed.beginSegment(
-      header,
-      mismatch === null ? null : { damage: new CorruptionError(path, 0, mismatch), path, end: null },
-    );
+  async close(): Promise<void> {
+    for (const segment of this.index.segments.splice(0)) await segment.close();
   }
-  const opened = await disk.open(path, next === null ? 'update' : 'read');
-  const segment = new Segment(path, sequence, opened, segmentHeaderBytes);
-  await index.addSegment(segment, disk);
-  let bytes: Buffer;
-  try {
-    bytes = await readFileSalvaging(opened);
-  } catch (error) {
-    replayed.recordLoss({ damage: toCorruptionError(path, error), path, end: segmentHeaderBytes });
-    return null;
-  }
-  const scan = scanThrough(bytes, replayed, file, next);
-  segment.end = replayed.loss === null ? scan.end : bytes.length;
-  segment.syncedTo = segment.end;
-  if (next !== null) return null;
-  const { end, syncedTo } = scan;
-  return { path, file: opened, size: bytes.length, end, unsynced: bytes.subarray(syncedTo, end) };
-}
 
-/**
- * Scans the segment and continues after each damaged place. Returns the last scan, which reached the end of the file or
- * the last damage.
- */
-function scanThrough(
-  bytes: Buffer,
-  replayed: ReplayedLog,
-  { path, sequence }: SegmentFile,
-  next: SegmentFile | null,
-): SegmentScan {
-  const take = (entries: readonly Entry[], offset: number): string | null => replayed.addEntries(entries, path, offset);
-  for (let from = segmentHeaderBytes; ;) {
-    const scan = scanSegment(bytes, sequence, next !== null, take, from);
-    const damage = scan.damage ?? findLengthMismatch(scan.end, next);
-    if (damage === null) return scan;
-    replayed.recordLoss({ damage: new CorruptionError(path, damage.offset, damage.detail), path, end: scan.end });
-    const behind = scan.damage === null ? null : findScanResumeOffset(bytes, sequence, scan.end);
-    if (behind === null) return scan;
-    from = behind;
+  async #readSegment(disk: Disk, found: SegmentFile, next: SegmentFile | null): Promise<void> {
+    const { path, sequence } = found;
+    if (found.header === null) this.loss ??= { damage: found.damage, end: null };
+    else this.#beginSegment(path, found.header);
+    const file = await disk.open(path, next === null ? 'update' : 'read');
+    const segment = new Segment(path, sequence, file, segmentHeaderBytes);
+    await this.index.addSegment(segment, disk);
+    const visitor: WriteVisitor = {
+      onRecords: (bytes, from, to, offset) => this.#addRecords(path, bytes, from, to, offset),
+      onDamage: ({ offset, damageOffset, detail }) => this.#addLoss(path, damageOffset, detail, offset),
+      mayBeTorn: () => next === null,
+    };
+    try {
+      const scan = await this.#scanner.scan(salvaging(file), found, visitor);
+      const expectedEnd = next?.header?.previousBytes ?? scan.end;
+      if (expectedEnd !== scan.end) {
+        const detail = describeLengthMismatch(next!.path, expectedEnd, scan.end);
+        this.#addLoss(path, Math.min(scan.end, expectedEnd), detail, scan.end);
+      }
+      segment.end = segment.syncedTo = this.loss === null ? scan.end : scan.size;
+      this.tail = { ...scan, path, file };
+    } catch (error) {
+      this.loss ??= { damage: asDamage(path, error), end: segmentHeaderBytes };
+    }
+  }
+
+  #addLoss(path: string, offset: number, detail: string, end: number | null): void {
+    this.loss ??= { damage: new CorruptionError(path, offset, detail), end };
+  }
+
+  #beginSegment(path: string, header: SegmentHeader): void {
+    const { previousIndex, previousTerm } = header;
+    if (this.index.segments.length === 0) this.index.restartAfter(previousIndex, previousTerm);
+    const mismatch = findMismatch(this.index, header);
+    if (mismatch !== null) this.#addLoss(path, 0, mismatch, null);
+    const { index, term } = this.#snapshot;
+    const isAnchor = previousIndex < index || (previousIndex === index && previousTerm === term);
+    if (this.loss !== null && index > 0 && isAnchor) this.#restartAt(previousIndex, previousTerm);
+  }
+
+  /** Takes all entries of an intact write, or none of them if they cannot follow the earlier ones. */
+  #addRecords(path: string, bytes: Buffer, from: number, to: number, offset: number): void {
+    if (from === to) return;
+    const first = recordIndexAt(bytes, from);
+    const gap = findGap(bytes, from, to, this.index.lastIndex);
+    if (gap !== null) this.#addLoss(path, offset, gap, offset - writeHeaderBytes);
+    if (this.loss !== null) {
+      const { index, term } = this.#snapshot;
+      const isAnchor = first <= index || (first === index + 1 && recordTermAt(bytes, from) === term && index > 0);
+      if (!isAnchor || findGap(bytes, from, to, first - 1) !== null) return;
+      this.#restartAt(first - 1, 0);
+    }
+    for (let at = from, length; at < to; at += length) {
+      const index = recordIndexAt(bytes, at);
+      length = recordLengthAt(bytes, at);
+      this.index.push(index, recordTermAt(bytes, at), offset + at - from, length);
+      if (bytes[at + 24] === entryKind.configuration) this.configurations.add(decodeIntactRecord(bytes, at) as Entry);
+      else this.configurations.truncateFrom(index);
+    }
+  }
+
+  #restartAt(previousIndex: number, previousTerm: number): void {
+    this.skippedDamages.push(this.loss!.damage);
+    this.loss = null;
+    this.detachedEntries.push(this.index.detachEntries());
+    this.index.restartAfter(previousIndex, previousTerm);
+    // The snapshot contains the configuration in use there.
+    this.configurations.clear();
   }
 }
 
-/** Checks a segment's length against the one that its successor recorded. */
-function findLengthMismatch(end: number, next: SegmentFile | null): { offset: number; detail: string } | null {
-  if (next === null || next.header instanceof CorruptionError) return null;
-  const { previousBytes } = next.header;
-  if (previousBytes === end) return null;
-  const detail = `the header of ${next.path} gives its length as ${previousBytes} bytes, but its last write ends at ${end}`;
-  return { offset: Math.min(end, previousBytes), detail };
+/** Describes the first record that leaves a gap after the one before it, or after `lastIndex`. Null: there is none. */
+function findGap(bytes: Buffer, from: number, to: number, lastIndex: number): string | null {
+  for (let at = from, last = lastIndex; at < to; at += recordLengthAt(bytes, at)) {
+    const index = recordIndexAt(bytes, at);
+    if (index > last + 1) return `entry ${index} follows entry ${last}`;
+    last = index;
+  }
+  return null;
 }
 
-/** Checks that the segment continues the older ones. Returns the reason why it does not, or null. */
-export function findMismatch(
-  index: LogIndex,
-  { sequence, previousIndex, previousTerm }: SegmentHeader,
-  previous: { readonly sequence: number } | null,
-): string | null {
-  if (previous !== null && previous.sequence + 1 !== sequence) {
+export function describeLengthMismatch(nextPath: string, expectedEnd: number, end: number): string {
+  return `the header of ${nextPath} gives its length as ${expectedEnd} bytes, but its last write ends at ${end}`;
+}
+
+/** Checks that a segment continues those in the index. Returns the reason why it does not, or null. */
+function findMismatch(index: LogIndex, { sequence, previousIndex, previousTerm }: SegmentHeader): string | null {
+  const previous = index.segments.at(-1);
+  if (previous !== undefined && previous.sequence + 1 !== sequence) {
     return `the segment before it, number ${sequence - 1}, is missing`;
   }
   if (previousIndex > index.lastIndex) {

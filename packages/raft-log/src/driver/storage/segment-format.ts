@@ -2,6 +2,10 @@ import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { CorruptionError } from '../storage-types.ts';
 import { NewerFormatError, refuseNewer } from './newer-format-error.ts';
+import { withFile, readPart, asDamage } from './files.ts';
+import type { ReadableDisk } from './files.ts';
+
+export const journalDirectory = 'journal';
 
 /*
  * A segment file is a header followed by writes; a write is a header, records, and zeros up to a multiple of 32 bytes.
@@ -37,7 +41,7 @@ const flagReset = 1;
 export const writeHeaderBytes = 32;
 export const writeVersion = 0;
 const writeMagic = 0x574a_534c;
-export const sectorBytes = 512;
+const sectorBytes = 512;
 
 export interface SegmentHeader {
   readonly sequence: number;
@@ -48,6 +52,17 @@ export interface SegmentHeader {
   readonly previousTerm: number;
   readonly previousBytes: number;
 }
+
+export interface SegmentName {
+  readonly path: string;
+  readonly sequence: number;
+}
+
+/** A segment with its header, or with the damage of its header. `previousIndex` is what the file's name says. */
+export type SegmentFile = SegmentName & { readonly previousIndex: number } & (
+    | { readonly header: SegmentHeader }
+    | { readonly header: null; readonly damage: CorruptionError }
+  );
 
 export interface WriteHeader {
   readonly syncedTo: number;
@@ -71,6 +86,40 @@ export function segmentSequence(name: string): number | null {
   return match === null || Number(match[1]) === 0 ? null : Number(match[1]);
 }
 
+/**
+ * Lists the segments in a directory, oldest first, and reads their headers.
+ * @throws NewerFormatError, DiskError
+ */
+export async function listSegments(disk: ReadableDisk, directory: string = journalDirectory): Promise<SegmentFile[]> {
+  const files: SegmentFile[] = [];
+  for (const name of await disk.list(directory)) {
+    const sequence = segmentSequence(name);
+    if (sequence === null) continue;
+    const path = `${directory}/${name}`;
+    const named = { path, sequence, previousIndex: Number(name.slice(0, 16)) - 1 };
+    try {
+      const header = decodeSegmentHeader(
+        path,
+        await withFile(disk, path, (file) => readPart(file, 0, segmentHeaderBytes)),
+      );
+      if (segmentName(header) !== name)
+        throw new CorruptionError(path, 0, `its header is that of ${segmentName(header)}`);
+      files.push({ ...named, header });
+    } catch (error) {
+      files.push({ ...named, header: null, damage: asDamage(path, error) });
+    }
+  }
+  return files.sort((a, b) => a.sequence - b.sequence);
+}
+
+/** The log starts at the last segment with the reset flag. Earlier ones remain from an interrupted reset. */
+export function findLogStart(files: readonly SegmentFile[]): number {
+  return Math.max(
+    0,
+    files.findLastIndex(({ header }) => header?.reset === true),
+  );
+}
+
 export function encodeSegmentHeader(header: SegmentHeader): Buffer {
   const bytes = Buffer.alloc(segmentHeaderBytes);
   segmentMagic.copy(bytes, 0);
@@ -88,7 +137,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Buffer {
  * Throws on a damaged header: a segment gets its name only after its header is on disk, so a crash cannot explain one.
  * @throws CorruptionError, NewerFormatError
  */
-export function decodeSegmentHeader(path: string, bytes: Buffer): SegmentHeader {
+function decodeSegmentHeader(path: string, bytes: Buffer): SegmentHeader {
   if (bytes.length < segmentHeaderBytes) throw new CorruptionError(path, 0, 'the segment header is cut short');
   const header = bytes.subarray(0, segmentHeaderBytes);
   if (!header.subarray(0, 8).equals(segmentMagic))
@@ -120,33 +169,48 @@ export function encodeWriteHeader(into: Buffer, sequence: number, offset: number
   into.writeUInt32LE(crc32(into.subarray(8, writeHeaderBytes)), 4);
 }
 
-function intactWriteHeader(bytes: Buffer, sequence: number, offset: number, at: number): Buffer | null {
+/** Null when there is no intact write header of this segment at `offset`, which is at `at` in `bytes`. */
+export function decodeWriteHeader(
+  segment: SegmentName,
+  offset: number,
+  bytes: Buffer,
+  at: number,
+): (WriteHeader & { readonly version: number }) | null {
   if (bytes.length - at < writeHeaderBytes || bytes.readUInt32LE(at) !== writeMagic) return null;
-  const header = bytes.subarray(at, at + writeHeaderBytes);
-  if (crc32(header.subarray(8)) !== header.readUInt32LE(4)) return null;
-  return header.readUInt32LE(8) === sequence && header.readUInt32LE(12) === offset ? header : null;
+  if (bytes.readUInt32LE(at + 8) !== segment.sequence || bytes.readUInt32LE(at + 12) !== offset) return null;
+  if (crc32(bytes.subarray(at + 8, at + writeHeaderBytes)) !== bytes.readUInt32LE(at + 4)) return null;
+  return {
+    version: bytes.readUInt32LE(at + 28),
+    syncedTo: bytes.readUInt32LE(at + 16),
+    byteCount: bytes.readUInt32LE(at + 20),
+    zeroSectors: bytes.readUInt32LE(at + 24),
+  };
 }
 
-/** The format version of the write at `offset`; null when there is no intact write header of this segment. */
-export function writeVersionAt(bytes: Buffer, sequence: number, offset: number): number | null {
-  return intactWriteHeader(bytes, sequence, offset, offset)?.readUInt32LE(28) ?? null;
+export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
+  for (let at = from; at < to; at++) if (bytes[at] !== 0) return false;
+  return true;
 }
 
 /**
- * Null when there is no intact write header of this segment, in a version that this program knows, at `offset`.
- * @param at where that offset is in `bytes`, unless they are the whole segment.
+ * Counts the disk sectors that contain only zeros after these consecutive pieces are written at `position`. A sector
+ * that a crash kept from being written reads as zeros too, so a higher count than the writer's means a torn write.
  */
-export function decodeWriteHeader(
-  bytes: Buffer,
-  sequence: number,
-  offset: number,
-  at: number = offset,
-): WriteHeader | null {
-  const header = intactWriteHeader(bytes, sequence, offset, at);
-  if (header === null || header.readUInt32LE(28) !== writeVersion) return null;
-  return {
-    syncedTo: header.readUInt32LE(16),
-    byteCount: header.readUInt32LE(20),
-    zeroSectors: header.readUInt32LE(24),
-  };
+export function countZeroSectors(pieces: readonly Uint8Array[], position: number): number {
+  let zeros = 0;
+  let offset = position;
+  let sectorIsZero = true;
+  for (const piece of pieces) {
+    for (let at = 0; at < piece.length;) {
+      const end = Math.min(piece.length, at + sectorBytes - (offset % sectorBytes));
+      if (sectorIsZero && !isZero(piece, at, end)) sectorIsZero = false;
+      offset += end - at;
+      at = end;
+      if (offset % sectorBytes === 0) {
+        if (sectorIsZero) zeros++;
+        sectorIsZero = true;
+      }
+    }
+  }
+  return offset % sectorBytes !== 0 && sectorIsZero ? zeros + 1 : zeros;
 }

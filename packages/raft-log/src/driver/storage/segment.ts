@@ -4,7 +4,7 @@ import { nextSourceId } from './records/byte-source.ts';
 import type { ByteSource } from './records/byte-source.ts';
 import type { FilePool } from './records/file-pool.ts';
 import { SlotTable } from './records/slot-table.ts';
-import { SharedFile } from './shared-file.ts';
+import { SharedFile } from './records/file-pool.ts';
 
 /** Location of an entry's record in its segment. */
 export interface RecordPlace {
@@ -65,8 +65,8 @@ export class Segment implements ByteSource {
     return this.#replaced;
   }
 
+  /** `index` must follow the last entry, if there is one. */
   push(index: number, offset: number, length: number): void {
-    this.truncateFrom(index);
     if (this.#count === 0) this.#first = index;
     if (this.#count === this.#offsets.length) {
       this.#offsets = grown(this.#offsets);

@@ -3,7 +3,7 @@ import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { SnapshotInfo, SnapshotFileReader } from '../storage-types.ts';
-import { removeTemporaries, temporaryEnding } from './files.ts';
+import { removeTemporaries, temporaryEnding, asDamage } from './files.ts';
 import { LocalSnapshotReader, LocalSnapshotReceiver } from './snapshot-files.ts';
 import type { ReadySnapshot } from './snapshot-files.ts';
 import { readSnapshotEnds, scanSnapshot, SnapshotWriter } from './snapshot-format.ts';
@@ -37,15 +37,15 @@ export class SnapshotStore {
   }
 
   /**
-   * Finds the newest snapshot and removes the remains of interrupted operations. Never falls back from a damaged
-   * snapshot to an older one, because the journal between the two no longer exists.
-   * @param checkFully whether to check the whole file instead of only header and trailer.
+   * Removes the remains of interrupted operations. Never falls back from a damaged snapshot to an older one, because the
+   * journal between the two no longer exists.
+   * @param ends the result of `checkNewestSnapshot`.
    * @param beforeLoss is called with the damage of the newest snapshot. When it resolves, all snapshots are removed.
-   * @throws CorruptionError from `beforeLoss`, NewerFormatError
+   * @throws CorruptionError from `beforeLoss`
    */
   static async open(
     disk: Disk,
-    checkFully: boolean,
+    ends: SnapshotInfo | CorruptionError | null,
     beforeLoss: (damage: CorruptionError) => Promise<void>,
   ): Promise<SnapshotStore> {
     await disk.makeDirectory(snapshotDirectory);
@@ -53,8 +53,6 @@ export class SnapshotStore {
     const names = await listSnapshots(disk);
     const newest = names.pop();
     if (newest === undefined) return new SnapshotStore(disk, null);
-    const path = `${snapshotDirectory}/${newest}`;
-    const ends = await check(disk, path, checkFully);
     if (ends instanceof CorruptionError) {
       await beforeLoss(ends);
       for (const name of [newest, ...names]) await disk.remove(`${snapshotDirectory}/${name}`);
@@ -215,26 +213,23 @@ function isSnapshotName(name: string): boolean {
   return /^\d{16}-\d+\.snap$/.test(name);
 }
 
-export async function hasSnapshots(disk: Disk): Promise<boolean> {
-  return (await listSnapshots(disk)).length > 0;
-}
-
 /** Oldest first. */
 export async function listSnapshots(disk: Pick<Disk, 'list'>): Promise<string[]> {
   return (await disk.list(snapshotDirectory)).filter(isSnapshotName).sort();
 }
 
 /**
- * Reads header and trailer of the newest snapshot. Null when there is no snapshot.
+ * Changes nothing. Null when there is no snapshot.
+ * @param checkFully whether to check the whole file instead of only header and trailer.
  * @throws NewerFormatError
  */
-export async function readNewestSnapshotEnds(disk: Disk): Promise<SnapshotInfo | CorruptionError | null> {
+export async function checkNewestSnapshot(
+  disk: Disk,
+  checkFully: boolean,
+): Promise<SnapshotInfo | CorruptionError | null> {
   const newest = (await listSnapshots(disk)).at(-1);
-  return newest === undefined ? null : check(disk, `${snapshotDirectory}/${newest}`, false);
-}
-
-/** @throws NewerFormatError */
-async function check(disk: Disk, path: string, checkFully: boolean): Promise<SnapshotInfo | CorruptionError> {
+  if (newest === undefined) return null;
+  const path = `${snapshotDirectory}/${newest}`;
   const file = await disk.open(path, 'read');
   try {
     const ends = await readSnapshotEnds(file, path);
@@ -244,8 +239,7 @@ async function check(disk: Disk, path: string, checkFully: boolean): Promise<Sna
     if (pathOf(ends) === path) return ends;
     return new CorruptionError(path, 0, `its header is that of ${snapshotName(ends.index, ends.term)}`);
   } catch (error) {
-    if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
-    return new CorruptionError(path, 0, 'the disk cannot read it');
+    return asDamage(path, error);
   } finally {
     await file.close();
   }

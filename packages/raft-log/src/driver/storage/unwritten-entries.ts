@@ -9,9 +9,9 @@ export class UnwrittenEntries {
     return this.#entries[0]?.index ?? 0;
   }
 
-  /** Valid only if `isEmpty` is false. */
-  get lastIndex(): number {
-    return this.#entries.at(-1)?.index ?? 0;
+  /** Null when there is none. */
+  get lastIndex(): number | null {
+    return this.#entries.at(-1)?.index ?? null;
   }
 
   get isEmpty(): boolean {
@@ -29,8 +29,7 @@ export class UnwrittenEntries {
   add(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
-    if (!this.isEmpty && first.index <= this.lastIndex)
-      this.#entries.length = Math.max(0, first.index - this.firstIndex);
+    if (first.index <= (this.lastIndex ?? 0)) this.#entries.length = Math.max(0, first.index - this.firstIndex);
     for (const entry of entries) this.#entries.push(entry);
   }
 

@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 import type { Entry } from '../../node/index.ts';
-import { encodeWriteHeader, paddedWriteBytes, writeHeaderBytes } from './segment-format.ts';
-import { countZeroSectors } from './zero-sectors.ts';
+import { encodeWriteHeader, paddedWriteBytes, writeHeaderBytes, countZeroSectors } from './segment-format.ts';
 
 /** Shorter runs of adjacent records are copied into one block; longer ones are written from where they are. */
 const copyBytesMax = 16 * 1024;
@@ -26,25 +25,31 @@ export class WriteAssembler {
     byteCount: number,
     place: { readonly sequence: number; readonly offset: number; readonly syncedTo: number },
   ): readonly Uint8Array[] {
+    const block = this.#firstBlock;
+    const recordsEnd = writeHeaderBytes + byteCount;
+    const end = paddedWriteBytes(byteCount);
+    const isSmall = byteCount <= copyBytesMax;
+    if (isSmall) {
+      for (let i = from, at = writeHeaderBytes; i < to; at += entries[i++]!.record.length)
+        block.set(entries[i]!.record, at);
+      block.fill(0, recordsEnd, end);
+    }
+    const pieces = isSmall ? [block.subarray(0, recordsEnd)] : this.#gather(entries, from, to);
+    // The sector with the header never counts as zeros.
+    block[0] = 1;
+    const zeroSectors = countZeroSectors(pieces, place.offset);
+    encodeWriteHeader(block, place.sequence, place.offset, { syncedTo: place.syncedTo, byteCount, zeroSectors });
+    if (isSmall) return [block.subarray(0, end)];
+    if (end > recordsEnd) pieces.push(Buffer.alloc(end - recordsEnd));
+    return pieces;
+  }
+
+  /** Returns the room for the header, and the records in runs that are adjacent in memory. */
+  #gather(entries: readonly Entry[], from: number, to: number): Uint8Array[] {
     this.#block = this.#firstBlock;
     this.#pieceStart = 0;
     this.#used = writeHeaderBytes;
     this.#pieces = [];
-    const header = this.#firstBlock.subarray(0, writeHeaderBytes);
-    encodeWriteHeader(header, place.sequence, place.offset, { syncedTo: place.syncedTo, byteCount, zeroSectors: 0 });
-    this.#addRecords(entries, from, to);
-    this.#endPiece();
-    const zeroSectors = countZeroSectors(this.#pieces, place.offset);
-    if (zeroSectors > 0) {
-      encodeWriteHeader(header, place.sequence, place.offset, { syncedTo: place.syncedTo, byteCount, zeroSectors });
-    }
-    const padding = paddedWriteBytes(byteCount) - writeHeaderBytes - byteCount;
-    if (padding > 0) this.#pieces.push(Buffer.alloc(padding));
-    return this.#pieces;
-  }
-
-  /** Groups records that are adjacent in memory into runs. */
-  #addRecords(entries: readonly Entry[], from: number, to: number): void {
     for (let i = from; i < to;) {
       const first = entries[i]!.record;
       let end = first.byteOffset + first.byteLength;
@@ -55,6 +60,8 @@ export class WriteAssembler {
       }
       this.#addRun(new Uint8Array(first.buffer, first.byteOffset, end - first.byteOffset));
     }
+    this.#endPiece();
+    return this.#pieces;
   }
 
   #addRun(run: Uint8Array): void {

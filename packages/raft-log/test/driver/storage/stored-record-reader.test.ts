@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { ChunkCache, chunkBytes } from '../../../src/driver/storage/records/chunk-cache.ts';
 import type { ByteSource } from '../../../src/driver/storage/records/byte-source.ts';
-import type { RecordFileIndex } from '../../../src/driver/storage/records/record-file-index.ts';
+import type { RecordFileIndex } from '../../../src/driver/storage/records/record-file.ts';
 import { StoredRecordReader } from '../../../src/driver/storage/records/stored-record-reader.ts';
 import type { LogIndex } from '../../../src/driver/storage/log-index.ts';
 import { UnwrittenEntries } from '../../../src/driver/storage/unwritten-entries.ts';

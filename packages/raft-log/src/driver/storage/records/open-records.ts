@@ -1,15 +1,17 @@
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
 import { DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile, Logger } from '@lockstep/kernel';
-import { createAtomically, readOpenFile, removeTemporaries } from '../files.ts';
-import { segmentSequence } from '../segment-format.ts';
+import { createAtomically, removeTemporaries, readPart, readFile } from '../files.ts';
+import { segmentSequence, segmentHeaderBytes, writeHeaderBytes } from '../segment-format.ts';
 import { nextSourceId } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
 import { RecordFile } from './record-file.ts';
-import { scanSegmentRecords, scanStoreRecords } from './scan-records.ts';
 import { decodeSidecar, encodeSidecar, sidecarEnding } from './sidecar-format.ts';
-import type { SlotTable } from './slot-table.ts';
-import { parseStoreName, readStoreTable } from './store-format.ts';
+import { SlotTable, SlotTableBuilder } from './slot-table.ts';
+import { parseStoreName, readStoreTable, storeHeaderBytes } from './store-format.ts';
+import { decodeRecord, recordLengthAt, recordIndexAt } from '../record.ts';
+import { SegmentScanner } from '../scan-segment.ts';
+import type { DamagedWrite } from '../scan-segment.ts';
 
 export const recordsDirectory = 'records';
 
@@ -77,14 +79,11 @@ async function openRetired(
 /** Returns null also when the table is unreadable: it can be rebuilt, because the records are in another file. */
 async function readSidecar(disk: Disk, path: string, sequence: number): Promise<SlotTable | null> {
   const name = `${path}${sidecarEnding}`;
-  const file = await disk.open(name, 'read');
   try {
-    return decodeSidecar(name, await readOpenFile(file), sequence);
+    return decodeSidecar(name, await readFile(disk, name), sequence);
   } catch (error) {
     if (error instanceof DiskError && error.code === 'EIO') return null;
     throw error;
-  } finally {
-    await file.close();
   }
 }
 
@@ -95,7 +94,18 @@ async function rebuildSidecar(
   path: string,
   sequence: number,
 ): Promise<SlotTable> {
-  const table = scanSegmentRecords(await readOpenFile(file), sequence);
+  const slots = new SlotTableBuilder();
+  let end = segmentHeaderBytes;
+  const onRecords = (bytes: Buffer, from: number, to: number, offset: number): void => {
+    for (let at = from; at < to && recordIndexAt(bytes, at) > slots.last; at += recordLengthAt(bytes, at)) {
+      slots.add(recordIndexAt(bytes, at), offset + at - from);
+      end = offset + at - from + recordLengthAt(bytes, at);
+    }
+  };
+  const onDamage = ({ bytes, offset, intactBytes }: DamagedWrite): void =>
+    onRecords(bytes, writeHeaderBytes, writeHeaderBytes + intactBytes, offset + writeHeaderBytes);
+  await new SegmentScanner(null).scan(file, { path, sequence }, { onRecords, onDamage, mayBeTorn: () => false });
+  const table = slots.build(end);
   log.warn('rebuilt the missing or damaged table of a retired segment', {
     path,
     records: table.count,
@@ -112,10 +122,10 @@ async function openStore(disk: Disk, log: Logger, pool: FilePool, path: string):
   const file = await disk.open(path, 'read');
   try {
     const bytes = await file.size();
-    const found = await readStoreTable(path, bytes, (position, length) => readAt(file, position, length));
+    const found = await readStoreTable(path, bytes, (position, length) => readPart(file, position, length));
     let { table } = found;
     if (table === null || !found.headerIntact) {
-      table = scanStoreRecords(await readOpenFile(file));
+      table = scanStoreRecords(await readPart(file, 0, bytes));
       log.warn('the table of a store file is damaged; scanned the file for its records instead', {
         path,
         records: table.count,
@@ -127,7 +137,16 @@ async function openStore(disk: Disk, log: Logger, pool: FilePool, path: string):
   }
 }
 
-async function readAt(file: DiskFile, position: number, length: number): Promise<Buffer> {
-  const bytes = Buffer.alloc(length);
-  return bytes.subarray(0, await file.read(bytes, position));
+/**
+ * Finds the records of a store file whose table is lost. Stops at the first damage, because a message body may look
+ * like a record.
+ */
+export function scanStoreRecords(bytes: Buffer): SlotTable {
+  const slots = new SlotTableBuilder();
+  for (let offset = storeHeaderBytes; ;) {
+    const entry = decodeRecord(bytes, offset, bytes.length);
+    if (typeof entry === 'string' || entry.index <= slots.last) return slots.build(offset);
+    slots.add(entry.index, offset);
+    offset += entry.record.length;
+  }
 }

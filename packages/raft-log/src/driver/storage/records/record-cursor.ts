@@ -4,6 +4,7 @@ import { decodeExpectedRecord, refuseUnknownRecord } from '../record.ts';
 import type { RecordFault } from '../record.ts';
 import type { ByteSource } from './byte-source.ts';
 import type { SlotTable } from './slot-table.ts';
+import type { IoPace } from '../../storage-types.ts';
 
 const windowBytes = 256 * 1024;
 
@@ -81,4 +82,44 @@ export class RecordCursor {
   #skipUnwanted(): void {
     while (this.#slot < this.#table.count && !this.#wanted(this.#table.positionOf(this.#slot))) this.#slot++;
   }
+}
+
+export interface MergeSink {
+  /** Called with ascending positions. Null when the record was taken synchronously. */
+  add(position: number, record: Uint8Array): Promise<void> | null;
+  /** Called when no cursor has an intact copy of the record. */
+  onDamaged(position: number, fault: RecordFault): void;
+}
+
+/** Merges the records of all cursors by position. Passes each record on once, from an intact copy if there is one. */
+export async function mergeRecords(cursors: readonly RecordCursor[], sink: MergeSink, pace: IoPace): Promise<void> {
+  for (;;) {
+    const position = findLowestPosition(cursors);
+    if (position === null) return;
+    let isAdded = false;
+    let fault = '';
+    for (const cursor of cursors) {
+      if (cursor.position !== position) continue;
+      if (!isAdded) {
+        if (cursor.record === null) await pace(await cursor.load());
+        const record = cursor.record!;
+        if (typeof record === 'string') fault = record;
+        else {
+          const adding = sink.add(position, record);
+          if (adding !== null) await adding;
+          isAdded = true;
+        }
+      }
+      cursor.advance();
+    }
+    if (!isAdded) sink.onDamaged(position, fault);
+  }
+}
+
+function findLowestPosition(cursors: readonly RecordCursor[]): number | null {
+  let lowest: number | null = null;
+  for (const { position } of cursors) {
+    if (position !== null && (lowest === null || position < lowest)) lowest = position;
+  }
+  return lowest;
 }

@@ -2,19 +2,15 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
 import type { Entry } from '../../../node/index.ts';
-import type { RecordDamage, RecordFiles } from '../../storage-types.ts';
+import type { RecordDamage, RecordFiles, RecordFileInfo, IoPace, RewriteResult } from '../../storage-types.ts';
 import { createAtomically } from '../files.ts';
 import type { RecordFault } from '../record.ts';
 import { segmentSequence } from '../segment-format.ts';
 import type { ByteSource } from './byte-source.ts';
 import { FilePool } from './file-pool.ts';
-import { mergeRecords } from './merge-records.ts';
-import type { IoPace } from './merge-records.ts';
+import { mergeRecords, RecordCursor } from './record-cursor.ts';
 import { openRecordFiles, recordsDirectory } from './open-records.ts';
-import { RecordFileIndex } from './record-file-index.ts';
-import { RecordCursor } from './record-cursor.ts';
-import { RecordFile } from './record-file.ts';
-import type { RecordFileInfo } from './record-file.ts';
+import { RecordFileIndex, RecordFile } from './record-file.ts';
 import { encodeSidecar, sidecarEnding } from './sidecar-format.ts';
 import type { SlotTable } from './slot-table.ts';
 import { parseStoreName } from './store-format.ts';
@@ -27,14 +23,6 @@ const noPace: IoPace = () => Promise.resolve();
 export interface RecordSourceFile {
   readonly source: ByteSource;
   readonly table: SlotTable;
-}
-
-export interface RewriteResult {
-  /** Number of records in the new files. */
-  readonly kept: number;
-  readonly bytes: number;
-  /** Wanted records without an intact copy in any file. For `rewrite`: if there are any, nothing was changed. */
-  readonly damaged: readonly number[];
 }
 
 /**
@@ -101,10 +89,10 @@ export class RecordStore implements RecordFiles {
    * Like `add`, for blocks of concatenated records. Positions must ascend within a block and from one to the next. The
    * bytes must not change afterwards.
    */
-  async addRecordBatches(stretches: readonly Uint8Array[]): Promise<void> {
-    if (stretches.length === 0) return;
+  async addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
+    if (batches.length === 0) return;
     await this.#withOutput(async (output) => {
-      for (const { buffer, byteOffset, byteLength } of stretches) {
+      for (const { buffer, byteOffset, byteLength } of batches) {
         await output.addBatch(Buffer.from(buffer, byteOffset, byteLength));
       }
       this.fileIndex.replace([], await output.finish());

@@ -65,7 +65,7 @@ export class SlotTableBuilder {
     return this.#count;
   }
 
-  /** Valid only if `count` is not 0. */
+  /** 0 when the table is empty. */
   get last(): number {
     return this.#last;
   }

@@ -5,13 +5,12 @@ import { decodeExpectedRecord, refuseUnknownRecord } from '../record.ts';
 import type { RecordFault } from '../record.ts';
 import type { UnwrittenEntries } from '../unwritten-entries.ts';
 import type { Entry } from '../../../node/index.ts';
-import type { RecordDamage, RecordRead } from '../../storage-types.ts';
+import type { RecordDamage, RecordRead, IoPace } from '../../storage-types.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import { chunkBytes } from './chunk-cache.ts';
 import type { ChunkCache } from './chunk-cache.ts';
-import type { RecordFileIndex } from './record-file-index.ts';
+import type { RecordFileIndex } from './record-file.ts';
 import { RecordCursor } from './record-cursor.ts';
-import type { IoPace } from './merge-records.ts';
 import type { Segment } from '../segment.ts';
 
 /** Number of chunks to read ahead when a file is read sequentially, limited to `readAheadCacheShare` of the cache. */

@@ -11,8 +11,8 @@ import {
 } from '../../../../src/driver/storage/crc-register.ts';
 import { makeEntry, parseRecords } from '../../../../src/driver/storage/index.ts';
 import { registerAfterRecord } from '../../../../src/driver/storage/record.ts';
-import { extractIntactRecords } from '../../../../src/driver/storage/records/extract-intact-records.ts';
-import type { RecordPiece, RecordRun } from '../../../../src/driver/storage/records/extract-intact-records.ts';
+import { extractIntactRecords } from '../../../../src/driver/storage/records/read-live.ts';
+import type { RecordPiece, RecordRun } from '../../../../src/driver/storage/records/read-live.ts';
 import { nextSourceId } from '../../../../src/driver/storage/records/byte-source.ts';
 import { entryKind } from '../../../../src/node/index.ts';
 

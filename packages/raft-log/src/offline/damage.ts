@@ -1,5 +1,3 @@
-export type { ReadableDisk } from '../driver/storage/files.ts';
-
 /**
  * - `torn`: a write that a crash interrupted. It was never acknowledged; the next start truncates it.
  * - `record`: bytes that should be records.
@@ -37,3 +35,23 @@ export interface Damage {
 
 /** Called when `done` of `total` bytes have been checked. */
 export type OnProgress = (done: number, total: number) => void;
+
+/** Damage whose entries are determined only after all records have been found. */
+export interface FoundDamage {
+  readonly damage: Damage;
+  /** The first row after it if it lies among records, else null. */
+  readonly row: number | null;
+  /** Whether it has the size of exactly one record. */
+  readonly single: boolean;
+}
+
+export function damageAt(
+  file: string,
+  offset: number,
+  bytes: number,
+  kind: DamageKind,
+  detail: string,
+  row: number | null = null,
+): FoundDamage {
+  return { damage: { file, offset, bytes, kind, detail, entries: null }, row, single: false };
+}
