@@ -34,6 +34,10 @@ t.test('the alert rules are valid, and pass their unit tests', async (t) => {
   t.match(promtool(['test', 'rules', 'lockstep-alerts.test.yml']), 'SUCCESS');
 });
 
+t.test("the rules with RabbitMQ's metric names are valid", async (t) => {
+  t.match(promtool(['check', 'rules', 'rabbitmq-names.yml']), 'SUCCESS: 5 rules found');
+});
+
 t.test('Prometheus accepts the configuration in deploy/README.md', async (t) => {
   const [, example = ''] = readFileSync(join(deploy, 'README.md'), 'utf8').split(/```(?:yaml)?\n/);
   const rules = readFileSync(join(deploy, 'prometheus/lockstep-alerts.yml'), 'utf8');

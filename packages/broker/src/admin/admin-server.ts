@@ -32,6 +32,7 @@ import { checkInput } from './openapi/check-input.ts';
 import type { TypedServer, ZodTypes } from './openapi/typed-server.ts';
 import { addPublishRoutes } from './publish-routes.ts';
 import { sendProblemDetails } from './problems.ts';
+import { addRabbitMqRoutes } from './rabbitmq-routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { requireNode, stillStarting } from './require-node.ts';
 import type { AdminNode } from './require-node.ts';
@@ -97,6 +98,9 @@ const readyz = {
 const status = { summary: 'Status of the broker, as seen by this node', answers: { 200: nodeStatusSchema } };
 
 const STARTING = { ready: false, reason: stillStarting };
+
+const OTHER_BROKERS_HINT =
+  '. Its page start/replacing-tools names the routes under /api/v1 that replace calls of other brokers';
 
 const NOT_BUILT =
   'The files of the console are missing. In a clone of the repository, run `npx --yes pnpm@12 build` and restart this node. In a bundled application, mark the package lockstep as external.\nThe API is available: /api/v1/status\n';
@@ -177,6 +181,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
+    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),
@@ -189,7 +194,8 @@ export function adminServer(options: AdminOptions): TypedServer {
   if (reload !== undefined) addReloadRoute(server, reload);
 
   server.setNotFoundHandler((request, reply) => {
-    const error = `there is no page or route at ${request.url.slice(0, 200)}; /api/docs lists the API, and /docs/ is the manual`;
+    const hint = /^\/(?:api\/(?!v1\/)|admin\/xml)/.test(request.url) ? OTHER_BROKERS_HINT : '';
+    const error = `there is no page or route at ${request.url.slice(0, 200)}; /api/docs lists the API, and /docs/ is the manual${hint}`;
     void reply.code(404).send({ error });
   });
   return server;

@@ -185,6 +185,11 @@ export class NodeSecurity implements NodeAccess {
     return this.#rules?.grantedPrefixes(this.#groupsOf(user)) ?? null;
   }
 
+  /** The accepted virtual hosts; null: any. */
+  get hosts(): readonly string[] | null {
+    return this.#hosts;
+  }
+
   #take({ users, permissions, hosts }: SecuritySettings): void {
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);

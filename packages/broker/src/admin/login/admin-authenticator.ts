@@ -10,7 +10,7 @@ import type { Right } from './rights.ts';
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users'
+    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users' | 'hosts'
   >;
   /** No login is required. */
   readonly isOpen: boolean;
@@ -67,6 +67,11 @@ export class AdminAuthenticator {
 
   get users(): readonly UserView[] {
     return this.#options.security.users;
+  }
+
+  /** The setting `hosts`; null: any. */
+  get virtualHosts(): readonly string[] | null {
+    return this.#options.security.hosts;
   }
 
   get failedLogins(): number {

@@ -11,7 +11,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import { refuseCrossOriginRequests, requireJson } from '../page-guard.ts';
 import type { AdminAuthenticator, Credentials } from './admin-authenticator.ts';
 import { clientOf } from './request-client.ts';
-import { rightFor } from './rights.ts';
+import { isRabbitMqRoute, rightFor } from './rights.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -66,8 +66,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     if (gate.lacksUsers !== null) return reply.code(403).send({ reason: gate.lacksUsers });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
     if (typeof access === 'string') {
-      // Not `Basic`: a browser would prompt for the passcode, and then send it with requests from any page.
-      return reply.code(401).header('www-authenticate', 'Bearer realm="lockstep"').send({ reason: access });
+      return reply.code(401).header('www-authenticate', challengeFor(request)).send({ reason: access });
     }
     request.access = access;
     const refusal = gate.explainMissingRight(access, right, destinationIn(request));
@@ -118,6 +117,15 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
       return reply.header('set-cookie', `${cookie('', request)}; Max-Age=0`).send({ done: true });
     },
   );
+}
+
+/**
+ * Some checks for RabbitMQ send their passcode only after its challenge. A browser never gets `Basic`: it would prompt
+ * for the passcode, and then send it with requests from any page.
+ */
+function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): string {
+  const isBrowser = headers['user-agent']?.startsWith('Mozilla/') === true;
+  return isRabbitMqRoute(url) && !isBrowser ? 'Basic realm="RabbitMQ Management"' : 'Bearer realm="lockstep"';
 }
 
 function credentialsOf({ headers: { authorization, cookie } }: FastifyRequest): Credentials {

@@ -65,8 +65,14 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/reload': 'administer',
 };
 
+/** Whether the route is one of RabbitMQ's management API. */
+export function isRabbitMqRoute(route: string): boolean {
+  return /^\/api\/(?:queues|overview|vhosts|nodes|aliveness-test|healthchecks|health)(?:\/|$)/.test(route);
+}
+
 /** An API route that is missing above requires full rights. */
 export function rightFor(method: string, route: string): Right {
+  if (isRabbitMqRoute(route) && (method === 'GET' || method === 'HEAD')) return 'look';
   const known = rights[`${method === 'HEAD' ? 'GET' : method} ${route}`];
   return known ?? (route.startsWith('/api/') ? 'administer' : 'open');
 }

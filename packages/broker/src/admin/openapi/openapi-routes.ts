@@ -1,5 +1,6 @@
 import { z } from 'zod';
 
+import { isRabbitMqRoute } from '../login/rights.ts';
 import { openApiDocument } from './document.ts';
 import type { DescribedRoute } from './document.ts';
 import type { TypedServer } from './typed-server.ts';
@@ -20,6 +21,7 @@ const docs = {
 export function addOpenApiRoutes(server: TypedServer, cookie: string): void {
   const routes: DescribedRoute[] = [];
   server.addHook('onRoute', ({ method, url, schema = {} }) => {
+    if (isRabbitMqRoute(url)) return;
     for (const one of [method].flat()) if (one !== 'HEAD') routes.push({ method: one, url, schema });
   });
   let document: object | null = null;

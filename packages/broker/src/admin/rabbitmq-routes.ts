@@ -1,0 +1,205 @@
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { QueueStatus } from '@lockstep/core';
+
+import { matchNames } from '../ports/match-names.ts';
+import { NodeClock } from '../ports/node-clock.ts';
+import { streamList } from './answers/lists.ts';
+import type { TypedServer } from './openapi/typed-server.ts';
+import { parseQueueName } from './queue-names.ts';
+import { sees, visibleQueues } from './visible.ts';
+
+type Row = Readonly<Record<string, unknown>>;
+
+const queuePrefix = '/queue/';
+const pageSizeMax = 500;
+const patternLengthMax = 1000;
+const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
+type QueueFigures = typeof emptyQueue;
+
+/**
+ * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
+ * this broker. `hosts` returns the accepted ones; null: any.
+ */
+export function addRabbitMqRoutes(server: TypedServer, hosts: () => readonly string[] | null): void {
+  const listedHosts = (): readonly string[] => hosts() ?? ['/'];
+  const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
+    void server.get(`/api/${path}`, async (request, reply) => {
+      const { vhost } = request.params as { readonly vhost?: string };
+      if (vhost && hosts()?.includes(vhost) === false) refuse(404, 'this virtual host is not in the setting `hosts`');
+      return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
+    });
+
+  for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) get(path, listQueues);
+  get('queues/:vhost/:queue', showQueue);
+  get('overview', async (request) => selectColumns(request, await describeBroker(request)));
+  get('vhosts', async (request) => {
+    const totals = messageFields(await sumQueues(request));
+    return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
+  });
+  get('nodes', (request) => describeNodes(request).map((row) => selectColumns(request, row)));
+  get('nodes/:member', (request) => {
+    const id = (request.params as { readonly member: string }).member.replace(/^rabbit@/, '');
+    const row = describeNodes(request).find(({ name }) => name === `rabbit@${id}`);
+    return selectColumns(request, row ?? refuse(404, 'there is no such member; /api/nodes lists them'));
+  });
+  for (const path of ['aliveness-test/:vhost', 'healthchecks/node', 'health/checks/virtual-hosts']) {
+    get(path, ({ node }, reply) => {
+      const { ready, reason } = node.readiness();
+      return checkResult(reply, ready ? null : reason);
+    });
+  }
+  get('health/checks/local-alarms', ({ node }, reply) => {
+    const codes = node.alarms.own.filter(({ severity }) => severity === 'critical').map(({ code }) => code);
+    return checkResult(reply, codes.length === 0 ? null : `critical alarms: ${[...new Set(codes)].join(', ')}`);
+  });
+}
+
+function refuse(statusCode: number, reason: string): never {
+  throw Object.assign(new Error(reason), { statusCode });
+}
+
+function checkResult(reply: FastifyReply, failure: string | null): Row {
+  if (failure === null) return { status: 'ok' };
+  void reply.code(503);
+  return { status: 'failed', reason: failure };
+}
+
+/** The first value of a parameter of the query; empty if there is none. */
+function parameter({ query }: FastifyRequest, name: string): string {
+  return [(query as Record<string, string | string[] | undefined>)[name] ?? ''].flat()[0]!;
+}
+
+/** `columns=name,message_stats.publish_details` selects fields. A nested one brings its whole top-level field. */
+function selectColumns(request: FastifyRequest, row: Row): Row {
+  return columnSelector(request)(row);
+}
+
+function columnSelector(request: FastifyRequest): (row: Row) => Row {
+  const columns = parameter(request, 'columns');
+  const wanted = new Set(columns.split(',').map((column) => column.split('.')[0]));
+  return (row) => (columns === '' ? row : Object.fromEntries(Object.entries(row).filter(([key]) => wanted.has(key))));
+}
+
+function messageFields({ depth, unsettled, inPerSecond, outPerSecond }: QueueFigures): Row {
+  return {
+    messages: depth,
+    messages_ready: Math.max(0, depth - unsettled),
+    messages_unacknowledged: unsettled,
+    message_stats: {
+      publish_details: { rate: inPerSecond },
+      deliver_get_details: { rate: outPerSecond },
+      ack_details: { rate: outPerSecond },
+    },
+  };
+}
+
+function shortName(name: string): string {
+  return name.startsWith(queuePrefix) ? name.slice(queuePrefix.length) : name;
+}
+
+function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
+  const status = node.status();
+  const common = { vhost, node: `rabbit@${status.master ?? status.node}`, state: 'running', durable: true };
+  return (queue) => ({
+    name: shortName(queue.name),
+    ...common,
+    consumers: queue.consumers,
+    message_bytes: queue.bytes,
+    ...messageFields(queue),
+  });
+}
+
+/** An unknown queue is an empty one: a queue exists only while it is used, and an autoscaler must see it drained. */
+async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: string): Promise<Row> {
+  const { queue } = request.params as { readonly queue: string };
+  const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
+  if (name === null) refuse(404, 'this is not the name of a queue');
+  if (!sees(request.access, name)) refuse(403, `the user has no permission for ${name}`);
+  const view = (await request.node.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
+  return selectColumns(request, queueDescriber(request, vhost)(view));
+}
+
+/** Yields the queues that the user may see, one slice in each turn of the event loop. */
+async function* queueSlices({ node, access }: FastifyRequest): AsyncGenerator<readonly QueueStatus[], void> {
+  const clock = new NodeClock();
+  for await (const queues of visibleQueues(node.queueAdmin, access)) {
+    await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+    yield queues;
+  }
+}
+
+async function listQueues(request: FastifyRequest, reply: FastifyReply, vhost: string): Promise<unknown> {
+  const [describe, select] = [queueDescriber(request, vhost), columnSelector(request)];
+  const rowOf = (queue: QueueStatus): Row => select(describe(queue));
+  if (parameter(request, 'page') === '') {
+    const rows = async function* (): AsyncGenerator<Row[], void> {
+      for await (const queues of queueSlices(request)) yield queues.map(rowOf);
+    };
+    return reply.type('application/json').send(streamList(rows()));
+  }
+  const page = Number(parameter(request, 'page'));
+  const size = Number(parameter(request, 'page_size') || 100);
+  if (!Number.isInteger(page) || !Number.isInteger(size) || page < 1 || size < 1 || size > pageSizeMax) {
+    refuse(400, `page must be 1 or more, and page_size from 1 to ${pageSizeMax}`);
+  }
+  const filter = nameFilter(request);
+  const items: Row[] = [];
+  let [total, matched] = [0, 0];
+  for await (const queues of queueSlices(request)) {
+    total += queues.length;
+    for (const queue of filter(queues)) if (Math.floor(matched++ / size) === page - 1) items.push(rowOf(queue));
+  }
+  const counts = { total_count: total, filtered_count: matched, item_count: items.length };
+  return { items, ...counts, page, page_size: size, page_count: Math.ceil(matched / size) };
+}
+
+function nameFilter(request: FastifyRequest): (queues: readonly QueueStatus[]) => readonly QueueStatus[] {
+  const text = parameter(request, 'name');
+  if (text.length > patternLengthMax) refuse(400, `name must have at most ${patternLengthMax} characters`);
+  if (parameter(request, 'use_regex') !== 'true') {
+    return (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
+  }
+  let pattern: RegExp;
+  try {
+    pattern = new RegExp(text, 'i');
+  } catch {
+    refuse(400, 'name is not a valid regular expression');
+  }
+  return (queues) => {
+    const names = queues.map(({ name }) => shortName(name));
+    const matches = matchNames(pattern, names) ?? refuse(400, 'the regular expression takes too long: simplify it');
+    return queues.filter((_queue, i) => matches[i]);
+  };
+}
+
+async function sumQueues(request: FastifyRequest): Promise<QueueFigures & { readonly count: number }> {
+  const sum = { ...emptyQueue, count: 0 };
+  const keys = Object.keys(emptyQueue) as (keyof QueueFigures)[];
+  for await (const queues of queueSlices(request)) {
+    sum.count += queues.length;
+    for (const queue of queues) for (const key of keys) sum[key] += queue[key];
+  }
+  return sum;
+}
+
+async function describeBroker(request: FastifyRequest): Promise<Row> {
+  const { broker, node, version } = request.node.status();
+  const sum = await sumQueues(request);
+  const { message_stats: rates, ...totals } = messageFields(sum);
+  return {
+    product_name: 'Lockstep',
+    product_version: version,
+    cluster_name: broker,
+    node: `rabbit@${node}`,
+    queue_totals: totals,
+    message_stats: rates,
+    object_totals: { queues: sum.count, consumers: sum.consumers },
+  };
+}
+
+/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
+function describeNodes({ node }: FastifyRequest): readonly Row[] {
+  return node
+    .status()
+    .members.map(({ id, alive }) => ({ name: `rabbit@${id}`, type: 'disc', running: alive !== false }));
+}

@@ -1,0 +1,30 @@
+import t from 'tap';
+
+import { adminServer } from '../../src/admin/admin-server.ts';
+import { FakeNode } from '../fake-node.ts';
+
+const figures = { depth: 5, bytes: 9, consumers: 1, unsettled: 2, inPerSecond: 3, outPerSecond: 0 };
+const queues = ['orders.a', 'orders.b', `${'a'.repeat(60)}!`].map((name) => ({ name: `/queue/${name}`, ...figures }));
+const node = new FakeNode();
+Object.assign(node.queueAdmin, {
+  list: () => Promise.resolve({ items: queues, matched: queues.length, next: null }),
+  queue: (name: string) => Promise.resolve(queues.find((queue) => queue.name === name) ?? null),
+});
+const server = adminServer({ subject: () => node, page: new Map() });
+const get = async (path: string): Promise<unknown> => (await server.inject(`/api/${path}`)).json();
+
+t.test("queues have RabbitMQ's fields, and an unused one is empty", async (t) => {
+  t.match(await get('queues/%2F/orders.a'), { vhost: '/', messages: 5, messages_ready: 3, messages_unacknowledged: 2 });
+  t.strictSame(await get('queues/%2F/unused?columns=name,messages'), { name: 'unused', messages: 0 });
+  t.match(await get('overview'), { queue_totals: { messages: 15 }, object_totals: { queues: 3 } });
+});
+
+t.test('a page has the queues that match, and an expression that takes too long is refused', async (t) => {
+  const page = await get('queues/%2F?page=2&page_size=1&use_regex=true&pagination=false&name=%5Eorders');
+  t.match(page, { items: [{ name: 'orders.b' }], filtered_count: 2, page_count: 2, total_count: 3 });
+  t.match(await get('queues?page=1&use_regex=true&name=%5E(a%2B)%2B%24'), { status: 400, reason: /too long/ });
+});
+
+t.test('another call gets 404 with a hint', async (t) => {
+  t.match(await get('exchanges'), { status: 404, detail: /replacing-tools/ });
+});
