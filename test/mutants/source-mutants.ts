@@ -55,7 +55,11 @@ export const sourceMutants: readonly Mutant[] = [
     name: 'a journal counts as intact without a check of its checksums',
     trial: damage,
     edits: [
-      { file: scan, from: 'areIntact = areRecordsIntact(bytes, from, end)', to: 'areIntact = to <= bytes.length' },
+      {
+        file: `${storage}/record.js`,
+        from: 'return crc32(bytes.subarray(from, to)) === checksumOfRegister(register);',
+        to: 'return true;',
+      },
     ],
   },
   {
