@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import type { Plugin } from 'rolldown';
 
-import { unusedModules } from './program.config.ts';
+import { optionalModules, unusedModules } from './program.config.ts';
 
 const realGlobals = join(process.cwd(), 'scripts/package/real-globals.ts');
 
@@ -23,7 +23,7 @@ export const injectedGlobals: Record<string, [module: string, name: string]> = {
 };
 
 /** Libraries try these native modules, and do without them. The bundler of an application must not look for them. */
-const absentModules: ReadonlySet<string> = new Set([...unusedModules, 'bufferutil', 'utf-8-validate']);
+const absentModules: ReadonlySet<string> = new Set([...unusedModules, ...optionalModules]);
 
 const builtin = '\0builtin:';
 const absent = '\0absent:';

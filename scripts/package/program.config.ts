@@ -4,7 +4,7 @@
  */
 import { isBuiltin } from 'node:module';
 
-import { defineConfig } from 'rolldown';
+import { build, defineConfig } from 'rolldown';
 import type { RolldownOptions } from 'rolldown';
 
 import { licenses } from './licenses.ts';
@@ -20,12 +20,29 @@ export const unusedModules: ReadonlySet<string> = new Set([
   'light-my-request',
 ]);
 
+/** Native modules that `ws` tries, and does without. */
+export const optionalModules: readonly string[] = ['bufferutil', 'utf-8-validate'];
+
+/** The program of a client thread, as a string literal. It has only what the thread uses, because each one loads it. */
+export const clientWorkerLiteral: string = await build({
+  platform: 'node',
+  input: './packages/broker/src/ports/clients/threads/client-worker.ts',
+  resolve: { alias: packageSources(process.cwd()) },
+  external: [...optionalModules],
+  treeshake: { moduleSideEffects: false },
+  // A thread would look for them from the working directory.
+  transform: { define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' } },
+  write: false,
+  output: { format: 'cjs', strict: true, comments: false },
+}).then(({ output }) => JSON.stringify(output[0].code));
+
 const config: RolldownOptions = defineConfig({
   platform: 'node',
   // `packages/broker/bin/lockstep.js` loads these.
   input: { main: './packages/broker/src/cli/main.ts', 'reload-signal': './packages/broker/src/cli/reload-signal.ts' },
   external: (id) => isBuiltin(id) || unusedModules.has(id),
   resolve: { alias: packageSources(process.cwd()) },
+  transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral } },
   // hdr-histogram-js uses `eval` in functions that the program never calls.
   checks: { eval: false, ineffectiveChunkOptimization: false },
   plugins: [licenses],

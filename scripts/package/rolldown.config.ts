@@ -9,7 +9,7 @@ import { dts } from 'rolldown-plugin-dts';
 import { injectedGlobals, isolatedModules } from './isolation.ts';
 import { licenses } from './licenses.ts';
 import { packageSources } from './package-sources.ts';
-import program from './program.config.ts';
+import program, { clientWorkerLiteral } from './program.config.ts';
 
 /** Modules for programs that import the package. Each has an entry in `exports` and `typesVersions` of package.json. */
 const library = {
@@ -62,6 +62,7 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
   const input = { [name]: path };
   const define = {
     BUNDLED_VERSION: JSON.stringify(version),
+    BUNDLED_CLIENT_WORKER: clientWorkerLiteral,
     // An application that is bundled as an ES module has no `__dirname`.
     'import.meta.dirname': "typeof __dirname === 'string' ? __dirname : undefined",
   };

@@ -25,6 +25,9 @@ export interface Launch {
 /** Makes a node stop when its standard input ends, which happens whenever the test's process ends. */
 const endsWithParent = 'LOCKSTEP_ENDS_WITH_STDIN=yes';
 
+/** Runs all nodes with this value of `clientThreads`, which on two cores is 0 by default. */
+const clientThreads = process.env['TEST_CLIENT_THREADS'];
+
 /**
  * Starts `lockstep ARGS` with pipes for its output. A node does not outlive the test. tap adds a loader to NODE_OPTIONS inside `spawn`, which handles signals that Node
  * ignores otherwise (SIGXFSZ); `env` removes it again.
@@ -37,6 +40,7 @@ export function spawnProgram(
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (isNode) assignments.push(endsWithParent);
+  if (isNode && clientThreads !== undefined) assignments.unshift(`LOCKSTEP_CLIENT_THREADS=${clientThreads}`);
   const command = ['-u', 'NODE_OPTIONS', ...assignments, process.execPath, ...nodeOptions, build, ...args];
   return isNode
     ? spawn('env', command, { env, stdio: ['pipe', 'pipe', 'pipe'] })

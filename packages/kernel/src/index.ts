@@ -23,6 +23,8 @@ export type {
   Network,
   NetworkErrorCode,
 } from './network.ts';
+export { Quota } from './quota.ts';
+export type { SharedQuota } from './quota.ts';
 export type { Random } from './random.ts';
 export { runInTurns, sortInSteps, stepCostPerTurn, TurnBudget, TurnQueue } from './turn-budget.ts';
 export type { Steps } from './turn-budget.ts';

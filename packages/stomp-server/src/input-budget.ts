@@ -1,46 +1,13 @@
-import { assert } from '@lockstep/kernel';
+import { Quota } from '@lockstep/kernel';
 
 /**
- * Limits the memory for unfinished frames and open transactions of all clients of a node together. Each connection
+ * Limits the bytes of memory for unfinished frames and open transactions of all clients of a node together. Each connection
  * also has limits of its own.
  */
-export class InputBudget {
-  /** Bytes. */
-  readonly max: number;
-  #used = 0;
-  #refused = 0;
-
-  constructor(max: number) {
-    this.max = max;
-  }
-
-  /** Refused reservations since the process started. */
-  get refused(): number {
-    return this.#refused;
-  }
-
-  get used(): number {
-    return this.#used;
-  }
-
-  /** Returns false, without reserving anything, if the budget is insufficient. */
-  reserve(bytes: number): boolean {
-    if (this.#used + bytes > this.max) {
-      this.#refused++;
-      return false;
-    }
-    this.#used += bytes;
-    return true;
-  }
-
-  release(bytes: number): void {
-    this.#used -= bytes;
-    assert(this.#used >= 0, 'more of the input budget was released than reserved');
-  }
-
+export class InputBudget extends Quota {
   /** The error text for a client whose reservation was refused, without the leading `COMMAND: `. */
   get refusal(): string {
-    const held = `this node holds ${this.#used} bytes of half-sent frames and open transactions`;
+    const held = `this node holds ${this.used} bytes of half-sent frames and open transactions`;
     return `${held}, limits.halfSentBytes allows ${this.max}; try again`;
   }
 }

@@ -4,89 +4,91 @@ import { formatAddress } from '@lockstep/kernel';
 import type { ListenerSettings, NodeSettings } from '../config/load-config.ts';
 import type { ClientTransport, ListenerOptions } from '@lockstep/node';
 import { ClientNetwork } from '../ports/clients/client-network.ts';
-import type { ClientTls } from '../ports/clients/client-network.ts';
-import type { KeepAlive } from '../ports/keep-alive.ts';
+import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '../ports/clients/client-network.ts';
+import { ClientThreads } from '../ports/clients/threads/client-threads.ts';
+import { canSharePorts, countClientThreads } from '../ports/clients/threads/machine.ts';
 import { NodeNetwork } from '../ports/node-network.ts';
 import { ScryptHasher } from '../ports/scrypt-hasher.ts';
-import type { SocketSlots } from '../ports/socket-slots.ts';
-import { allowedOrigins } from '../security/allowed-origins.ts';
 import { NodeSecurity } from '../security/node-security.ts';
 import type { SecuritySettings } from '../security/security-settings.ts';
 
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
 const MORE_MESSAGE_BYTES = 64 * 1024;
 
-/** Settings shared by all sockets of one kind. */
-export interface ClientSocketOptions {
-  readonly keepAlive: KeepAlive;
-  readonly slots: SocketSlots;
-}
-
 /** The listeners for clients with their transports, and the access policy. */
 export class ClientTransports {
   readonly listeners: readonly ListenerOptions[];
   readonly security: NodeSecurity;
-  readonly #networks: readonly ClientNetwork[];
+  /** Null: the main thread serves the sockets. */
+  readonly threads: ClientThreads | null;
+  readonly #networks: ClientNetwork[] = [];
+  #state: ListenerState;
 
   /** `tls` is not null if a listener needs it. */
-  constructor(settings: NodeSettings, tls: ClientTls | null, sockets: ClientSocketOptions, log: Logger, clock: Clock) {
+  constructor(
+    settings: NodeSettings,
+    tls: ClientTls | null,
+    sockets: Required<ClientSockets>,
+    log: Logger,
+    clock: Clock,
+  ) {
     this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock);
-    const networks: ClientNetwork[] = [];
+    this.#state = { tls, hasUsers: this.security.hasUsers };
+    this.security.onChange(() => this.#update(this.#state.tls));
+    const { clientThreads, keepAliveMs } = settings;
+    const count = countClientThreads(clientThreads);
+    const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
+    this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
     this.listeners = settings.listeners.map((listener) => {
       const { kind, listen, advertise, anonymous } = listener;
-      const common = { kind, listen, advertise, anonymous };
-      if (kind === 'stomp' && !listener.proxyProtocol) return { ...common, transport: createPlainTransport(sockets) };
-      const transport = createClientNetwork(
-        settings,
-        listener,
-        { tls, log, ...sockets },
-        () => !this.security.hasUsers,
-      );
-      networks.push(transport);
-      return { ...common, transport };
+      const transport = this.#createTransport(layersOf(listener, settings), sockets, (remote, why) => {
+        const client = formatAddress(remote);
+        log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
+      });
+      return { kind, listen, advertise, anonymous, transport };
     });
-    this.#networks = networks;
   }
 
   /** Applies to new connections. */
   reload(security: SecuritySettings, tls: ClientTls | null): void {
     this.security.reload(security);
-    if (tls !== null) for (const network of this.#networks) network.renewTls(tls);
+    this.#update(tls ?? this.#state.tls);
+  }
+
+  #update(tls: ClientTls | null): void {
+    const { hasUsers } = this.security;
+    if (tls === this.#state.tls && hasUsers === this.#state.hasUsers) return;
+    this.#state = { tls, hasUsers };
+    this.threads?.update(this.#state);
+    for (const network of this.#networks) network.update(this.#state);
+  }
+
+  #createTransport(
+    layers: ListenerLayers,
+    sockets: Required<ClientSockets>,
+    onRefused: (remote: Address, why: string) => void,
+  ): ClientTransport {
+    if (this.threads !== null) return this.threads.transport(layers, onRefused);
+    if (!layers.isSecure && !layers.proxyProtocol && layers.webSocket === null) {
+      const plain = new NodeNetwork(sockets.keepAlive, sockets.slots);
+      return { listen: (address, onConnection) => plain.listen(address, onConnection) };
+    }
+    const network = new ClientNetwork(layers, this.#state, sockets, onRefused);
+    this.#networks.push(network);
+    return network;
   }
 }
 
-function createPlainTransport({ keepAlive, slots }: ClientSocketOptions): ClientTransport {
-  const network = new NodeNetwork(keepAlive, slots);
-  return { listen: (address, onConnection) => network.listen(address, onConnection) };
-}
-
-function createClientNetwork(
+function layersOf(
+  { kind, anonymous, origins, proxyProtocol, clientCertificates }: ListenerSettings,
   { limits }: NodeSettings,
-  { kind, listen, anonymous, origins, proxyProtocol, clientCertificates }: ListenerSettings,
-  { tls, log, ...sockets }: ClientSocketOptions & { readonly tls: ClientTls | null; readonly log: Logger },
-  hasNoUsers: () => boolean,
-): ClientNetwork {
-  const isSecure = kind === 'stomps' || kind === 'wss';
-  const isWebSocket = kind === 'ws' || kind === 'wss';
-  return new ClientNetwork({
-    ...sockets,
+): ListenerLayers {
+  const messageBytesMax = limits.headerBytes + limits.bodyBytes + MORE_MESSAGE_BYTES;
+  return {
     proxyProtocol,
-    tls: isSecure ? tls : null,
+    isSecure: kind === 'stomps' || kind === 'wss',
     clientCertificates,
-    webSocket: isWebSocket
-      ? {
-          // A reload can add or remove users, so this is evaluated for each handshake.
-          takesOrigin: (origin) => allowedOrigins(origins, anonymous || hasNoUsers())(origin),
-          messageBytesMax: limits.headerBytes + limits.bodyBytes + MORE_MESSAGE_BYTES,
-        }
-      : null,
+    webSocket: kind === 'ws' || kind === 'wss' ? { origins, anonymous, messageBytesMax } : null,
     handshakeMs: limits.connectMs,
-    onRefused: (remote: Address, why: string) => {
-      log.warn('rejected a client', {
-        listener: `${kind} ${formatAddress(listen)}`,
-        client: formatAddress(remote),
-        why,
-      });
-    },
-  });
+  };
 }

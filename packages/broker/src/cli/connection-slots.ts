@@ -3,8 +3,12 @@ import type { Clock, Logger } from '@lockstep/kernel';
 import type { NodeSettings } from '../config/load-config.ts';
 import { createRefusalCheck, descriptorShares, openFilesWanted } from '@lockstep/node';
 import type { AlarmCheck } from '@lockstep/node';
+import { countClientThreads } from '../ports/clients/threads/machine.ts';
 import { openFilesMax } from '../ports/open-files.ts';
 import { SocketSlots } from '../ports/socket-slots.ts';
+
+/** For its event loop, and the files that it reads. */
+const descriptorsPerThread = 8;
 
 const howToRaiseLimit = '`ulimit -n`, or `LimitNOFILE=` of the systemd unit';
 
@@ -18,8 +22,8 @@ export class ConnectionSlots {
   readonly peers: SocketSlots;
   readonly #openFilesMax: number;
 
-  private constructor(openFilesMax: number) {
-    const shares = descriptorShares(openFilesMax);
+  private constructor(openFilesMax: number, ofThreads: number) {
+    const shares = descriptorShares(openFilesMax - ofThreads);
     this.#openFilesMax = openFilesMax;
     this.clients = new SocketSlots(shares.clients);
     this.admin = new SocketSlots(shares.admin);
@@ -27,12 +31,13 @@ export class ConnectionSlots {
   }
 
   /** Warns when the process cannot open enough files for `limits.connections`. */
-  static ofProcess({ limits }: Pick<NodeSettings, 'limits'>, log: Logger): ConnectionSlots {
+  static ofProcess({ limits, clientThreads, listeners }: NodeSettings, log: Logger): ConnectionSlots {
+    const ofThreads = countClientThreads(clientThreads) * (descriptorsPerThread + listeners.length);
     const openFiles = openFilesMax();
-    const slots = new ConnectionSlots(openFiles);
+    const slots = new ConnectionSlots(openFiles, ofThreads);
     const { max } = slots.clients;
     if (max < limits.connections) {
-      const wanted = openFilesWanted(limits.connections);
+      const wanted = openFilesWanted(limits.connections) + ofThreads;
       log.warn(
         `limits.connections allows ${limits.connections} clients, but this process can open files for only ${max}: let it open ${wanted} (${howToRaiseLimit}), or lower limits.connections`,
         { openFiles },

@@ -68,6 +68,7 @@ export class NodeHost {
   readonly #clock: NodeClock;
   readonly #eventLoopDelay = new EventLoopDelay();
   #node: RunningNode | null = null;
+  #clientTransports: ClientTransports | null = null;
   #admin: OpenAdmin | null = null;
 
   private constructor(settings: NodeSettings, resources: HostResources, clock: NodeClock, logs: OpenLogs) {
@@ -109,6 +110,7 @@ export class NodeHost {
   get closingSteps(): readonly (() => Promise<void>)[] {
     return [
       async () => this.#node?.stop(),
+      async () => this.#clientTransports?.threads?.stop(),
       async () => this.#admin?.close(),
       async () => this.#eventLoopDelay.stop(),
       () => this.#resources.lock.release(),
@@ -139,6 +141,7 @@ export class NodeHost {
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
     const clientTransports = new ClientTransports(settings, certificates.listeners, sockets, log, clock);
+    this.#clientTransports = clientTransports;
     clientTransports.security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
     const peers = new NodeNetwork(
       new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }),
@@ -158,7 +161,10 @@ export class NodeHost {
       },
     );
     const { security } = clientTransports;
-    const finders = processAlarms(security, reloader, clock, slots, this.#eventLoopDelay);
+    const finders = [
+      ...processAlarms(security, reloader, clock, slots, this.#eventLoopDelay),
+      ...(clientTransports.threads?.alarms() ?? []),
+    ];
     const node = await startNode({
       ...settings,
       destinations,

@@ -168,6 +168,7 @@ const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>>
   cluster: ({ cluster }) => cluster,
   'cluster.tls': ({ clusterTls }) => clusterTls === null,
   slaveClients: ({ slaveClients }) => slaveClients,
+  clientThreads: ({ clientThreads }) => clientThreads,
   keepAlive: ({ keepAliveMs }) => keepAliveMs,
   journal: ({ journal }) => journal,
   limits: ({ limits }) => limits,

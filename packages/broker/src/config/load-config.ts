@@ -64,6 +64,7 @@ export interface NodeSettings {
   readonly adminHosts: readonly string[] | null;
   readonly cluster: Omit<ClusterOptions, 'secret' | 'tls'>;
   readonly slaveClients: 'serve' | 'refuse';
+  readonly clientThreads: number | 'auto';
   readonly keepAliveMs: number;
   readonly destinations: readonly DestinationRule[];
   readonly duplicates: DuplicateOptions;
@@ -213,6 +214,7 @@ function settle(
       masterWaitMs: cluster.masterWait,
     },
     slaveClients: values.slaveClients,
+    clientThreads: values.clientThreads,
     keepAliveMs: values.keepAlive,
     tls: values.tls === undefined ? null : certificatePaths(values.tls, absolute),
     security: {

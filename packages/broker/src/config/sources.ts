@@ -52,6 +52,7 @@ export const settings: readonly Setting[] = [
   { flag: 'secret', path: ['cluster', 'secret'], read: plain, isSecret: true },
   { flag: 'users', path: ['users'], read: parseUserList, isSecret: true },
   { flag: 'witness', path: ['cluster', 'witness'], read: plain },
+  { flag: 'client-threads', path: ['clientThreads'], read: plain },
   { flag: 'log-level', path: ['log', 'level'], read: plain },
   { flag: 'pretty', path: ['log', 'pretty'], read: plain },
 ];

@@ -668,6 +668,14 @@ export interface CreateBrokerOptions {
    */
   slaveClients?: 'serve' | 'refuse';
   /**
+   * Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.
+   *
+   * Allowed: auto, or a whole number from 0 to 64.
+   *
+   * Default: `auto`.
+   */
+  clientThreads?: string | number;
+  /**
    * How long a connection of a client, node or link can be silent before the node checks whether the other machine still answers. If not, the connection is closed about 10 s later, or at most a quarter of this time later if data was waiting for it: see docs/clients/libraries.md#detection-of-dead-clients.
    *
    * Allowed: a time of at least 1s, such as 5s, or a number of milliseconds.

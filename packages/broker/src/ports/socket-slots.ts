@@ -1,36 +1,26 @@
 import type { Server, Socket } from 'node:net';
 
+import { Quota } from '@lockstep/kernel';
+
 /**
  * Limits the incoming connections of one kind, each of which uses a file descriptor, so that the rest of the process
  * keeps enough.
  */
-export class SocketSlots {
-  readonly max: number;
-  #open = 0;
-  #refused = 0;
+export class SocketSlots extends Quota {
+  /** Connections that a server has dropped. */
+  #dropped = 0;
 
-  constructor(max: number) {
-    this.max = max;
-  }
-
-  get open(): number {
-    return this.#open;
-  }
-
-  /** Connections refused since the process started. */
-  get refused(): number {
-    return this.#refused;
+  override get refused(): number {
+    return super.refused + this.#dropped;
   }
 
   /** Returns false and destroys the socket if no slot is free. Otherwise the socket occupies a slot until it closes. */
   admit(socket: Socket): boolean {
-    if (this.#open >= this.max) {
-      this.#refused++;
+    if (!this.reserve(1)) {
       socket.destroy();
       return false;
     }
-    this.#open++;
-    socket.once('close', () => this.#open--);
+    socket.once('close', () => this.release(1));
     return true;
   }
 
@@ -41,7 +31,7 @@ export class SocketSlots {
   limit(server: Server, full: () => void = () => {}): void {
     server.maxConnections = this.max;
     server.on('drop', () => {
-      this.#refused++;
+      this.#dropped++;
       full();
     });
   }

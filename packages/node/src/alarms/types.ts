@@ -26,6 +26,7 @@ export type AlarmCode =
   | 'clock-jump'
   | 'clock-differs'
   | 'event-loop'
+  | 'client-thread'
   | 'certificate-ends'
   | 'certificate-untrusted'
   | 'reload-refused'

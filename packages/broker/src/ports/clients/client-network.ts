@@ -7,6 +7,7 @@ import { formatAddress, TurnQueue } from '@lockstep/kernel';
 import type { Address, Connection, Listener } from '@lockstep/kernel';
 import type { InputBudget } from '@lockstep/stomp-server';
 
+import { allowedOrigins } from '../../security/allowed-origins.ts';
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
 import { LONGEST_DELAY_MS, NodeClock } from '../node-clock.ts';
@@ -38,20 +39,45 @@ export interface ClientTls {
   readonly ca: Uint8Array | null;
 }
 
-export interface ClientNetworkOptions {
-  /** Slots shared by all client listeners; absent: no limit. */
-  readonly slots?: SocketSlots;
+/** The layers of a listener between TCP and STOMP. Plain data, like `ListenerState`, so that a thread can get it. */
+export interface ListenerLayers {
   /** Each connection starts with a PROXY protocol header, which contains the client's address. */
   readonly proxyProtocol: boolean;
-  /** Null disables TLS. */
-  readonly tls: ClientTls | null;
+  readonly isSecure: boolean;
   readonly clientCertificates: 'none' | 'optional' | 'required';
-  /** Null disables WebSocket. */
-  readonly webSocket: { readonly takesOrigin: (origin: string) => boolean; readonly messageBytesMax: number } | null;
-  readonly keepAlive: KeepAlive;
+  /** Null disables WebSocket. For `origins` and `anonymous`, see `allowedOrigins`. */
+  readonly webSocket: {
+    readonly origins: readonly string[] | null;
+    readonly anonymous: boolean;
+    readonly messageBytesMax: number;
+  } | null;
   /** Maximum duration of a connection's handshakes, in milliseconds. It starts again when TLS has its turn. */
   readonly handshakeMs: number;
-  /** Called when a connection is refused, for the log. */
+}
+
+/** What changes for the listeners while the node runs. */
+export interface ListenerState {
+  /** Not null if a listener is secure. */
+  readonly tls: ClientTls | null;
+  readonly hasUsers: boolean;
+}
+
+/** Shared by all client listeners of a thread. */
+export interface ClientSockets {
+  readonly keepAlive: KeepAlive;
+  /** Absent: no limit. */
+  readonly slots?: SocketSlots;
+}
+
+/** How a listener is bound. */
+interface Binding {
+  readonly ip: string;
+  /** Other listeners with this option can have the same port. */
+  readonly reusePort: boolean;
+}
+
+interface ClientListenerOptions extends ListenerLayers, ClientSockets {
+  readonly state: () => ListenerState;
   readonly onRefused: (remote: Address, why: string) => void;
 }
 
@@ -67,36 +93,48 @@ interface Handshake {
  * order. All handshakes of a connection must finish within `handshakeMs`; a slow client does not affect others.
  */
 export class ClientNetwork {
-  readonly #options: ClientNetworkOptions;
-  #tls: ClientTls | null;
+  readonly #options: ClientListenerOptions;
+  #state: ListenerState;
   readonly #listeners = new Set<ClientListener>();
 
-  /** @throws Error when the certificate or key is invalid */
-  constructor(options: ClientNetworkOptions) {
-    this.#options = options;
-    this.#tls = options.tls;
+  /** `onRefused` is called when a connection is refused, for the log. */
+  constructor(
+    layers: ListenerLayers,
+    state: ListenerState,
+    sockets: ClientSockets,
+    onRefused: (remote: Address, why: string) => void,
+  ) {
+    this.#options = { ...layers, ...sockets, state: () => this.#state, onRefused };
+    this.#state = state;
   }
 
-  /** Like `Network.listen`. */
-  listen(address: Address, onConnection: (connection: Connection) => void, budget: InputBudget): Promise<Listener> {
-    const listener = new ClientListener({ ...this.#options, tls: this.#tls }, onConnection, budget);
-    return listener
-      .listen(address, () => this.#listeners.delete(listener))
-      .then((opened) => {
-        this.#listeners.add(listener);
-        return opened;
-      });
+  /** Like `Network.listen`. @throws Error when the certificate or key is invalid */
+  async listen(
+    address: Address,
+    onConnection: (connection: Connection) => void,
+    budget: InputBudget,
+    binding: Binding = { ip: address.host, reusePort: false },
+  ): Promise<Listener> {
+    const listener = new ClientListener(this.#options, onConnection, budget);
+    const forget = (): void => void this.#listeners.delete(listener);
+    this.#listeners.add(listener);
+    try {
+      return await listener.listen(address, binding, forget);
+    } catch (error) {
+      forget();
+      throw error;
+    }
   }
 
   /** Applies to new handshakes. */
-  renewTls(tls: ClientTls): void {
-    this.#tls = tls;
-    for (const listener of this.#listeners) listener.renewTls(tls);
+  update(state: ListenerState): void {
+    this.#state = state;
+    if (state.tls !== null) for (const listener of this.#listeners) listener.renewTls(state.tls);
   }
 }
 
 class ClientListener {
-  readonly #options: ClientNetworkOptions;
+  readonly #options: ClientListenerOptions;
   readonly #onConnection: (connection: Connection) => void;
   readonly #tcp: Server;
   readonly #tls: TlsServer | null;
@@ -106,16 +144,19 @@ class ClientListener {
   readonly #tlsStarts = new TurnQueue(new NodeClock(), TLS_STARTS_PER_TURN);
   #closed = false;
 
-  constructor(options: ClientNetworkOptions, onConnection: (connection: Connection) => void, budget: InputBudget) {
+  constructor(options: ClientListenerOptions, onConnection: (connection: Connection) => void, budget: InputBudget) {
     this.#options = options;
     this.#onConnection = onConnection;
-    const { tls, webSocket } = options;
-    this.#tls = tls === null ? null : this.#createTlsServer(tls);
+    const { isSecure, webSocket, state } = options;
+    this.#tls = isSecure ? this.#createTlsServer(state().tls!) : null;
     this.#webSockets =
       webSocket === null
         ? null
         : new WebSocketHandshake({
-            ...webSocket,
+            messageBytesMax: webSocket.messageBytesMax,
+            // Users can be added or removed, so this is evaluated for each handshake.
+            takesOrigin: (origin) =>
+              allowedOrigins(webSocket.origins, webSocket.anonymous || !state().hasUsers)(origin),
             onOpened: (opened, socket) => {
               const names = this.#tls === null ? {} : { certifiedNames: certifiedNames(socket as TLSSocket) };
               this.#finish(
@@ -131,14 +172,15 @@ class ClientListener {
     });
   }
 
-  listen(address: Address, onClosed: () => void): Promise<Listener> {
+  listen(address: Address, { ip, reusePort }: Binding, onClosed: () => void): Promise<Listener> {
     const server = this.#tcp;
     const operation = `listen ${formatAddress(address)}`;
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
       // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
-      server.listen({ host: address.host, port: address.port, backlog: BACKLOG, exclusive: true }, () => {
+      const options = { host: ip, port: address.port, backlog: BACKLOG, exclusive: true, reusePort };
+      server.listen(options, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
         server.on('error', () => {});
@@ -188,7 +230,7 @@ class ClientListener {
       Math.min(handshakeMs, LONGEST_DELAY_MS),
     );
     this.#handshakes.set(key, handshake);
-    const areSlotsShort = slots === undefined || slots.max - slots.open < HANDSHAKES_MAX;
+    const areSlotsShort = slots === undefined || slots.max - slots.used < HANDSHAKES_MAX;
     if (this.#handshakes.size <= HANDSHAKES_MAX || !areSlotsShort) return;
     const [oldest] = this.#handshakes.values();
     oldest?.socket.destroy();

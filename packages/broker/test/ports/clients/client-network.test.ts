@@ -9,12 +9,11 @@ import { InputBudget } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { ClientNetwork } from '../../../src/ports/clients/client-network.ts';
 import type { ClientTls } from '../../../src/ports/clients/client-network.ts';
-import { KeepAlive } from '../../../src/ports/keep-alive.ts';
 import { NodeNetwork } from '../../../src/ports/node-network.ts';
 import { makeAuthority, makeCertificate } from '../../certificates.ts';
-import { anyOrigin, openListener, readAll, tcp, tls, webSocket } from './support.ts';
+import { anyOrigin, createTransport, openListener, readAll, tcp, testInBothPlaces, tls, webSocket } from './support.ts';
+import type { TestTransport } from './support.ts';
 
 const ours = await makeAuthority('ours');
 const theirs = await makeAuthority('theirs');
@@ -30,27 +29,19 @@ function clientCertificate({ cert, key }: { readonly cert: Uint8Array; readonly 
   return { cert: Buffer.from(cert), key: Buffer.from(key) };
 }
 
-/** A network that accepts connections through a `ClientNetwork`, with or without the PROXY protocol. */
+/** A network that accepts connections through a listener's transport, with or without the PROXY protocol. */
 class AcceptingNetwork implements Network {
-  readonly #network: ClientNetwork;
+  readonly #transport: TestTransport;
   readonly #dial = new NodeNetwork();
   readonly #before: Buffer | null;
 
-  constructor(proxyProtocol: boolean) {
-    this.#network = new ClientNetwork({
-      proxyProtocol,
-      tls: null,
-      clientCertificates: 'none',
-      webSocket: null,
-      handshakeMs: 30_000,
-      keepAlive: new KeepAlive(),
-      onRefused: () => {},
-    });
+  constructor(transport: TestTransport, proxyProtocol: boolean) {
+    this.#transport = transport;
     this.#before = proxyProtocol ? Buffer.from('PROXY UNKNOWN\r\n') : null;
   }
 
   listen(address: Address, onConnection: (connection: Connection) => void): Promise<Listener> {
-    return this.#network.listen(address, onConnection, new InputBudget(Infinity));
+    return this.#transport.listen(address, onConnection, new InputBudget(Infinity));
   }
 
   async connect(address: Address, timeoutMs: number): Promise<Connection> {
@@ -60,62 +51,79 @@ class AcceptingNetwork implements Network {
   }
 }
 
-for (const proxyProtocol of [false, true]) {
-  t.test(`ClientNetwork complies with the network port ${proxyProtocol ? 'behind' : 'without'} a proxy`, async (t) =>
-    networkCompliance(t, () => ({
-      port: new AcceptingNetwork(proxyProtocol),
-      host: '127.0.0.1',
-      run: (work) => work(),
-    })),
-  );
+for (const [where, threads] of [
+  ['on the main thread', 0],
+  ['in client threads', 2],
+] as const) {
+  for (const proxyProtocol of [false, true]) {
+    t.test(
+      `listeners ${where} comply with the network port ${proxyProtocol ? 'behind' : 'without'} a proxy`,
+      async (t) => {
+        const port = new AcceptingNetwork(createTransport(t, { proxyProtocol, threads }), proxyProtocol);
+        networkCompliance(t, () => ({ port, host: '127.0.0.1', run: (work) => work() }));
+      },
+    );
+  }
 }
 
-t.test('the names in a client certificate are read if clientCertificates is optional or required', async (t) => {
-  for (const [clientCertificates, names] of [
-    ['none', []],
-    ['optional', ['CN:ann', 'URI:urn:ann']],
-    ['required', ['CN:ann', 'URI:urn:ann']],
-  ] as const) {
-    const made = await openListener(t, { tls: broker, clientCertificates });
-    const socket = await tls(t, made.address, { ...client, ...clientCertificate(ann) });
-    socket.write('CONNECT');
+testInBothPlaces(
+  t,
+  'the names in a client certificate are read if clientCertificates is optional or required',
+  async (t, openListener) => {
+    for (const [clientCertificates, names] of [
+      ['none', []],
+      ['optional', ['CN:ann', 'URI:urn:ann']],
+      ['required', ['CN:ann', 'URI:urn:ann']],
+    ] as const) {
+      const made = await openListener(t, { tls: broker, clientCertificates });
+      const socket = await tls(t, made.address, { ...client, ...clientCertificate(ann) });
+      socket.write('CONNECT');
+      const accepted = await made.next();
+      await accepted.until(() => accepted.received === 'CONNECT');
+      t.same(accepted.connection.certifiedNames, names, clientCertificates);
+      accepted.connection.write(Buffer.from('CONNECTED'));
+      accepted.connection.end();
+      socket.end();
+      t.equal(await readAll(socket), 'CONNECTED');
+    }
+  },
+);
+
+testInBothPlaces(
+  t,
+  'a missing client certificate can be accepted, but one of an unknown authority is refused',
+  async (t, openListener) => {
+    const optional = await openListener(t, { tls: broker, clientCertificates: 'optional' });
+    await tls(t, optional.address, client);
+    t.same((await optional.next()).connection.certifiedNames, []);
+    await tls(t, optional.address, { ...client, ...clientCertificate(stranger) });
+    t.match(await optional.refusal(), /authority that this node does not trust/);
+    const required = await openListener(t, { tls: broker, clientCertificates: 'required' });
+    await tls(t, required.address, client);
+    t.match(await required.refusal(), /has no certificate/);
+    t.equal(optional.accepted.length, 1);
+    t.equal(required.accepted.length, 0);
+  },
+);
+
+testInBothPlaces(
+  t,
+  'a renewed certificate applies to new handshakes, and existing connections stay open',
+  async (t, openListener) => {
+    const made = await openListener(t, { tls: broker });
+    const before = await tls(t, made.address, client);
     const accepted = await made.next();
-    await accepted.until(() => accepted.received === 'CONNECT');
-    t.same(accepted.connection.certifiedNames, names, clientCertificates);
-    accepted.connection.write(Buffer.from('CONNECTED'));
-    accepted.connection.end();
-    socket.end();
-    t.equal(await readAll(socket), 'CONNECTED');
-  }
-});
+    made.network.update({ tls: await makeCertificate(theirs, { name: 'renewed' }), hasUsers: false });
+    const distrusting = await tls(t, made.address, client);
+    t.ok(distrusting.destroyed, 'the client does not trust the new authority');
+    await tls(t, made.address, { ca: Buffer.from(theirs.cert) });
+    await made.next();
+    before.write('x');
+    await accepted.until(() => accepted.received === 'x');
+  },
+);
 
-t.test('a missing client certificate can be accepted, but one of an unknown authority is refused', async (t) => {
-  const optional = await openListener(t, { tls: broker, clientCertificates: 'optional' });
-  await tls(t, optional.address, client);
-  t.same((await optional.next()).connection.certifiedNames, []);
-  await tls(t, optional.address, { ...client, ...clientCertificate(stranger) });
-  t.match(await optional.refusal(), /authority that this node does not trust/);
-  const required = await openListener(t, { tls: broker, clientCertificates: 'required' });
-  await tls(t, required.address, client);
-  t.match(await required.refusal(), /has no certificate/);
-  t.equal(optional.accepted.length, 1);
-  t.equal(required.accepted.length, 0);
-});
-
-t.test('a renewed certificate applies to new handshakes, and existing connections stay open', async (t) => {
-  const made = await openListener(t, { tls: broker });
-  const before = await tls(t, made.address, client);
-  const accepted = await made.next();
-  made.network.renewTls(await makeCertificate(theirs, { name: 'renewed' }));
-  const distrusting = await tls(t, made.address, client);
-  t.ok(distrusting.destroyed, 'the client does not trust the new authority');
-  await tls(t, made.address, { ca: Buffer.from(theirs.cert) });
-  await made.next();
-  before.write('x');
-  await accepted.until(() => accepted.received === 'x');
-});
-
-t.test('a WebSocket over TLS has the names in the client certificate', async (t) => {
+testInBothPlaces(t, 'a WebSocket over TLS has the names in the client certificate', async (t, openListener) => {
   const made = await openListener(t, { tls: broker, clientCertificates: 'optional', webSocket: anyOrigin() });
   const socket = webSocket(t, made.address, {
     secure: true,
@@ -136,38 +144,42 @@ async function writeInParts(socket: Socket, bytes: Buffer, cut: number): Promise
   socket.write(bytes.subarray(cut));
 }
 
-t.test('the PROXY header sets the address of a client, also before TLS and WebSocket', async (t) => {
-  const header = Buffer.from('PROXY TCP4 203.0.113.9 127.0.0.1 4711 80\r\n');
-  const plain = await openListener(t, { proxyProtocol: true });
-  for (const cut of [0, 3, header.length - 1, header.length, header.length + 2]) {
-    const socket = await tcp(t, plain.address);
-    await writeInParts(socket, Buffer.concat([header, Buffer.from('CONNECT')]), cut);
-    const accepted = await plain.next();
-    await accepted.until(() => accepted.received === 'CONNECT');
-    t.same(accepted.connection.remote, { host: '203.0.113.9', port: 4711 });
-  }
-  const secure = await openListener(t, { proxyProtocol: true, tls: broker });
-  const below = await tcp(t, secure.address);
-  below.write(header);
-  const socket = await tls(t, secure.address, { ...client, socket: below });
-  socket.write('CONNECT');
-  const acceptedSecure = await secure.next();
-  await acceptedSecure.until(() => acceptedSecure.received === 'CONNECT');
-  t.same(acceptedSecure.connection.remote, { host: '203.0.113.9', port: 4711 });
-  const pages = await openListener(t, { proxyProtocol: true, webSocket: anyOrigin() });
-  const upgrade = [
-    'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n',
-    'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
-  ];
-  const frame = Buffer.from([0x82, 0x81, 0, 0, 0, 0, 0x78]);
-  const raw = await tcp(t, pages.address);
-  raw.write(Buffer.concat([header, Buffer.from(upgrade.join('')), frame]));
-  const acceptedPage = await pages.next();
-  await acceptedPage.until(() => acceptedPage.received === 'x');
-  t.same(acceptedPage.connection.remote, { host: '203.0.113.9', port: 4711 });
-});
+testInBothPlaces(
+  t,
+  'the PROXY header sets the address of a client, also before TLS and WebSocket',
+  async (t, openListener) => {
+    const header = Buffer.from('PROXY TCP4 203.0.113.9 127.0.0.1 4711 80\r\n');
+    const plain = await openListener(t, { proxyProtocol: true });
+    for (const cut of [0, 3, header.length - 1, header.length, header.length + 2]) {
+      const socket = await tcp(t, plain.address);
+      await writeInParts(socket, Buffer.concat([header, Buffer.from('CONNECT')]), cut);
+      const accepted = await plain.next();
+      await accepted.until(() => accepted.received === 'CONNECT');
+      t.same(accepted.connection.remote, { host: '203.0.113.9', port: 4711 });
+    }
+    const secure = await openListener(t, { proxyProtocol: true, tls: broker });
+    const below = await tcp(t, secure.address);
+    below.write(header);
+    const socket = await tls(t, secure.address, { ...client, socket: below });
+    socket.write('CONNECT');
+    const acceptedSecure = await secure.next();
+    await acceptedSecure.until(() => acceptedSecure.received === 'CONNECT');
+    t.same(acceptedSecure.connection.remote, { host: '203.0.113.9', port: 4711 });
+    const pages = await openListener(t, { proxyProtocol: true, webSocket: anyOrigin() });
+    const upgrade = [
+      'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n',
+      'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
+    ];
+    const frame = Buffer.from([0x82, 0x81, 0, 0, 0, 0, 0x78]);
+    const raw = await tcp(t, pages.address);
+    raw.write(Buffer.concat([header, Buffer.from(upgrade.join('')), frame]));
+    const acceptedPage = await pages.next();
+    await acceptedPage.until(() => acceptedPage.received === 'x');
+    t.same(acceptedPage.connection.remote, { host: '203.0.113.9', port: 4711 });
+  },
+);
 
-t.test('a client without the required PROXY header is refused', async (t) => {
+testInBothPlaces(t, 'a client without the required PROXY header is refused', async (t, openListener) => {
   const made = await openListener(t, { proxyProtocol: true });
   const socket = await tcp(t, made.address);
   const end = readAll(socket);
@@ -280,39 +292,32 @@ t.test('too many incomplete handshakes end the oldest of them, and complete ones
   t.notOk(half.at(-1)?.destroyed, 'the newest is open');
 });
 
-t.test('closing a listener ends incomplete handshakes and keeps accepted connections', async (t) => {
-  const network = new ClientNetwork({
-    proxyProtocol: true,
-    tls: null,
-    clientCertificates: 'none',
-    webSocket: null,
-    handshakeMs: 30_000,
-    keepAlive: new KeepAlive(),
-    onRefused: () => {},
+for (const threads of [0, 1])
+  t.test(`closing a listener ends incomplete handshakes and keeps connections: ${threads} threads`, async (t) => {
+    const network = createTransport(t, { proxyProtocol: true, threads });
+    const connections: Connection[] = [];
+    const address = { host: '127.0.0.1', port: 0 };
+    let tookOne: () => void = () => {};
+    const took = new Promise<void>((resolve) => (tookOne = resolve));
+    const listener = await network.listen(
+      address,
+      (connection) => {
+        connection.start({ data() {}, drain() {}, end() {}, close() {} });
+        connections.push(connection);
+        tookOne();
+      },
+      new InputBudget(1000),
+    );
+    const whole = await tcp(t, listener.address);
+    whole.write('PROXY UNKNOWN\r\n');
+    await took;
+    const half = await tcp(t, listener.address);
+    half.write('PROXY');
+    const ended = readAll(half);
+    await listener.close();
+    t.equal(await ended, '');
+    const answer = once(whole, 'data');
+    connections[0]!.write(Buffer.from('x'));
+    t.equal(String((await answer)[0]), 'x');
+    connections[0]!.destroy();
   });
-  const connections: Connection[] = [];
-  const address = { host: '127.0.0.1', port: 0 };
-  let tookOne: () => void = () => {};
-  const took = new Promise<void>((resolve) => (tookOne = resolve));
-  const listener = await network.listen(
-    address,
-    (connection) => {
-      connection.start({ data() {}, drain() {}, end() {}, close() {} });
-      connections.push(connection);
-      tookOne();
-    },
-    new InputBudget(1000),
-  );
-  const whole = await tcp(t, listener.address);
-  whole.write('PROXY UNKNOWN\r\n');
-  await took;
-  const half = await tcp(t, listener.address);
-  half.write('PROXY');
-  const ended = readAll(half);
-  await listener.close();
-  t.equal(await ended, '');
-  const answer = once(whole, 'data');
-  connections[0]!.write(Buffer.from('x'));
-  t.equal(String((await answer)[0]), 'x');
-  connections[0]!.destroy();
-});

@@ -4,15 +4,21 @@ import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { once } from 'node:events';
 
-import type { Address, Connection, NetworkError } from '@lockstep/kernel';
+import { silentLogger } from '@lockstep/kernel';
+import type { Address, Connection, Logger, NetworkError } from '@lockstep/kernel';
+import type { ClientTransport } from '@lockstep/node';
 import { InputBudget } from '@lockstep/stomp-server';
 import type { Test } from 'tap';
 import { WebSocket } from 'ws';
 import type { ClientOptions } from 'ws';
 
 import { ClientNetwork } from '../../../src/ports/clients/client-network.ts';
-import type { ClientNetworkOptions } from '../../../src/ports/clients/client-network.ts';
+import type { ClientTls, ListenerLayers, ListenerState } from '../../../src/ports/clients/client-network.ts';
+import { ClientThreads } from '../../../src/ports/clients/threads/client-threads.ts';
+import { canSharePorts } from '../../../src/ports/clients/threads/machine.ts';
 import { KeepAlive } from '../../../src/ports/keep-alive.ts';
+import { NodeClock } from '../../../src/ports/node-clock.ts';
+import { SocketSlots } from '../../../src/ports/socket-slots.ts';
 
 /** An accepted connection, and everything that has happened on it. */
 export class AcceptedConnection {
@@ -67,9 +73,57 @@ export class AcceptedConnection {
   }
 }
 
+export interface ListenerOptions extends Partial<Omit<ListenerLayers, 'isSecure'>> {
+  readonly tls?: ClientTls;
+  readonly keepAlive?: KeepAlive;
+  readonly slots?: SocketSlots;
+  readonly onRefused?: (remote: Address, why: string) => void;
+  /** The number of client threads; 0, the default: none. */
+  readonly threads?: number;
+  readonly log?: Logger;
+}
+
+/** A listener's transport, on the main thread or in client threads. */
+export interface TestTransport extends ClientTransport {
+  readonly threads: ClientThreads | null;
+  update(state: ListenerState): void;
+}
+
+export function createTransport(t: Test, options: ListenerOptions = {}): TestTransport {
+  const { proxyProtocol = false, clientCertificates = 'none', webSocket = null, handshakeMs = 30_000 } = options;
+  const { tls = null, keepAlive = new KeepAlive(), onRefused = () => {}, threads: count = 0 } = options;
+  const layers = { proxyProtocol, isSecure: tls !== null, clientCertificates, webSocket, handshakeMs };
+  const state = { tls, hasUsers: false };
+  if (count === 0) {
+    const network = new ClientNetwork(layers, state, { keepAlive }, onRefused);
+    return { threads: null, listen: (...args) => network.listen(...args), update: (next) => network.update(next) };
+  }
+  const { slots = new SocketSlots(Infinity), log = silentLogger } = options;
+  const threads = new ClientThreads({
+    ...{ count, canSharePorts: canSharePorts(), keepAliveMs: keepAlive.afterMs },
+    ...{ slots, state, clock: new NodeClock(), log },
+  });
+  t.teardown(() => threads.stop());
+  return { threads, ...threads.transport(layers, onRefused), update: (next) => threads.update(next) };
+}
+
+export type OpenListenerFunction = typeof openListener;
+
+/** Runs a test twice: with listeners on the main thread, and with listeners in a client thread. */
+export function testInBothPlaces(
+  t: Test,
+  name: string,
+  body: (t: Test, openListener: OpenListenerFunction) => Promise<void>,
+): void {
+  t.test(name, (t) => body(t, openListener));
+  t.test(`${name}, in a client thread`, (t) =>
+    body(t, (t, options, budget) => openListener(t, { ...options, threads: 1 }, budget)),
+  );
+}
+
 export interface OpenListener {
   readonly address: Address;
-  readonly network: ClientNetwork;
+  readonly network: TestTransport;
   readonly budget: InputBudget;
   readonly refusals: string[];
   /** Resolves to the next accepted connection. */
@@ -82,7 +136,7 @@ export interface OpenListener {
 
 export async function openListener(
   t: Test,
-  options: Partial<ClientNetworkOptions> = {},
+  options: ListenerOptions = {},
   budget: InputBudget = new InputBudget(Infinity),
 ): Promise<OpenListener> {
   const accepted: AcceptedConnection[] = [];
@@ -91,13 +145,7 @@ export async function openListener(
   const waitingForRefusal: ((why: string) => void)[] = [];
   let acceptedRead = 0;
   let refusalsRead = 0;
-  const network = new ClientNetwork({
-    proxyProtocol: false,
-    tls: null,
-    clientCertificates: 'none',
-    webSocket: null,
-    keepAlive: new KeepAlive(),
-    handshakeMs: 30_000,
+  const network = createTransport(t, {
     onRefused: (_remote, why) => {
       refusals.push(why);
       const waiter = waitingForRefusal.shift();
@@ -135,8 +183,8 @@ export async function openListener(
 }
 
 /** WebSocket options that accept every origin. */
-export function anyOrigin(messageBytesMax = 1_000_000): ClientNetworkOptions['webSocket'] {
-  return { takesOrigin: () => true, messageBytesMax };
+export function anyOrigin(messageBytesMax = 1_000_000): ListenerLayers['webSocket'] {
+  return { origins: ['*'], anonymous: true, messageBytesMax };
 }
 
 export async function tcp(t: Test, { port }: Address): Promise<Socket> {

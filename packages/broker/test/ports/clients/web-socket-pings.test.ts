@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { WebSocketPings } from '../../../src/ports/clients/web-socket-pings.ts';
 import { KeepAlive } from '../../../src/ports/keep-alive.ts';
-import { anyOrigin, openListener, webSocket } from './support.ts';
+import { anyOrigin, openListener, testInBothPlaces, webSocket } from './support.ts';
 
 /** For this keep-alive, the other machine has acknowledged everything. */
 const keepAlive = (afterMs: number): KeepAlive =>
@@ -21,7 +21,7 @@ t.test('a silent WebSocket gets a ping, and is closed if it does not answer', as
   t.equal(living.readyState, living.OPEN);
 });
 
-t.test('isAnswering is false for a client that does not answer pings', async (t) => {
+testInBothPlaces(t, 'isAnswering is false for a client that does not answer pings', async (t, openListener) => {
   const made = await openListener(t, { webSocket: anyOrigin(), keepAlive: keepAlive(60_000) });
   for (const autoPong of [true, false]) {
     const client = webSocket(t, made.address, { autoPong });

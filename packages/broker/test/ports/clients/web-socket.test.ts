@@ -5,7 +5,7 @@ import { InputBudget } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { WebSocket } from 'ws';
 
-import { anyOrigin, openListener, readAll, tcp, webSocket } from './support.ts';
+import { anyOrigin, openListener, readAll, tcp, testInBothPlaces, webSocket } from './support.ts';
 
 async function received(client: WebSocket): Promise<{ readonly text: string; readonly isBinary: boolean }> {
   const [data, isBinary] = (await once(client, 'message')) as [Buffer, boolean];
@@ -30,21 +30,25 @@ t.test('a WebSocket can have any path, and gets the highest STOMP subprotocol th
   t.match(error.message, /no subprotocol/i, 'a client that offers only other subprotocols is refused');
 });
 
-t.test('STOMP frames can be split and joined in text messages, binary messages and fragments', async (t) => {
-  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
-  const client = webSocket(t, address);
-  await once(client, 'open');
-  const accepted = await next();
-  client.send('CONN');
-  client.send(Buffer.from('ECT\n\n\0SEND\n'));
-  client.send('');
-  client.send('\n\0', { fin: false });
-  client.send('\n', { fin: true });
-  await accepted.until(() => accepted.received.length >= 18);
-  t.equal(accepted.received, 'CONNECT\n\n\0SEND\n\n\0\n');
-});
+testInBothPlaces(
+  t,
+  'STOMP frames can be split and joined in text messages, binary messages and fragments',
+  async (t, openListener) => {
+    const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const accepted = await next();
+    client.send('CONN');
+    client.send(Buffer.from('ECT\n\n\0SEND\n'));
+    client.send('');
+    client.send('\n\0', { fin: false });
+    client.send('\n', { fin: true });
+    await accepted.until(() => accepted.received.length >= 18);
+    t.equal(accepted.received, 'CONNECT\n\n\0SEND\n\n\0\n');
+  },
+);
 
-t.test('a small frame is sent in one piece', async (t) => {
+testInBothPlaces(t, 'a small frame is sent in one piece', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);
   const upgraded = once(client, 'upgrade') as Promise<[{ readonly socket: Socket }]>;
@@ -55,23 +59,30 @@ t.test('a small frame is sent in one piece', async (t) => {
   t.same([...(await data)[0].subarray(0, 2)], [0x81, 11], 'final text fragment of 11 bytes (RFC 6455, §5.2)');
 });
 
-t.test('a frame is sent as text if it is valid UTF-8, and otherwise as binary', async (t) => {
-  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
-  const client = webSocket(t, address);
-  await once(client, 'open');
-  const { connection } = await next();
-  const say = async (
-    ...chunks: (string | Buffer)[]
-  ): Promise<{ readonly text: string; readonly isBinary: boolean }> => {
-    const answer = received(client);
-    connection.writeMessage!(chunks.map((chunk) => Buffer.from(chunk)));
-    return answer;
-  };
-  t.same(await say('MESSAGE\n\n', 'é\0'), { text: Buffer.from('MESSAGE\n\né\0').toString('latin1'), isBinary: false });
-  t.same(await say('MESSAGE\n\n', Buffer.from([0xff, 0])), { text: 'MESSAGE\n\n\xff\0', isBinary: true });
-});
+testInBothPlaces(
+  t,
+  'a frame is sent as text if it is valid UTF-8, and otherwise as binary',
+  async (t, openListener) => {
+    const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const { connection } = await next();
+    const say = async (
+      ...chunks: (string | Buffer)[]
+    ): Promise<{ readonly text: string; readonly isBinary: boolean }> => {
+      const answer = received(client);
+      connection.writeMessage!(chunks.map((chunk) => Buffer.from(chunk)));
+      return answer;
+    };
+    t.same(await say('MESSAGE\n\n', 'é\0'), {
+      text: Buffer.from('MESSAGE\n\né\0').toString('latin1'),
+      isBinary: false,
+    });
+    t.same(await say('MESSAGE\n\n', Buffer.from([0xff, 0])), { text: 'MESSAGE\n\n\xff\0', isBinary: true });
+  },
+);
 
-t.test('a client that sends binary messages gets binary messages', async (t) => {
+testInBothPlaces(t, 'a client that sends binary messages gets binary messages', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);
   await once(client, 'open');
@@ -83,7 +94,7 @@ t.test('a client that sends binary messages gets binary messages', async (t) => 
   t.same(await answer, { text: 'plain', isBinary: true });
 });
 
-t.test('a Close ends the input after all earlier messages', async (t) => {
+testInBothPlaces(t, 'a Close ends the input after all earlier messages', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);
   await once(client, 'open');
@@ -96,7 +107,7 @@ t.test('a Close ends the input after all earlier messages', async (t) => {
   client.close(1000);
   below.uncork();
   await accepted.until(() => accepted.chunks.length > 0);
-  t.equal(accepted.received, 'one', 'a paused connection gets no second message');
+  t.equal(accepted.chunks.length, 1, 'a paused connection gets no second chunk');
   t.notOk(accepted.ended);
   accepted.onData = () => {};
   accepted.connection.resume();
@@ -108,42 +119,50 @@ t.test('a Close ends the input after all earlier messages', async (t) => {
   t.equal(accepted.error, null);
 });
 
-t.test('ending a connection sends all written data and Close 1000, and still reads the input', async (t) => {
-  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
-  const client = webSocket(t, address);
-  await once(client, 'open');
-  const accepted = await next();
-  const got: string[] = [];
-  client.on('message', (data: Buffer) => got.push(data.toString()));
-  const closed = once(client, 'close');
-  accepted.connection.write(Buffer.from('ERROR'));
-  accepted.connection.end();
-  client.send('late');
-  const [code] = (await closed) as [number];
-  await accepted.until(() => accepted.closed);
-  t.same(got, ['ERROR']);
-  t.equal(code, 1000);
-  t.equal(accepted.received, 'late');
-  t.equal(accepted.error, null);
-});
+testInBothPlaces(
+  t,
+  'ending a connection sends all written data and Close 1000, and still reads the input',
+  async (t, openListener) => {
+    const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const accepted = await next();
+    const got: string[] = [];
+    client.on('message', (data: Buffer) => got.push(data.toString()));
+    const closed = once(client, 'close');
+    accepted.connection.write(Buffer.from('ERROR'));
+    accepted.connection.end();
+    client.send('late');
+    const [code] = (await closed) as [number];
+    await accepted.until(() => accepted.closed);
+    t.same(got, ['ERROR']);
+    t.equal(code, 1000);
+    t.equal(accepted.received, 'late');
+    t.equal(accepted.error, null);
+  },
+);
 
-t.test('a client that does not read causes back-pressure, and can be disconnected', async (t) => {
-  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
-  const client = webSocket(t, address);
-  await once(client, 'open');
-  const accepted = await next();
-  client.pause();
-  const chunk = Buffer.alloc(1 << 20, 0x78);
-  let roomy = true;
-  for (let i = 0; i < 64; i += 1) roomy = accepted.connection.write(chunk) && roomy;
-  t.notOk(roomy);
-  t.ok(accepted.connection.bufferedBytes > 1 << 20);
-  client.resume();
-  await accepted.until(() => accepted.drains > 0);
-  client.pause();
-  accepted.connection.destroy();
-  await accepted.until(() => accepted.closed);
-});
+testInBothPlaces(
+  t,
+  'a client that does not read causes back-pressure, and can be disconnected',
+  async (t, openListener) => {
+    const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const accepted = await next();
+    client.pause();
+    const chunk = Buffer.alloc(1 << 20, 0x78);
+    let roomy = true;
+    for (let i = 0; i < 64; i += 1) roomy = accepted.connection.write(chunk) && roomy;
+    t.notOk(roomy);
+    t.ok(accepted.connection.bufferedBytes > 1 << 20);
+    client.resume();
+    await accepted.until(() => accepted.drains > 0);
+    client.pause();
+    accepted.connection.destroy();
+    await accepted.until(() => accepted.closed);
+  },
+);
 
 t.test('pings are answered, and are not part of the input', async (t) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
@@ -156,9 +175,9 @@ t.test('pings are answered, and are not part of the input', async (t) => {
   t.equal(accepted.received, '');
 });
 
-t.test('pages of other origins are refused with status 403', async (t) => {
-  const takesOrigin = (origin: string): boolean => origin === 'http://good.example';
-  const made = await openListener(t, { webSocket: { takesOrigin, messageBytesMax: 1000 } });
+testInBothPlaces(t, 'pages of other origins are refused with status 403', async (t, openListener) => {
+  const origins = ['http://good.example'];
+  const made = await openListener(t, { webSocket: { origins, anonymous: false, messageBytesMax: 1000 } });
   const bad = webSocket(t, made.address, { origin: 'http://bad.example' });
   const [error] = (await once(bad, 'error')) as [Error];
   t.match(error.message, /403/);
@@ -167,7 +186,17 @@ t.test('pages of other origins are refused with status 403', async (t) => {
     const good = webSocket(t, made.address, origin === undefined ? {} : { origin });
     await once(good, 'open');
   }
+  await made.next();
+  await made.next();
   t.equal(made.accepted.length, 2);
+});
+
+testInBothPlaces(t, 'by default, pages of any origin can connect once there are users', async (t, openListener) => {
+  const made = await openListener(t, { webSocket: { origins: null, anonymous: false, messageBytesMax: 1000 } });
+  const [error] = (await once(webSocket(t, made.address, { origin: 'http://app.example' }), 'error')) as [Error];
+  t.match(error.message, /403/);
+  made.network.update({ tls: null, hasUsers: true });
+  await once(webSocket(t, made.address, { origin: 'http://app.example' }), 'open');
 });
 
 t.test('an HTTP request without an upgrade gets status 426, and other protocols are refused', async (t) => {
@@ -185,7 +214,7 @@ t.test('an HTTP request without an upgrade gets status 426, and other protocols 
   t.equal(made.accepted.length, 0);
 });
 
-t.test('an invalid message closes the connection with the code for its error', async (t) => {
+testInBothPlaces(t, 'an invalid message closes the connection with the code for its error', async (t, openListener) => {
   const made = await openListener(t, { webSocket: anyOrigin(10_000) });
   const cases: readonly (readonly [string, number, (client: WebSocket) => void])[] = [
     ['too long', 1009, (client) => client.send(Buffer.alloc(10_001))],
@@ -207,62 +236,70 @@ t.test('an invalid message closes the connection with the code for its error', a
   }
 });
 
-t.test('a receiver can answer a message above the limit before the connection closes', async (t) => {
-  const { address, next } = await openListener(t, { webSocket: anyOrigin(10_000) });
-  const client = webSocket(t, address);
-  await once(client, 'open');
-  const accepted = await next();
-  accepted.onTooLong = () => {};
-  accepted.onData = () => accepted.connection.pause();
-  const answer = received(client);
-  const below = rawSocket(client);
-  below.cork();
-  client.send('one');
-  client.send('two');
-  client.send(Buffer.alloc(10_001));
-  below.uncork();
-  await accepted.until(() => accepted.chunks.length > 0);
-  t.notOk(accepted.hasTooLong);
-  accepted.onData = () => {};
-  accepted.connection.resume();
-  await accepted.until(() => accepted.hasTooLong);
-  t.equal(accepted.received, 'onetwo');
-  const closed = once(client, 'close');
-  accepted.connection.write(Buffer.from('ERROR'));
-  accepted.connection.end();
-  t.match(await answer, { text: 'ERROR' });
-  t.equal(((await closed) as [number])[0], 1009);
-});
+testInBothPlaces(
+  t,
+  'a receiver can answer a message above the limit before the connection closes',
+  async (t, openListener) => {
+    const { address, next } = await openListener(t, { webSocket: anyOrigin(10_000) });
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const accepted = await next();
+    accepted.onTooLong = () => {};
+    accepted.onData = () => accepted.connection.pause();
+    const answer = received(client);
+    const below = rawSocket(client);
+    below.cork();
+    client.send('one');
+    client.send('two');
+    client.send(Buffer.alloc(10_001));
+    below.uncork();
+    await accepted.until(() => accepted.chunks.length > 0);
+    t.notOk(accepted.hasTooLong);
+    accepted.onData = () => {};
+    accepted.connection.resume();
+    await accepted.until(() => accepted.hasTooLong);
+    t.equal(accepted.received, 'onetwo');
+    const closed = once(client, 'close');
+    accepted.connection.write(Buffer.from('ERROR'));
+    accepted.connection.end();
+    t.match(await answer, { text: 'ERROR' });
+    t.equal(((await closed) as [number])[0], 1009);
+  },
+);
 
 /** Returns the TCP socket of a WebSocket client. */
 function rawSocket(client: WebSocket): Socket {
   return (client as unknown as { _socket: Socket })._socket;
 }
 
-t.test('an incomplete message above the budget of the node ends only its own connection', async (t) => {
-  const budget = new InputBudget(1_000_000);
-  const made = await openListener(t, { webSocket: anyOrigin(100_000_000) }, budget);
-  const good = webSocket(t, made.address);
-  await once(good, 'open');
-  const acceptedGood = await made.next();
-  const greedy = webSocket(t, made.address);
-  await once(greedy, 'open');
-  const acceptedGreedy = await made.next();
-  greedy.send(Buffer.alloc(600_000), { fin: false });
-  good.send('still here');
-  await acceptedGood.until(() => acceptedGood.received === 'still here');
-  greedy.send(Buffer.alloc(600_000), { fin: false });
-  const [code] = (await once(greedy, 'close')) as [number];
-  t.equal(code, 1013);
-  await acceptedGreedy.until(() => acceptedGreedy.closed);
-  t.match(acceptedGreedy.error?.message, /half-sent/);
-  t.equal(budget.used, 0, 'the budget is free again');
-  good.send(Buffer.alloc(900_000, 0x78));
-  await acceptedGood.until(() => acceptedGood.received.length === 900_010);
-  t.equal(budget.used, 0);
-});
+testInBothPlaces(
+  t,
+  'an incomplete message above the budget of the node ends only its own connection',
+  async (t, openListener) => {
+    const budget = new InputBudget(1_000_000);
+    const made = await openListener(t, { webSocket: anyOrigin(100_000_000) }, budget);
+    const good = webSocket(t, made.address);
+    await once(good, 'open');
+    const acceptedGood = await made.next();
+    const greedy = webSocket(t, made.address);
+    await once(greedy, 'open');
+    const acceptedGreedy = await made.next();
+    greedy.send(Buffer.alloc(600_000), { fin: false });
+    good.send('still here');
+    await acceptedGood.until(() => acceptedGood.received === 'still here');
+    greedy.send(Buffer.alloc(600_000), { fin: false });
+    const [code] = (await once(greedy, 'close')) as [number];
+    t.equal(code, 1013);
+    await acceptedGreedy.until(() => acceptedGreedy.closed);
+    t.match(acceptedGreedy.error?.message, /half-sent/);
+    t.equal(budget.used, 0, 'the budget is free again');
+    good.send(Buffer.alloc(900_000, 0x78));
+    await acceptedGood.until(() => acceptedGood.received.length === 900_010);
+    t.equal(budget.used, 0);
+  },
+);
 
-t.test('a client that disconnects without a Close ends its input', async (t) => {
+testInBothPlaces(t, 'a client that disconnects without a Close ends its input', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);
   await once(client, 'open');
@@ -275,21 +312,25 @@ t.test('a client that disconnects without a Close ends its input', async (t) => 
   await accepted.until(() => accepted.closed);
 });
 
-t.test('a client that sends pings without reading the answers is disconnected', async (t) => {
-  const made = await openListener(t, { webSocket: anyOrigin() });
-  const socket = await tcp(t, made.address);
-  socket.pause();
-  const upgrade = [
-    'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n',
-    'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
-  ];
-  socket.write(upgrade.join(''));
-  const accepted = await made.next();
-  const ping = Buffer.concat([Buffer.from([0x89, 0x80 | 125, 0, 0, 0, 0]), Buffer.alloc(125)]);
-  const flood = Buffer.concat(Array.from({ length: 10_000 }, () => ping));
-  for (let i = 0; i < 10; i += 1) socket.write(flood);
-  await accepted.until(() => accepted.ended || accepted.closed);
-  accepted.connection.end();
-  await accepted.until(() => accepted.closed);
-  t.ok(accepted.connection.bufferedBytes < 1_000_000);
-});
+testInBothPlaces(
+  t,
+  'a client that sends pings without reading the answers is disconnected',
+  async (t, openListener) => {
+    const made = await openListener(t, { webSocket: anyOrigin() });
+    const socket = await tcp(t, made.address);
+    socket.pause();
+    const upgrade = [
+      'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n',
+      'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n',
+    ];
+    socket.write(upgrade.join(''));
+    const accepted = await made.next();
+    const ping = Buffer.concat([Buffer.from([0x89, 0x80 | 125, 0, 0, 0, 0]), Buffer.alloc(125)]);
+    const flood = Buffer.concat(Array.from({ length: 10_000 }, () => ping));
+    for (let i = 0; i < 10; i += 1) socket.write(flood);
+    await accepted.until(() => accepted.ended || accepted.closed);
+    accepted.connection.end();
+    await accepted.until(() => accepted.closed);
+    t.ok(accepted.connection.bufferedBytes < 1_000_000);
+  },
+);

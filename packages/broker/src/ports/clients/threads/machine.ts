@@ -1,0 +1,39 @@
+/** What this machine and this version of Node.js offer for client threads. */
+import { readFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+
+/** Below this number of cores, the threads would take CPU time from the main thread. */
+const CORES_MIN = 4;
+/** More threads do not help, because the main thread is then the bottleneck. */
+const AUTO_THREADS_MAX = 4;
+
+/** Returns the number of threads for the value of `clientThreads`. */
+export function countClientThreads(setting: number | 'auto', cores: () => number = usableCores): number {
+  if (setting !== 'auto') return setting;
+  const usable = cores();
+  return usable < CORES_MIN ? 0 : Math.min(AUTO_THREADS_MAX, Math.floor(usable / 2));
+}
+
+/** Whether the operating system distributes the clients of a port among the threads that listen on it. */
+export function canSharePorts(): boolean {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+  return process.platform === 'linux' && (major > 23 || (major === 23 && minor >= 1) || (major === 22 && minor >= 12));
+}
+
+/** Returns the cores of the machine, or fewer if a control group limits the CPU time, which Node.js 20 ignores. */
+export function usableCores(read: (path: string) => string = readIfPresent): number {
+  const steps = (/^0::(.*)$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '').split('/');
+  const limits = steps.map((_, i) => read(`/sys/fs/cgroup${steps.slice(0, i + 1).join('/')}/cpu.max`));
+  limits.push(`${read('/sys/fs/cgroup/cpu/cpu.cfs_quota_us')} ${read('/sys/fs/cgroup/cpu/cpu.cfs_period_us')}`);
+  // A limit is the CPU time and the period in which it may be used.
+  const shares = limits.map((limit) => limit.split(/\s+/).map(Number)).map(([time = 0, period = 0]) => time / period);
+  return Math.min(availableParallelism(), ...shares.filter((share) => share > 0));
+}
+
+function readIfPresent(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}

@@ -1,0 +1,98 @@
+/** What the main thread and a client thread tell each other. The id of a record is that of a connection or a listener. */
+import type { Address, NetworkErrorCode, SharedQuota } from '@lockstep/kernel';
+
+import type { ListenerLayers, ListenerState } from '../client-network.ts';
+
+/** Records from the main thread. Most are calls of the `Connection` method with that name. */
+export const ToThread = {
+  write: 0,
+  /** A chunk of `writeMessage`; its last chunk is a `message`. */
+  messagePart: 1,
+  message: 2,
+  cork: 3,
+  uncork: 4,
+  pause: 5,
+  resume: 6,
+  end: 7,
+  destroy: 8,
+  isAnswering: 9,
+  /** Asks for `flushed` or `congested`. */
+  reportOutput: 10,
+  /** The main thread has consumed this many more bytes of input. */
+  consumed: 11,
+  /** With a `ListenRequest`. The answer is `done`. */
+  listen: 12,
+  /** The answer is `done`. */
+  closeListener: 13,
+  /** With a `ListenerState`. */
+  update: 14,
+  /** The answer is `pong`. */
+  ping: 15,
+  /** The thread sends its remaining output and ends. */
+  stop: 16,
+} as const;
+
+/** Records from a client thread. `data`, `end`, `tooLong` and `close` are the events of `ConnectionHandlers`. */
+export const ToMain = {
+  data: 0,
+  end: 1,
+  tooLong: 2,
+  /** With an `ErrorData` or null. */
+  close: 3,
+  /** The socket has no more capacity, and has sent this many bytes in total. More reports follow until `flushed`. */
+  congested: 4,
+  /** The socket has capacity, and has taken this many bytes in total. */
+  flushed: 5,
+  /** The result of `isAnswering`: 1 or 0. */
+  answering: 6,
+  /** With an `Accepted`. */
+  accepted: 7,
+  /** With a `Refused`. */
+  refused: 8,
+  /** With a `ListenResult`. */
+  done: 9,
+  pong: 10,
+} as const;
+
+/** Input of one connection that a client thread may always send ahead of what the main thread has consumed, bytes. */
+export const READ_AHEAD_BYTES: number = 32 * 1024;
+
+/** The `workerData` of a client thread. */
+export interface ThreadStart {
+  readonly keepAliveMs: number;
+  readonly slots: SharedQuota;
+  readonly state: ListenerState;
+  /** In shared memory: the bytes of output that the thread has passed to its sockets. */
+  readonly takenBytes: BigInt64Array;
+}
+
+export interface ListenRequest {
+  readonly layers: ListenerLayers;
+  readonly address: Address;
+  /** The IP address of `address.host`. */
+  readonly ip: string;
+  /** Several threads listen on the port: this is the `first` of them, or a `further` one. */
+  readonly sharing: 'none' | 'first' | 'further';
+  readonly budget: SharedQuota;
+}
+
+export interface ErrorData {
+  readonly code: NetworkErrorCode;
+  readonly message: string;
+}
+
+/** The port of the listener, or why it is not open. */
+export type ListenResult = number | ErrorData;
+
+export interface Accepted {
+  readonly listener: number;
+  readonly remote: Address;
+  readonly local: Address;
+  readonly certifiedNames: readonly string[] | undefined;
+  readonly hasMessages: boolean;
+}
+
+export interface Refused {
+  readonly remote: Address;
+  readonly why: string;
+}

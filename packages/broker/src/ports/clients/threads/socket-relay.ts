@@ -1,0 +1,144 @@
+import type { Connection, NetworkError } from '@lockstep/kernel';
+
+import type { BatchChannel } from './batch-channel.ts';
+import { READ_AHEAD_BYTES, ToMain, ToThread } from './records.ts';
+
+/** Input that a busy connection may send ahead of the main thread, and all busy connections of a thread together. */
+const BUSY_BYTES_MAX = 1024 * 1024;
+const ALL_BUSY_BYTES_MAX = 8 * 1024 * 1024;
+
+/** What the relays of a client thread have in common. */
+export interface RelayGroup {
+  readonly channel: BatchChannel;
+  /** The input beyond `READ_AHEAD_BYTES` of each connection that the main thread has not consumed. */
+  busyBytes: number;
+  /** Calls the relay's `reportOutput` at the end of the turn, when the socket has taken what it can. */
+  reportLater(relay: SocketRelay): void;
+  onClosed(id: number): void;
+}
+
+/**
+ * A client thread's side of a connection: passes its events to the `ThreadConnection` of the main thread, and makes the
+ * calls that come from there. It stops reading when the main thread falls behind.
+ */
+export class SocketRelay {
+  readonly #id: number;
+  readonly #connection: Connection;
+  readonly #group: RelayGroup;
+  /** Input that the main thread has not consumed. */
+  #aheadBytes = 0;
+  #isTooFarAhead = false;
+  #isPausedByMain = false;
+  #takenBytes = 0;
+  #messageParts: Uint8Array[] = [];
+  #needsDrain = false;
+  /** The main thread waits for `flushed`. */
+  #isReporting = false;
+  #isClosed = false;
+
+  constructor(id: number, connection: Connection, group: RelayGroup) {
+    this.#id = id;
+    this.#connection = connection;
+    this.#group = group;
+    const { channel } = group;
+    connection.start({
+      data: (chunk) => {
+        this.#countInput(chunk.length);
+        channel.addStream(ToMain.data, id, chunk);
+      },
+      drain: () => {
+        this.#needsDrain = false;
+        this.reportOutput();
+      },
+      end: () => channel.add(ToMain.end, id),
+      tooLong: () => channel.add(ToMain.tooLong, id),
+      close: (error) => this.#handleClose(error),
+    });
+  }
+
+  get hasUnsentOutput(): boolean {
+    return this.#connection.bufferedBytes > 0;
+  }
+
+  /** Handles a record from the main thread. */
+  handle(type: number, value: number, content: unknown): void {
+    const connection = this.#connection;
+    switch (type) {
+      case ToThread.write:
+        return this.#countOutput(content as Uint8Array, connection.write(content as Uint8Array));
+      case ToThread.messagePart:
+        this.#messageParts.push(content as Uint8Array);
+        return this.#countOutput(content as Uint8Array, true);
+      case ToThread.message: {
+        const parts = [...this.#messageParts.splice(0), content as Uint8Array];
+        return this.#countOutput(content as Uint8Array, connection.writeMessage!(parts));
+      }
+      case ToThread.cork:
+        return connection.cork();
+      case ToThread.uncork:
+        return connection.uncork();
+      case ToThread.pause:
+      case ToThread.resume:
+        return this.#setPaused(type === ToThread.pause, this.#isTooFarAhead);
+      case ToThread.consumed:
+        return this.#countInput(-value);
+      case ToThread.reportOutput:
+        this.#isReporting = true;
+        return this.#group.reportLater(this);
+      case ToThread.isAnswering:
+        return void connection.isAnswering!().then((isAnswering) => this.#tell(ToMain.answering, Number(isAnswering)));
+      case ToThread.end:
+        return connection.end();
+      case ToThread.destroy:
+        return connection.destroy();
+    }
+  }
+
+  /** Says nothing while the socket takes all output at once, so that output wakes only this thread. */
+  reportOutput(): void {
+    if (this.#needsDrain) this.#tell(ToMain.congested, this.#takenBytes - this.#connection.bufferedBytes);
+    else if (this.#isReporting) this.#tell(ToMain.flushed, this.#takenBytes);
+    this.#isReporting = this.#needsDrain;
+  }
+
+  #countOutput({ length }: Uint8Array, hasCapacity: boolean): void {
+    this.#takenBytes += length;
+    if (hasCapacity) return;
+    this.#needsDrain = true;
+    this.#group.reportLater(this);
+  }
+
+  #countInput(bytes: number): void {
+    const group = this.#group;
+    group.busyBytes -= this.#busyBytes;
+    this.#aheadBytes += bytes;
+    group.busyBytes += this.#busyBytes;
+    const isLimited = this.#busyBytes >= BUSY_BYTES_MAX || group.busyBytes >= ALL_BUSY_BYTES_MAX;
+    this.#setPaused(this.#isPausedByMain, this.#busyBytes > 0 && isLimited);
+  }
+
+  get #busyBytes(): number {
+    return Math.max(0, this.#aheadBytes - READ_AHEAD_BYTES);
+  }
+
+  #setPaused(isPausedByMain: boolean, isTooFarAhead: boolean): void {
+    const wasPaused = this.#isPausedByMain || this.#isTooFarAhead;
+    this.#isPausedByMain = isPausedByMain;
+    this.#isTooFarAhead = isTooFarAhead;
+    if (wasPaused === (isPausedByMain || isTooFarAhead)) return;
+    if (wasPaused) this.#connection.resume();
+    else this.#connection.pause();
+  }
+
+  #handleClose(error: NetworkError | null): void {
+    this.#isClosed = true;
+    this.#group.busyBytes -= this.#busyBytes;
+    this.#group.onClosed(this.#id);
+    const data = error === null ? null : { code: error.code, message: error.message };
+    this.#group.channel.addObject(ToMain.close, this.#id, data);
+  }
+
+  #tell(type: number, value: number): void {
+    if (!this.#isClosed) this.#group.channel.add(type, this.#id, value);
+  }
+}

@@ -1,0 +1,238 @@
+import { assert, NetworkError } from '@lockstep/kernel';
+import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
+
+import type { BatchChannel } from './batch-channel.ts';
+import { READ_AHEAD_BYTES, ToMain, ToThread } from './records.ts';
+import type { Accepted, ErrorData } from './records.ts';
+
+/** A paused socket of Node.js reads about this much, and notices a reset only if no more input comes before it. */
+const PAUSED_READ_BYTES = 16 * 1024;
+
+/** The client thread that has the socket. */
+export interface SocketThread {
+  readonly channel: BatchChannel;
+  /** Counts output for the thread. Returns false if too much of it is waiting. */
+  countOutput(bytes: number): boolean;
+  /** Whether little output is waiting for the thread. */
+  readonly hasCapacity: boolean;
+}
+
+/**
+ * The main thread's side of a connection whose socket is in a client thread.
+ *
+ * Output on its way to the thread counts as accepted by the network, like the output in a socket's buffer in the
+ * operating system. `write` reports back pressure when the socket has some, or when the thread falls behind.
+ */
+export class ThreadConnection implements Connection {
+  readonly remote: Address;
+  readonly local: Address;
+  declare readonly certifiedNames?: readonly string[];
+  declare readonly writeMessage?: (chunks: readonly Uint8Array[]) => boolean;
+  readonly #id: number;
+  readonly #thread: SocketThread;
+  #handlers: ConnectionHandlers | null = null;
+  /** Input that has arrived before `start` or during a pause. */
+  #held: (Uint8Array | 'end' | 'tooLong')[] = [];
+  #heldBytes = 0;
+  /** Input that the handlers have got, and of which the thread has not been told. */
+  #consumedBytes = 0;
+  #isPaused = false;
+  #isSocketPaused = false;
+  #isDelivering = false;
+  #writtenBytes = 0;
+  /** While the writer waits for `drain`: how many of the written bytes have been sent. Otherwise null. */
+  #sentBytes: number | null = null;
+  #isWritable = true;
+  #isDestroyed = false;
+  /** Set when the socket has closed, which the handlers may learn later. */
+  #closed: { readonly error: NetworkError | null } | null = null;
+  #hasReportedClose = false;
+  #probes: ((isAnswering: boolean) => void)[] = [];
+
+  constructor(id: number, thread: SocketThread, { remote, local, certifiedNames, hasMessages }: Accepted) {
+    this.#id = id;
+    this.#thread = thread;
+    this.remote = remote;
+    this.local = local;
+    if (certifiedNames !== undefined) this.certifiedNames = certifiedNames;
+    if (hasMessages) this.writeMessage = (chunks) => this.#writeMessage(chunks);
+  }
+
+  start(handlers: ConnectionHandlers): void {
+    assert(this.#handlers === null, 'a connection was started twice');
+    this.#handlers = handlers;
+    if (this.#held.length > 0 || this.#closed !== null) this.#deliverSoon();
+  }
+
+  isAnswering(): Promise<boolean> {
+    if (this.#closed !== null) return Promise.resolve(false);
+    this.#tell(ToThread.isAnswering);
+    return new Promise((resolve) => this.#probes.push(resolve));
+  }
+
+  get bufferedBytes(): number {
+    return this.#sentBytes === null || this.#closed !== null ? 0 : this.#writtenBytes - this.#sentBytes;
+  }
+
+  write(chunk: Uint8Array): boolean {
+    if (!this.#mayWrite()) return true;
+    this.#thread.channel.addBytes(ToThread.write, this.#id, chunk);
+    return this.#countOutput(chunk.length);
+  }
+
+  cork(): void {
+    this.#tell(ToThread.cork);
+  }
+
+  uncork(): void {
+    this.#tell(ToThread.uncork);
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+    if (!this.#isSocketPaused) this.#tell(ToThread.pause);
+    this.#isSocketPaused = true;
+    if (this.#closed !== null) this.#deliverSoon();
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    if (this.#held.length > 0 || this.#closed !== null) this.#deliverSoon();
+    else this.#resumeSocket();
+  }
+
+  end(): void {
+    if (!this.#mayWrite()) return;
+    this.#isWritable = false;
+    this.#tell(ToThread.end);
+  }
+
+  destroy(): void {
+    if (this.#isDestroyed) return;
+    this.#isDestroyed = true;
+    this.#isWritable = false;
+    this.#tell(ToThread.destroy);
+    this.#discardInput();
+  }
+
+  /** Handles a record from the thread. */
+  handle(type: number, value: number, content: unknown): void {
+    if (type === ToMain.data) this.#receive(content as Uint8Array);
+    else if (type === ToMain.end) this.#receive('end');
+    else if (type === ToMain.tooLong) this.#receive('tooLong');
+    else if (type === ToMain.congested) this.#sentBytes = value;
+    else if (type === ToMain.flushed) this.#handleFlushed(value);
+    else if (type === ToMain.answering) this.#probes.shift()?.(value === 1);
+    else this.#handleClose(content as ErrorData | null);
+  }
+
+  /** The thread has ended. Like a failure of the network, this loses the input that has not been delivered. */
+  handleLoss(): void {
+    this.#discardInput();
+    this.#handleClose({ code: 'reset', message: 'connection: its client thread has ended' });
+  }
+
+  #handleClose(error: ErrorData | null): void {
+    this.#closed = { error: error === null ? null : new NetworkError(error.code, error.message) };
+    for (const resolve of this.#probes.splice(0)) resolve(false);
+    // A writer that waits for `drain` would never read on.
+    if (error !== null && this.#sentBytes !== null) this.#discardInput();
+    this.#deliver();
+  }
+
+  #writeMessage(chunks: readonly Uint8Array[]): boolean {
+    if (!this.#mayWrite()) return true;
+    let bytes = 0;
+    for (const [index, chunk] of chunks.entries()) {
+      const type = index === chunks.length - 1 ? ToThread.message : ToThread.messagePart;
+      this.#thread.channel.addBytes(type, this.#id, chunk);
+      bytes += chunk.length;
+    }
+    return this.#countOutput(bytes);
+  }
+
+  /** As with a socket, a write reveals a reset that waits behind unread input. */
+  #mayWrite(): boolean {
+    if (this.#closed === null) return this.#isWritable;
+    if (this.#isWritable && this.#isPaused && this.#closed.error !== null) this.#discardInput();
+    return false;
+  }
+
+  #countOutput(bytes: number): boolean {
+    if (!this.#thread.countOutput(bytes)) this.#sentBytes ??= this.#writtenBytes;
+    this.#writtenBytes += bytes;
+    if (this.#sentBytes === null) return true;
+    this.#tell(ToThread.reportOutput);
+    return false;
+  }
+
+  #handleFlushed(takenBytes: number): void {
+    if (this.#sentBytes === null) return;
+    if (takenBytes < this.#writtenBytes && !this.#thread.hasCapacity) {
+      this.#sentBytes = takenBytes;
+      return this.#tell(ToThread.reportOutput);
+    }
+    this.#sentBytes = null;
+    if (this.#isWritable) this.#handlers?.drain();
+  }
+
+  #receive(input: Uint8Array | 'end' | 'tooLong'): void {
+    if (this.#isDestroyed) return;
+    this.#held.push(input);
+    if (typeof input !== 'string') this.#heldBytes += input.length;
+    this.#deliver();
+  }
+
+  #discardInput(): void {
+    this.#held = [];
+    this.#heldBytes = 0;
+    if (this.#closed !== null) this.#deliverSoon();
+  }
+
+  /** Handlers are never called during a call of their owner. */
+  #deliverSoon(): void {
+    if (this.#isDelivering) return;
+    this.#isDelivering = true;
+    queueMicrotask(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    const handlers = this.#handlers;
+    this.#isDelivering = true;
+    while (handlers !== null && !this.#isPaused && this.#held.length > 0) {
+      const input = this.#held.shift()!;
+      if (input === 'end') handlers.end();
+      else if (input !== 'tooLong') this.#deliverData(handlers, input);
+      else if (handlers.tooLong === undefined) this.end();
+      else handlers.tooLong();
+    }
+    this.#isDelivering = false;
+    if (handlers === null || this.#hasReportedClose) return;
+    if (this.#closed === null) return this.#resumeSocket();
+    const { error } = this.#closed;
+    if (this.#held.length > 0 && (error === null || this.#heldBytes >= PAUSED_READ_BYTES)) return;
+    this.#held = [];
+    this.#hasReportedClose = true;
+    handlers.close(error);
+  }
+
+  #deliverData(handlers: ConnectionHandlers, chunk: Uint8Array): void {
+    this.#heldBytes -= chunk.length;
+    this.#consumedBytes += chunk.length;
+    if (this.#consumedBytes >= READ_AHEAD_BYTES / 2) {
+      this.#tell(ToThread.consumed, this.#consumedBytes);
+      this.#consumedBytes = 0;
+    }
+    handlers.data(chunk);
+  }
+
+  #resumeSocket(): void {
+    if (this.#isPaused || !this.#isSocketPaused) return;
+    this.#isSocketPaused = false;
+    this.#tell(ToThread.resume);
+  }
+
+  #tell(type: number, value: number = 0): void {
+    if (this.#closed === null) this.#thread.channel.add(type, this.#id, value);
+  }
+}

@@ -1,0 +1,75 @@
+import { assert } from './assert.ts';
+
+const USED = 0;
+const REFUSED = 1;
+
+/** What another thread needs to use a quota. It can be sent in a message. */
+export interface SharedQuota {
+  readonly max: number;
+  /** The counts of all threads together. */
+  readonly counts: BigInt64Array;
+  /** What the thread that receives this object has reserved. */
+  readonly own: BigInt64Array;
+}
+
+/** A limited amount of something, in whole units, from which all threads of a node can reserve. */
+export class Quota {
+  readonly max: number;
+  #counts: BigInt64Array;
+  readonly #own: BigInt64Array | null;
+
+  /** `limit`: the maximum, or the result of `share` in another thread. */
+  constructor(limit: number | SharedQuota) {
+    const isNew = typeof limit === 'number';
+    this.max = isNew ? limit : limit.max;
+    this.#counts = isNew ? new BigInt64Array(2) : limit.counts;
+    this.#own = isNew ? null : limit.own;
+  }
+
+  get used(): number {
+    return Number(Atomics.load(this.#counts, USED));
+  }
+
+  /** Refused reservations since the process started. */
+  get refused(): number {
+    return Number(Atomics.load(this.#counts, REFUSED));
+  }
+
+  /** Returns false, without reserving anything, if too little is left. */
+  reserve(amount: number): boolean {
+    const more = BigInt(amount);
+    let used: bigint;
+    do {
+      used = Atomics.load(this.#counts, USED);
+      if (Number(used) + amount > this.max) {
+        Atomics.add(this.#counts, REFUSED, 1n);
+        return false;
+      }
+    } while (Atomics.compareExchange(this.#counts, USED, used, used + more) !== used);
+    if (this.#own !== null) Atomics.add(this.#own, USED, more);
+    return true;
+  }
+
+  release(amount: number): void {
+    const less = BigInt(amount);
+    if (this.#own !== null) Atomics.sub(this.#own, USED, less);
+    assert(Atomics.sub(this.#counts, USED, less) >= less, 'more of a quota was released than reserved');
+  }
+
+  /** Lets one more thread use this quota. */
+  share(): SharedQuota {
+    if (!(this.#counts.buffer instanceof SharedArrayBuffer)) this.#counts = toShared(this.#counts);
+    return { max: this.max, counts: this.#counts, own: toShared(new BigInt64Array(1)) };
+  }
+
+  /** Releases what a thread had reserved when it ended. */
+  reclaim({ own }: SharedQuota): void {
+    this.release(Number(Atomics.exchange(own, USED, 0n)));
+  }
+}
+
+function toShared(counts: BigInt64Array): BigInt64Array {
+  const shared = new BigInt64Array(new SharedArrayBuffer(counts.byteLength));
+  shared.set(counts);
+  return shared;
+}
