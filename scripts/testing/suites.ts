@@ -116,6 +116,13 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('federation', ['test/build/federation']),
   // Builds the released version from the repository's history.
   processSuite('upgrade', ['test/build/upgrade']),
+  // On two cores, `clientThreads: auto` is 0, so no other suite runs what servers run.
+  processSuite('threads', ['test/build/clients'], {
+    files: ['scripts/build/chaos/gate.test.js'],
+    without: ['clock-jump', 'prometheus', 'quickstart'].map((name) => `test/build/clients/${name}.`),
+    slowest: ['scripts/build/chaos/'],
+    env: { TEST_CLIENT_THREADS: '2' },
+  }),
   { name: 'chaos', folders: [], files: chaos, startsProgram: chaos, fileSecondsMax: 1200, jobs: 2, env: {} },
 ];
 

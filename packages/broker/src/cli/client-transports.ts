@@ -39,12 +39,19 @@ export class ClientTransports {
     const count = countClientThreads(clientThreads);
     const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
+    // At low rates, plain TCP would cost more in a thread than it saves, so it moves only on request.
+    const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
     this.listeners = settings.listeners.map((listener) => {
       const { kind, listen, advertise, anonymous } = listener;
-      const transport = this.#createTransport(layersOf(listener, settings), sockets, (remote, why) => {
-        const client = formatAddress(remote);
-        log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
-      });
+      const transport = this.#createTransport(
+        layersOf(listener, settings),
+        isMoved(listener) ? this.threads : null,
+        sockets,
+        (remote, why) => {
+          const client = formatAddress(remote);
+          log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
+        },
+      );
       return { kind, listen, advertise, anonymous, transport };
     });
   }
@@ -65,10 +72,11 @@ export class ClientTransports {
 
   #createTransport(
     layers: ListenerLayers,
+    threads: ClientThreads | null,
     sockets: Required<ClientSockets>,
     onRefused: (remote: Address, why: string) => void,
   ): ClientTransport {
-    if (this.threads !== null) return this.threads.transport(layers, onRefused);
+    if (threads !== null) return threads.transport(layers, onRefused);
     if (!layers.isSecure && !layers.proxyProtocol && layers.webSocket === null) {
       const plain = new NodeNetwork(sockets.keepAlive, sockets.slots);
       return { listen: (address, onConnection) => plain.listen(address, onConnection) };

@@ -286,7 +286,7 @@ const threadsAllowed = 'auto, or a whole number from 0 to 64';
 const clientThreads = valueKey(
   textOrNumberKey(threadsAllowed),
   threadsAllowed,
-  "Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.",
+  "Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.",
   (given) =>
     given === 'auto' ? given : /^\d+$/.test(String(given)) && Number(given) <= 64 ? Number(given) : undefined,
 );
