@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -35,7 +34,13 @@ async function next(client: RawClient, command: string, from: number): Promise<R
     const found = client.frames.slice(from).find((frame) => frame.command === command);
     if (found !== undefined) return found;
     if (client.ended) throw new Error(`the connection ended before ${command}: ${client.told()}`);
-    await once(client.socket, 'data');
+    await new Promise<void>((resolve) => {
+      const wake = (): void => {
+        client.socket.off('data', wake).off('end', wake).off('close', wake);
+        resolve();
+      };
+      client.socket.on('data', wake).on('end', wake).on('close', wake);
+    });
   }
 }
 
@@ -82,7 +87,8 @@ async function run(cluster: ProcessCluster): Promise<void> {
   print(`  memory: ${(kibibytes / 1024).toFixed(0)} MiB`);
   let isConnected = false;
   const receipts = exchange(client, () => isConnected);
-  const crowd = await Promise.all(Array.from({ length: clients }, () => connect(cluster)));
+  const results = await Promise.allSettled(Array.from({ length: clients }, () => connect(cluster)));
+  const crowd = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   isConnected = true;
   const times = await receipts;
   const mainMs = (readCpu(pid).main - steady.main) / 1000 / clients;
@@ -92,6 +98,7 @@ async function run(cluster: ProcessCluster): Promise<void> {
   print(
     `  receipts of the other client meanwhile: p99 ${times[Math.floor(times.length * 0.99)]!.toFixed(0)} ms (measured in the process that connects)`,
   );
+  if (crowd.length < clients) print(`  ${clients - crowd.length} clients could not connect`);
   for (const one of [client, ...crowd]) one.drop();
 }
 
