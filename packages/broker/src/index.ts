@@ -23,6 +23,7 @@ export type { Page } from '@lockstep/node';
 export type { QueueAdminResult, MessagesPage, MessageView, QueueAdminView } from '@lockstep/node';
 export type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
 export type { UserView } from './security/permission-rules.ts';
+export type { ChangeResult, SettingsHistoryItem, SettingsView } from './settings/answers.ts';
 export type { LinkView, RemoteBacklogView } from '@lockstep/node';
 export type { FiguresEvent, FiguresSample, QueueSample } from '@lockstep/node';
 export { BrokerNode } from '@lockstep/node';

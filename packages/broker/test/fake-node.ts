@@ -193,6 +193,19 @@ export class FakeNode implements RunningNode {
         : { done: false, why: 'refused', reason: 'messages would expire' };
     },
   };
+  readonly appliedSettings: RunningNode['appliedSettings'] = {
+    current: { revision: 0, atMs: 0, author: '', changes: '', document: '{}' },
+    ...{ isKnown: true, isCaughtUp: true, follow() {} },
+  };
+
+  readonly settings: RunningNode['settings'] = {
+    read: async () => ({ value: this.appliedSettings.current, confirmed: true }),
+    history: async () => ({ value: [], confirmed: true }),
+    readForChange: async () => this.appliedSettings.current,
+    check: async () => ({ items: [], missing: [] }),
+    add: async () => ({ done: true, pending: [] }),
+  };
+
   readonly jobs: RunningNode['jobs'] = {
     list: async () => [
       {

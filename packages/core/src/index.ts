@@ -46,6 +46,8 @@ export type {
 } from './master/queue-admin.ts';
 export { refusalCodeOf, refusalNumbers } from './model/refusals.ts';
 export { discardCommand } from './model/commands/discard.ts';
+export { settingsCommand, settingsLevel } from './state/settings-history.ts';
+export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';
 export type { DamagedImports } from './model/commands/damaged-imports.ts';
 export { lostCommand } from './model/commands/lost.ts';

@@ -14,6 +14,7 @@ import type { Binding } from './state/bindings.ts';
 import { liveMessages } from './state/live-messages.ts';
 import type { LiveMessage } from './state/live-messages.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
+import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
 import { StreamRules } from './stream/stream-rules.ts';
@@ -200,6 +201,16 @@ export class Replica {
   exclusiveOwnerOf(queue: string): string | null {
     const binding = this.#state.bindings.get(queue);
     return binding !== undefined && isExclusive(binding) ? binding.notFrom : null;
+  }
+
+  /** The latest revisions of the broker's settings, oldest first. */
+  get settings(): readonly SettingsRevision[] {
+    return this.#state.settings.revisions;
+  }
+
+  /** The process of that node for which the log has last opened a stream; null: none. */
+  runOf(node: string): string | null {
+    return this.#state.streams.get(node)?.run ?? null;
   }
 
   /** Nodes whose clients have temporary queues or may hold messages. */

@@ -7,6 +7,7 @@ import type { LeadershipState, MemberChangeResult, SnapshotRestore, StateMachine
 import { InputScheduler, SessionIds } from '@lockstep/stomp-server';
 import type { BlockedProducers } from '@lockstep/stomp-server';
 
+import { AppliedSettings } from './applied-settings.ts';
 import { ClientServer } from './client-server.ts';
 import { createNodeBroker } from './create-node-broker.ts';
 import { createNodeServices } from './node-services.ts';
@@ -42,6 +43,7 @@ export class BrokerNode implements RunningNode {
   readonly #broker: Broker;
   readonly #host: SessionHost;
   readonly #clients: ClientServer;
+  readonly appliedSettings: AppliedSettings;
   readonly publishAdvisory = (fact: AdvisoryEvent): void => this.#host.publishAdvisory(fact);
   readonly #roleChanges = new RoleChanges();
   /**
@@ -66,6 +68,7 @@ export class BrokerNode implements RunningNode {
     const log = (): ReplicatedLog => this.log;
     const host = (): SessionHost => this.#host;
     this.#broker = createNodeBroker(options, { run, rules, limits: this.#limits, openedLog, log, host });
+    this.appliedSettings = new AppliedSettings(options, this.#broker, run);
     this.#host = new SessionHost({
       ...{ node, run, clock, turns, logger: options.log },
       ...{ broker: this.#broker, windowBytes: this.#limits.windowBytes, channelLimits: this.#limits.channel },
@@ -94,6 +97,7 @@ export class BrokerNode implements RunningNode {
     const node = new BrokerNode(options);
     try {
       await node.#clients.open();
+      await node.appliedSettings.load();
       await node.#openLog();
     } catch (error) {
       node.#host.close();
@@ -172,6 +176,10 @@ export class BrokerNode implements RunningNode {
     return this.services.admin.jobs;
   }
 
+  get settings(): RunningNode['settings'] {
+    return this.services.admin.settings;
+  }
+
   get links(): RunningNode['links'] {
     return this.services.linking.linkService;
   }
@@ -221,7 +229,8 @@ export class BrokerNode implements RunningNode {
   readiness(): Readiness {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
     if (this.#host.isStalled) return { ready: false, reason: this.#host.blockedReason };
-    return readiness(this.log.status, this.#leadership, { ...this.#options, waiting: this.#waiting });
+    const knowsSettings = this.appliedSettings.isKnown;
+    return readiness(this.log.status, this.#leadership, { ...this.#options, knowsSettings, waiting: this.#waiting });
   }
 
   onFailure(listener: (error: Error) => void): void {
@@ -267,6 +276,7 @@ export class BrokerNode implements RunningNode {
     this.#host.close();
     await this.#services?.watch.history.closed();
     await this.log.close();
+    await this.appliedSettings.close();
     this.#services?.admin.close();
   }
 
@@ -305,12 +315,14 @@ export class BrokerNode implements RunningNode {
     this.#services = createNodeServices({
       ...{ options: this.#options, log: this.#log, broker: this.#broker, host: this.#host },
       clientLimits: this.#clients,
+      appliedSettings: this.appliedSettings,
       status: () => this.status(),
       readiness: () => this.readiness(),
       master: () => this.#leadership?.leader ?? null,
       serve: (connection, access) => this.#clients.serve(connection, () => {}, 'stomp', access),
       transferMastership: (to) => this.#transferMastership(to),
     });
+    this.appliedSettings.begin(() => this.log.status);
     if (this.#options.alarms !== undefined) {
       this.#services.watch.alarms.start();
       this.#services.watch.history.start();
@@ -336,6 +348,7 @@ export class BrokerNode implements RunningNode {
       formats: storedFormats,
       apply: (commands, records) => {
         const applied = this.#host.apply(commands, records);
+        this.appliedSettings.update();
         this.#services?.admin.work.notifyProgress();
         return applied;
       },
@@ -367,6 +380,7 @@ export class BrokerNode implements RunningNode {
       finish: () => {
         const effects: BrokerEffect[] = [];
         restore.finish(effects);
+        this.appliedSettings.update();
         this.#host.restored(effects);
       },
     };

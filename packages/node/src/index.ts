@@ -17,6 +17,9 @@ export type {
 } from './admin/types.ts';
 export { createRefusalCheck } from './alarms/refusal-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';
+export { parseSettingsFile, settingsFileName, writeSettingsFile } from './applied-settings.ts';
+export type { SettingsCheck, SettingsFollower } from './applied-settings.ts';
+export { unknownSettings } from './node-status.ts';
 export { BrokerNode } from './broker-node.ts';
 export { createHostLog } from './create-host-log.ts';
 export { noDirectory } from './destination-directory.ts';

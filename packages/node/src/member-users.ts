@@ -83,7 +83,7 @@ export class MemberUsers {
   async #ask(): Promise<void> {
     const { node, members, hasMaster, hasUsers, changed } = this.#ports;
     // The answers only matter to a node without users.
-    if (hasUsers()) return;
+    if (hasUsers()) return this.#answers.clear();
     const before = this.withUsers.join();
     const isKnown = hasMaster();
     const others = members().filter(({ id, part }) => id !== node && part !== 'witness');

@@ -6,6 +6,7 @@ import type { AccessControl } from '@lockstep/stomp-server';
 import type { ClientLimitCounters } from './alarms/limit-alarms.ts';
 import { createAdminServices } from './admin/create-admin-services.ts';
 import type { AdminServices } from './admin/create-admin-services.ts';
+import type { AppliedSettings } from './applied-settings.ts';
 import { DiskHandover } from './disk-handover.ts';
 import { createExplainer } from './explain/create-explainer.ts';
 import type { Explainer } from './explain/explainer.ts';
@@ -26,6 +27,7 @@ export interface NodeServicesHost {
   readonly log: ReplicatedLog;
   readonly broker: Broker;
   readonly host: SessionHost;
+  readonly appliedSettings: AppliedSettings;
   readonly clientLimits: ClientLimitCounters;
   readonly status: () => NodeStatus;
   readonly readiness: () => Readiness;

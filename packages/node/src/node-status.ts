@@ -137,15 +137,19 @@ export function membersAnswer(
 export interface ServingInputs extends Pick<BrokerNodeOptions, 'slaveClients'> {
   /** Null: the node is connected to the master. */
   readonly waiting: MasterWait | null;
+  /** See `AppliedSettings.isKnown`; absent: it does. */
+  readonly knowsSettings?: boolean;
   readonly listeners?: readonly Pick<ListenerOptions, 'anonymous'>[];
   readonly access?: Pick<NodeAccess, 'lacksUsers'>;
 }
+
+export const unknownSettings = "this node does not know the broker's settings yet: it has not caught up with a master";
 
 /** Returns whether this node can serve clients at the moment. */
 export function readiness(
   log: ReplicatedLogStatus,
   leadership: LeadershipState | null,
-  { waiting, slaveClients, listeners, access }: ServingInputs,
+  { waiting, slaveClients, listeners, access, knowsSettings = true }: ServingInputs,
 ): Readiness {
   const no = (reason: string): Readiness => {
     const full = `${reason}${waitingText(waiting)}`;
@@ -160,10 +164,10 @@ export function readiness(
       'this node is no longer a member of the broker; to rejoin, it must be added again and start with an empty data directory',
     );
   }
-  const lacksUsers = access?.lacksUsers ?? null;
+  const lacksUsers = knowsSettings ? (access?.lacksUsers ?? null) : null;
   if (lacksUsers !== null && listeners?.some(({ anonymous }) => anonymous) !== true) return no(lacksUsers);
   if (leadership?.role === 'leader') {
-    if (log.leading) return { ready: true, reason: 'master' };
+    if (log.leading) return knowsSettings ? { ready: true, reason: 'master' } : no(unknownSettings);
     return no('this node was elected master but has not heard from a majority of the members recently');
   }
   const { leader } = log.raft;
@@ -174,7 +178,7 @@ export function readiness(
   if (slaveClients === 'refuse') {
     return { ready: false, reason: `slave of ${leader}, and slaveClients is \`refuse\`` };
   }
-  if (waiting === null) return { ready: true, reason: `slave of ${leader}` };
+  if (waiting === null) return knowsSettings ? { ready: true, reason: `slave of ${leader}` } : no(unknownSettings);
   return no(`clients wait: this node is not attached to the new master, ${leader}, yet`);
 }
 

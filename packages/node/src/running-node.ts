@@ -8,6 +8,8 @@ import type { ClockService } from './admin/clock-service.ts';
 import type { ImportService } from './admin/import-service.ts';
 import type { JobService } from './admin/job-service.ts';
 import type { QueueService } from './admin/queue-service.ts';
+import type { SettingsService } from './admin/settings-service.ts';
+import type { AppliedSettings } from './applied-settings.ts';
 import type { AlarmService } from './alarms/alarm-service.ts';
 import type { Explanation } from './explain/types.ts';
 import type { BacklogService } from './links/backlog-service.ts';
@@ -41,6 +43,10 @@ export interface RunningNode {
   readonly clocks: Pick<ClockService, 'list' | 'set'>;
   /** Messages that are sent repeatedly. */
   readonly jobs: Pick<JobService, 'list' | 'remove'>;
+  /** The settings of the broker. Works on any node. */
+  readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'add'>;
+  /** The revision of these settings that is in force at this node. */
+  readonly appliedSettings: Pick<AppliedSettings, 'current' | 'isKnown' | 'isCaughtUp' | 'follow'>;
   /** Sends messages for operators. */
   readonly publisher: Pick<OperatorPublisher, 'publish'>;
   /** Active alarms of all nodes. */

@@ -34,6 +34,8 @@ import { addPublishRoutes } from './publish-routes.ts';
 import { sendProblemDetails } from './problems.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { requireNode, stillStarting } from './require-node.ts';
+import { addSettingsRoutes } from './settings-routes.ts';
+import type { SettingsHost } from '../settings/change-settings.ts';
 import { addUserRoute } from './user-route.ts';
 import { addReloadRoute } from './reload-route.ts';
 import type { ReloadOutcome } from './reload-route.ts';
@@ -50,6 +52,7 @@ export type AdminNode = Pick<
   | 'imports'
   | 'clocks'
   | 'jobs'
+  | 'settings'
   | 'links'
   | 'backlogs'
   | 'publisher'
@@ -92,6 +95,8 @@ export interface AdminOptions {
   readonly serverFactory?: NonNullable<FastifyServerOptions['serverFactory']>;
   /** Reloads the configuration; absent: the node has none. */
   readonly reload?: () => Promise<ReloadOutcome>;
+  /** Absent: the routes for the broker's settings do not exist. */
+  readonly settings?: SettingsHost;
   /** Diagnostic data of the process; absent: the diagnosis routes do not exist. */
   readonly program?: ProgramDetails;
   /** If absent, the metrics omit these times. */
@@ -197,6 +202,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addImportRoute(nodeServer);
     addClockRoutes(nodeServer);
     addJobRoutes(nodeServer);
+    if (options.settings !== undefined) addSettingsRoutes(nodeServer, options.settings);
     addLinkRoutes(nodeServer);
     addBacklogRoutes(nodeServer);
     addPublishRoutes(nodeServer);

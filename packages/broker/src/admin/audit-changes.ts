@@ -3,6 +3,8 @@ import type { FastifyRequest } from 'fastify';
 import { formatAddress } from '@lockstep/kernel';
 
 import type { AuditEvent } from '../logging/audit-trail.ts';
+import type { ChangeResult } from '../settings/answers.ts';
+import { formatDifference } from '../settings/differences.ts';
 import { remoteAddressOf } from './login/request-client.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
 import { parseQueueName, parseTopicName } from './queue-names.ts';
@@ -40,6 +42,9 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'POST /api/v1/transfer': 'transfer',
   'POST /api/v1/clocks': 'set-clock',
   'DELETE /api/v1/jobs/:id': 'remove-job',
+  'POST /api/v1/settings': 'apply-settings',
+  'POST /api/v1/settings/entries': 'change-settings',
+  'POST /api/v1/settings/adopt': 'adopt-settings',
   'POST /api/v1/reload': 'reload',
 };
 
@@ -55,6 +60,9 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
     const action = actionOf(request);
     if (action === null || isRecordedByLogin(action, request, statusCode)) return;
     const { reason, messages } = (request.answer ?? {}) as { readonly reason?: string; readonly messages?: number };
+    const { changed, revision, differences } = (request.answer ?? {}) as Partial<ChangeResult>;
+    // A dry run, or the same settings again.
+    if (changed === false) return;
     const { login, to } = (request.body ?? {}) as { readonly login?: unknown; readonly to?: unknown };
     record({
       action,
@@ -64,6 +72,7 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
       result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',
       reason,
       messages,
+      ...(changed === true ? { revision, changes: differences?.map(formatDifference).join('; ') } : {}),
       to: action === 'move' && typeof to === 'string' ? (parseQueueName(to) ?? to) : undefined,
     });
   });
@@ -91,7 +100,7 @@ function subjectOf({ params, body, routeOptions: { url = '' } }: FastifyRequest)
   const { name, id } = (params ?? {}) as { readonly name?: string; readonly id?: string };
   if (name !== undefined && url.startsWith('/api/v1/queues/')) return parseQueueName(name) ?? name;
   if (name !== undefined && url.startsWith('/api/v1/topics/')) return parseTopicName(name) ?? name;
-  const values = (body ?? {}) as { readonly id?: unknown; readonly to?: unknown };
-  const subject = name ?? id ?? values.id ?? values.to;
+  const values = (body ?? {}) as Readonly<Partial<Record<'id' | 'to' | 'name', unknown>>>;
+  const subject = name ?? id ?? values.id ?? values.to ?? values.name;
   return typeof subject === 'string' ? subject : null;
 }

@@ -25,7 +25,7 @@ const user: z.ZodType<UserView> = z
 
 const schema = {
   summary: 'Users and their permissions',
-  description: 'From the configuration of this node. Without users, every client may do everything.',
+  description: 'Those of the broker and those of this node. Without users, every client may do everything.',
   answers: { 200: z.array(user) },
 };
 

@@ -58,7 +58,7 @@ interface Contents {
 }
 
 /** Returns the files of a section. Its authorities are reported as `SECTION.ca`. */
-function filesOf(section: string, paths: Paths | null, contents: Contents | null): readonly CertificateFile[] {
+export function filesOf(section: string, paths: Paths | null, contents: Contents | null): readonly CertificateFile[] {
   const files: CertificateFile[] = [];
   if (paths === null || contents === null) return files;
   if (paths.cert !== null && contents.cert !== null) {

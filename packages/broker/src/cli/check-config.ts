@@ -1,17 +1,35 @@
+import { ConfigError } from '../config/config-error.ts';
+import { checkDocument } from '../config/load-config.ts';
+import type { NodeSettings } from '../config/load-config.ts';
+import { documentKeys } from '../config/settings-document.ts';
 import { findWrongDate } from './certificate-alarms.ts';
 import { readCertificates, requireIntact } from './certificates.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { peerCertificateAlarms } from './peer-certificate-alarms.ts';
-import { readConfig, readSecret } from './read-config.ts';
+import { brokerHasUsers, readConfig, readSecret, readYamlFile } from './read-config.ts';
 import { printText } from './standard-output.ts';
 
 /**
  * Validates the file as `start` does with these flags, but without the environment. Unlike `start`, it refuses an
- * expired certificate.
+ * expired certificate. The settings of a broker are valid, too, also if they rely on the users and secrets of nodes.
  * @throws ConfigError, CommandError
  */
 export async function checkConfig(file: string, { node }: { readonly node?: string }): Promise<void> {
-  const settings = await readConfig(file, node === undefined ? {} : { node }, {}, false);
+  const { yaml } = await readYamlFile(file, '--config');
+  const keys = Object.keys(yaml.values);
+  const mayBeDocument = node === undefined && keys.length > 0 && keys.every((key) => documentKeys.includes(key));
+  let settings: NodeSettings;
+  try {
+    // Of the environment, only the named secrets count.
+    const secrets = Object.entries(process.env).filter(([name]) => name.startsWith('LOCKSTEP_SECRETS_'));
+    settings = await readConfig(file, node === undefined ? {} : { node }, Object.fromEntries(secrets), false);
+  } catch (error) {
+    if (!(error instanceof ConfigError && mayBeDocument && error.problems.every(({ isOfNode }) => isOfNode)))
+      throw error;
+    const needs = error.message.split('\n');
+    for (const warning of [...checkDocument(yaml.values, yaml), ...needs]) console.error(`warning: ${warning}`);
+    return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
+  }
   readSecret(settings);
   const certificates = readCertificates(settings);
   requireIntact(certificates);
@@ -20,7 +38,9 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
     if (wrongDate !== null) throw new CommandError(exitCodes.usage, `${wrongDate}: replace it with a valid one`);
   }
   const untrusted = peerCertificateAlarms(certificates.files).map(({ reason }) => reason);
-  for (const warning of [...settings.warnings, ...untrusted]) console.error(`warning: ${warning}`);
+  const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
+  const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
+  for (const warning of [...settings.warnings, ...closed, ...untrusted]) console.error(`warning: ${warning}`);
   const members = settings.cluster.members.length;
   const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
   printText(`${file} is valid: node '${settings.node}' of broker '${settings.broker}', ${position}`);

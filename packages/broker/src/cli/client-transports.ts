@@ -11,7 +11,6 @@ import { ScryptHasher } from '../ports/scrypt-hasher.ts';
 import type { SocketSlots } from '../ports/socket-slots.ts';
 import { allowedOrigins } from '../security/allowed-origins.ts';
 import { NodeSecurity } from '../security/node-security.ts';
-import type { SecuritySettings } from '../security/security-settings.ts';
 
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
 const MORE_MESSAGE_BYTES = 64 * 1024;
@@ -49,9 +48,8 @@ export class ClientTransports {
   }
 
   /** Applies to new connections. */
-  reload(security: SecuritySettings, tls: ClientTls | null): void {
-    this.security.reload(security);
-    if (tls !== null) for (const network of this.#networks) network.renewTls(tls);
+  renewTls(tls: ClientTls): void {
+    for (const network of this.#networks) network.renewTls(tls);
   }
 }
 

@@ -10,6 +10,7 @@ import { addMemberCommands } from './member-commands.ts';
 import { addOperatingCommands } from './operating-commands.ts';
 import { addQueueCommands } from './queue-commands.ts';
 import { reloadSignal } from './reload-signal.ts';
+import { addSettingsCommands } from './settings-commands.ts';
 import { printError, watchStandardOutput } from './standard-output.ts';
 import type { ExplainFlags } from './explain.ts';
 import type { BenchFlags } from './bench/bench.ts';
@@ -99,7 +100,7 @@ function flagTexts(flags: StartFlags): Record<string, string> {
 function addConfigCommands(program: Command): void {
   program
     .command('check-config <file>')
-    .description('check a configuration file, and explain each error')
+    .description('check the file of a node or the settings of a broker, and explain each error')
     .option('--node <id>', 'check it for this node, if several nodes share the file')
     .action(async (file: string, flags: { readonly node?: string }) => {
       const { checkConfig } = await import('./check-config.ts');
@@ -250,6 +251,7 @@ function makeProgram(startNode: StartNode | null): Command {
   addClusterCommands(program);
   addClientCommands(program);
   addQueueCommands(program);
+  addSettingsCommands(program);
   addMemberCommands(program);
   addOfflineCommands(program);
   addOperatingCommands(program);

@@ -1,13 +1,15 @@
 import { createServer } from 'node:http';
 
-import { formatAddress } from '@lockstep/kernel';
+import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { DestinationPolicies, DurationCounts } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
 
 import { AdminAuthenticator } from '../admin/login/admin-authenticator.ts';
-import type { AdminAuthenticatorOptions } from '../admin/login/admin-authenticator.ts';
+import type { AdminAuthenticatorOptions, SettingsKnowledge } from '../admin/login/admin-authenticator.ts';
+import { ConfigError } from '../config/config-error.ts';
 import type { NodeSettings } from '../config/load-config.ts';
+import type { SettingsDocument } from '../config/settings-document.ts';
 import type { AuditEvent } from '../logging/audit-trail.ts';
 import { programLog } from '../logging/program-log.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
@@ -25,6 +27,7 @@ import type { Certificates } from './certificates.ts';
 import { ClientTransports } from './client-transports.ts';
 import { ConnectionSlots } from './connection-slots.ts';
 import { claimDataDirectory } from './data-directory.ts';
+import { CommandError, exitCodes } from './exit-codes.ts';
 import type { SettingNames } from './failures.ts';
 import { hostNameOf } from './host-name.ts';
 import { LinkDialler } from './link-dialler.ts';
@@ -36,7 +39,7 @@ import type { OpenLogs } from './open-logs.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { programDetails } from './program-details.ts';
 import { programVersion } from './program-files.ts';
-import { readSecret } from './read-config.ts';
+import { readSecret, readStoredDocument } from './read-config.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
 import type { StartNode } from './start-node.ts';
@@ -50,8 +53,9 @@ interface HostResources {
   readonly lock: DataLock;
 }
 
-/** A started node, and what a reload of the configuration changes of it. */
-export interface HostedNode extends Omit<ReloadOptions, 'read' | 'signalled' | 'node'> {
+/** A started node. */
+export interface HostedNode {
+  readonly settings: NodeSettings;
   readonly node: RunningNode;
   readonly admin: Address | null;
 }
@@ -126,8 +130,11 @@ export class NodeHost {
     if (errors[0] !== undefined) throw errors[0];
   }
 
-  /** Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. */
-  async start(startNode: StartNode): Promise<HostedNode> {
+  /**
+   * Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. `read` reads the configuration
+   * again; by default it does not change.
+   */
+  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings): Promise<HostedNode> {
     const { settings, log, reloader } = this;
     const { secret, certificates } = this.#resources;
     const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
@@ -138,7 +145,14 @@ export class NodeHost {
     const destinations = new DestinationPolicies(settings.destinations);
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
-    const clientTransports = new ClientTransports(settings, certificates.listeners, sockets, log, clock);
+    const stored = readStoredDocument(settings.data);
+    const clientTransports = new ClientTransports(
+      withStored(settings, stored),
+      certificates.listeners,
+      sockets,
+      log,
+      clock,
+    );
     clientTransports.security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
     const peers = new NodeNetwork(
       new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }),
@@ -151,7 +165,13 @@ export class NodeHost {
     await this.#openAdmin(
       { clock, keepAlive, slots: slots.admin },
       {
-        gate: new AdminAuthenticator({ ...gateOptions(settings), security: clientTransports.security, clock, random }),
+        gate: new AdminAuthenticator({
+          ...gateOptions(settings),
+          knowledge: () => knowledgeOf(this.#node, stored !== null),
+          security: clientTransports.security,
+          clock,
+          random,
+        }),
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
@@ -171,10 +191,23 @@ export class NodeHost {
       cluster: { ...settings.cluster, secret, tls: certificates.peers },
     });
     this.#node = node;
-    this.#loadAdminSoon();
     const { auditFile } = this.logs;
-    const admin = this.#admin?.bound ?? null;
-    return { settings, secret, clientTransports, https, peers, destinations, links, node, log, auditFile, admin };
+    reloader.begin({
+      settings,
+      read,
+      secret,
+      clientTransports,
+      https,
+      peers,
+      destinations,
+      links,
+      node,
+      log,
+      auditFile,
+    });
+    node.appliedSettings.follow(reloader);
+    this.#loadAdminSoon();
+    return { settings, node, admin: this.#admin?.bound ?? null };
   }
 
   /** Serves clients that have waited for this node first. */
@@ -193,10 +226,30 @@ export class NodeHost {
       log: this.log,
       subject: () => this.#node,
       reload: () => reloader.reload(),
+      settings: { clock: this.#clock, local: () => reloader.local ?? settings },
       program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
       audit: (event) => logs.audit.record(event),
     });
   }
+}
+
+/** The admin port opens long before the node has read its log, and needs the broker's users from the start. */
+function withStored(settings: NodeSettings, stored: SettingsDocument | null): NodeSettings {
+  try {
+    return stored === null || settings.cluster.witness === true ? settings : settings.withDocument(stored);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const why = `the settings of the broker need a newer version of Lockstep: ${error.message}`;
+    throw new CommandError(exitCodes.failed, why, error);
+  }
+}
+
+/** `node` is null until it has started. */
+function knowledgeOf(node: RunningNode | null, hasStored: boolean): SettingsKnowledge {
+  if (node?.appliedSettings.isCaughtUp === true) return 'current';
+  const hasMaster = (node?.status().master ?? null) !== null;
+  if (node?.appliedSettings.isKnown ?? hasStored) return hasMaster ? 'updating' : 'stored';
+  return hasMaster ? 'loading' : 'none';
 }
 
 function refusedLoginEvent({ login, remote, listener, reason }: RefusedLogin): AuditEvent {
@@ -209,8 +262,9 @@ function gateOptions({
   node,
   admin,
   adminIsOpen,
-}: NodeSettings): Pick<AdminAuthenticatorOptions, 'isOpen' | 'cookie'> {
-  return { isOpen: adminIsOpen, cookie: `lockstep-session-${broker}-${node}-${admin?.port ?? 0}` };
+}: NodeSettings): Pick<AdminAuthenticatorOptions, 'isOpen' | 'isExposed' | 'cookie'> {
+  const isExposed = admin !== null && !isLoopback(admin.host);
+  return { isOpen: adminIsOpen, isExposed, cookie: `lockstep-session-${broker}-${node}-${admin?.port ?? 0}` };
 }
 
 function logStart(log: ProgramLog, settings: NodeSettings, version: string): void {

@@ -5,11 +5,16 @@ import { CommandError, exitCodes } from './exit-codes.ts';
 
 /** Prints the hash, and on a terminal also how to use it. @throws CommandError when the password is empty */
 export async function passwd(user: string, givenPassword: string | undefined): Promise<void> {
-  const password = givenPassword ?? (stdin.isTTY ? await promptTwice() : await readLine());
-  if (password === '') throw new CommandError(exitCodes.usage, 'the password is empty');
-  const hash = await hashPassword(password);
+  const hash = await hashPassword(await readPassword(givenPassword));
   stdout.write(`${hash}\n`);
   if (stderr.isTTY) stderr.write(`for the configuration: users: [{ name: ${user}, password: '${hash}' }]\n`);
+}
+
+/** Returns the given password, or else asks for it or reads standard input. @throws CommandError when it is empty */
+export async function readPassword(given: string | undefined): Promise<string> {
+  const password = given ?? (stdin.isTTY ? await promptTwice() : await readLine());
+  if (password === '') throw new CommandError(exitCodes.usage, 'the password is empty');
+  return password;
 }
 
 async function promptTwice(): Promise<string> {

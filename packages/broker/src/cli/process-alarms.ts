@@ -4,20 +4,32 @@ import type { Clock } from '@lockstep/kernel';
 import type { AlarmCheck, AlarmCondition } from '@lockstep/node';
 import { EventLoopAlarms } from '../ports/event-loop.ts';
 import type { EventLoopDelay } from '../ports/event-loop-delay.ts';
-import { usersRemedy } from '../security/node-security.ts';
+import { noUsersYet, usersRemedy } from '../security/node-security.ts';
 import type { NodeSecurity } from '../security/node-security.ts';
 import { certificateAlarms } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 import { peerCertificateAlarms } from './peer-certificate-alarms.ts';
 
-const usersMissing: AlarmCondition = {
-  code: 'users-missing',
-  severity: 'critical',
-  about: null,
-  reason: 'this node refuses clients and admin requests: it has no users, but other members have some',
-  remedy: usersRemedy,
-};
+function usersMissing(why: string): AlarmCondition {
+  const alarm = { code: 'users-missing', severity: 'critical', about: null } as const;
+  if (why !== noUsersYet) {
+    const reason = 'this node refuses clients and admin requests: it has no users, but other members have some';
+    return { ...alarm, reason, remedy: usersRemedy };
+  }
+  const reason = 'this node refuses clients: it has no users, and listens beyond loopback or has permissions';
+  return { ...alarm, reason, remedy: 'add a user with `lockstep users add`, or to `users` in the file of this node' };
+}
+
+function settingsIncomplete(gaps: readonly string[]): AlarmCondition {
+  return {
+    code: 'settings-incomplete',
+    severity: 'warning',
+    about: null,
+    reason: `this node cannot use all settings of the broker: ${gaps.join('; ')}`,
+    remedy: 'give the node what it lacks, then send SIGHUP to the process, or restart it for a new variable',
+  };
+}
 
 function reloadRefused(reason: string): AlarmCondition {
   return {
@@ -46,6 +58,8 @@ export interface LoadedConfiguration {
   readonly certificates: readonly CertificateFile[];
   /** Why the last reload was refused; null: it was not. */
   readonly refusal: string | null;
+  /** Why parts of the broker's settings are not in force. */
+  readonly gaps: readonly string[];
 }
 
 /** Returns the alarms about the process, its configuration, its certificates and missing users. */
@@ -64,8 +78,9 @@ export function processAlarms(
   return [
     ...slots.alarms(clock),
     () => eventLoop.find(),
-    () => (security.lacksUsers === null ? [] : [usersMissing]),
+    () => (security.lacksUsers === null ? [] : [usersMissing(security.lacksUsers)]),
     () => (loaded.refusal === null ? [] : [reloadRefused(loaded.refusal)]),
+    () => (loaded.gaps.length === 0 ? [] : [settingsIncomplete(loaded.gaps)]),
     () => certificateAlarms(loaded.certificates, clock),
     () => {
       // The signatures are checked once, and not every two seconds.

@@ -1,12 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
-import { decodeFile } from '@lockstep/node';
+import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node';
 import { hashListedPasswords } from '../config/user-list.ts';
 import { SECRET_BYTES_MIN } from '../config/leaves.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { ConfigSources, NodeSettings } from '../config/load-config.ts';
+import type { SettingsDocument } from '../config/settings-document.ts';
 import type { Texts } from '../config/sources.ts';
 import { hashPassword } from '../ports/scrypt-hasher.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
@@ -43,8 +44,25 @@ export function usableMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
-async function readFile(path: string): Promise<ConfigSources['file']> {
-  const text = decodeFile(readConfigOrExit(path, '--config'));
+/** Returns the broker's settings that the node of this data directory has applied last; null if that is unknown. */
+export function readStoredDocument(data: string): SettingsDocument | null {
+  try {
+    const stored = parseSettingsFile(readFileSync(join(data, settingsFileName), 'utf8'));
+    return stored === null ? null : (JSON.parse(stored.document) as SettingsDocument);
+  } catch {
+    return null;
+  }
+}
+
+/** See `ConfigSources.brokerHasUsers`. */
+export function brokerHasUsers(data: string): boolean {
+  const { users, ldap, oidc } = readStoredDocument(data) ?? {};
+  return (Array.isArray(users) && users.length > 0) || (ldap ?? oidc) !== undefined;
+}
+
+/** `source`: the option or argument that names the file. @throws ConfigError, CommandError */
+export async function readYamlFile(path: string, source: string): Promise<NonNullable<ConfigSources['file']>> {
+  const text = decodeFile(readConfigOrExit(path, source));
   // Loaded on demand, so that a start without a configuration file is faster.
   const { parseYamlFile } = await import('../config/yaml-file.ts');
   return { yaml: parseYamlFile(path, text), directory: dirname(resolve(path)) };
@@ -75,8 +93,8 @@ export async function readConfig(
   anonymous: boolean,
 ): Promise<NodeSettings> {
   const users = await hashListedPasswords(environment['LOCKSTEP_USERS'], hashOnce);
-  const settings = loadConfig({
-    file: file === undefined ? null : await readFile(file),
+  return loadConfig({
+    file: file === undefined ? null : await readYamlFile(file, '--config'),
     environment: { ...environment, LOCKSTEP_USERS: users },
     flags,
     anonymous,
@@ -84,10 +102,9 @@ export async function readConfig(
     workingDirectory: process.cwd(),
     resolvePath: resolve,
     exists: existsSync,
+    brokerHasUsers,
+    isHashedHere: (hash) => ownHashes.has(hash),
   });
-  const { security } = settings;
-  const marked = security.users.map((user) => ({ ...user, isHashedHere: ownHashes.has(user.password) }));
-  return { ...settings, security: { ...security, users: marked } };
 }
 
 /** Returns the secret shared by the cluster members, without surrounding white space. */

@@ -1,3 +1,4 @@
+import type { SettingsRevision } from '@lockstep/core';
 import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { Lock } from '@rocicorp/lock';
@@ -6,19 +7,19 @@ import type { ReloadOutcome } from '../admin/reload-route.ts';
 import { stillStarting } from '../admin/require-node.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeSettings } from '../config/load-config.ts';
+import type { SettingsDocument } from '../config/settings-document.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
 import type { ClientTransports } from './client-transports.ts';
-import type { DestinationPolicies, RunningNode } from '@lockstep/node';
+import type { DestinationPolicies, RunningNode, SettingsCheck, SettingsFollower } from '@lockstep/node';
 import type { HttpsListener } from '../ports/https-listener.ts';
 import type { AuditFile } from './audit-file.ts';
 import type { NodeNetwork } from '../ports/node-network.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
-import { readCertificates, requireIntact } from './certificates.ts';
-import type { Certificates } from './certificates.ts';
+import { filesOf, readCertificates, requireIntact } from './certificates.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
+import { readLinkTrust } from './link-dialler.ts';
 import type { LinkDialler } from './link-dialler.ts';
 import { readSecret } from './read-config.ts';
-import { reloadSignal } from './reload-signal.ts';
 
 export interface ReloadOptions {
   /** The settings with which the node was started. */
@@ -27,7 +28,9 @@ export interface ReloadOptions {
   readonly secret: Uint8Array | null;
   /** Reads the configuration as the start did. */
   readonly read: () => Promise<NodeSettings>;
-  readonly clientTransports: Pick<ClientTransports, 'reload'>;
+  readonly clientTransports: Pick<ClientTransports, 'renewTls'> & {
+    readonly security: Pick<ClientTransports['security'], 'reload'>;
+  };
   /** The HTTPS listener of the admin port; null: it uses HTTP. */
   readonly https: Pick<HttpsListener, 'replaceCertificate'> | null;
   /** Renews the certificates for connections between members. */
@@ -37,29 +40,35 @@ export interface ReloadOptions {
   readonly node: { readonly links: Pick<RunningNode['links'], 'reload'> };
   readonly log: ProgramLog;
   readonly auditFile: Pick<AuditFile, 'open' | 'reopen'>;
-  /** Called with the outcome of a reload by signal, which has no other caller to report it to. */
-  readonly signalled: (outcome: ReloadOutcome) => void;
 }
 
 /**
- * Reloads users, permissions, hosts, certificates, policies of destinations, links and the log level of a running node,
- * on SIGHUP or on request. An invalid configuration changes nothing.
+ * Changes users, permissions, hosts, certificates, policies of destinations, links and the log level of a running node:
+ * when its file is reloaded, and for each revision of the broker's settings. An invalid file changes nothing.
  */
-export class Reloader {
+export class Reloader implements SettingsFollower {
   #options: ReloadOptions | null = null;
   readonly #lock = new Lock();
+  #local: NodeSettings | null = null;
+  #document: SettingsDocument | null = null;
   #settings: NodeSettings | null = null;
   #certificates: readonly CertificateFile[];
   #refusal: string | null = null;
+  #gaps: readonly string[] = [];
 
   /** `certificates`: those read at the start. */
   constructor(certificates: readonly CertificateFile[]) {
     this.#certificates = certificates;
   }
 
-  /** The settings of the last reload; null: there was none. */
+  /** The settings in force; null: those of the start. */
   get settings(): NodeSettings | null {
     return this.#settings;
+  }
+
+  /** The node's own configuration as it was read last; null before `begin`. */
+  get local(): NodeSettings | null {
+    return this.#local;
   }
 
   /** The certificates that were read last. */
@@ -72,10 +81,15 @@ export class Reloader {
     return this.#refusal;
   }
 
+  /** Why parts of the broker's settings are not in force at this node. */
+  get gaps(): readonly string[] {
+    return this.#gaps;
+  }
+
   /** Enables reloads. Call it when the node runs. */
   begin(options: ReloadOptions): void {
     this.#options = options;
-    reloadSignal.begin(() => void this.reload().then(options.signalled));
+    this.#local = options.settings;
   }
 
   /**
@@ -86,47 +100,115 @@ export class Reloader {
     const options = this.#options;
     if (options === null) return Promise.resolve({ done: false, reason: stillStarting });
     return this.#lock.withLock(async () => {
-      const outcome = await reload(options, (fresh, { files }) => {
-        this.#settings = fresh;
-        this.#certificates = files;
-      });
+      const outcome = await this.#reload(options);
       this.#refusal = outcome.done ? null : outcome.reason;
       return outcome;
     });
   }
+
+  /** A revision is committed, so the node takes as much of it as it can. */
+  putInForce({ revision, document, author }: SettingsRevision): void {
+    const options = this.#options!;
+    this.#document = JSON.parse(document) as SettingsDocument;
+    try {
+      this.#take(options, this.#combine(this.#local!));
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      // Only a later version can have accepted it. The users of an earlier revision may have lost their rights.
+      const { security } = this.#local!;
+      options.clientTransports.security.reload({ ...security, needsUsers: true });
+      this.#gaps = [`revision ${revision} is not valid for this version: ${error.message}`];
+      return options.log.error("the broker's settings are not in force", { why: this.#gaps[0]! });
+    }
+    options.log.info("the broker's settings are in force", { revision, author: author === '' ? null : author });
+  }
+
+  check(document: string): SettingsCheck {
+    const { settings } = this.#options!;
+    const local = this.#local!;
+    const answer = (problems: readonly string[]): SettingsCheck => ({
+      node: settings.node,
+      problems,
+      localKeys: local.localKeys,
+    });
+    try {
+      const fresh = local.withDocument(JSON.parse(document) as SettingsDocument);
+      if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
+      readLinkTrust(fresh.links);
+      return answer([...fresh.unprotected, ...fresh.missingSecrets]);
+    } catch (error) {
+      if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
+      return answer([error.message]);
+    }
+  }
+
+  /** @throws ConfigError */
+  #combine(local: NodeSettings): NodeSettings {
+    return this.#document === null ? local : local.withDocument(this.#document);
+  }
+
+  /** Puts the keys in force that the broker's settings can have. A link whose files can't be read stays closed. */
+  #take({ clientTransports, destinations, links, node, log }: ReloadOptions, fresh: NodeSettings): void {
+    const gaps = [...fresh.missingSecrets];
+    const trust = new Map(
+      fresh.links.flatMap((link) => {
+        try {
+          return [...readLinkTrust([link])];
+        } catch (error) {
+          if (!(error instanceof CommandError)) throw error;
+          gaps.push(`link ${link.name}: ${error.message.replace(/^links\.0\./, '')}`);
+          return [];
+        }
+      }),
+    );
+    clientTransports.security.reload(fresh.security);
+    destinations.reload(fresh.destinations);
+    links.renew(trust);
+    node.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
+    [this.#settings, this.#gaps] = [fresh, gaps];
+    const ofLinks = fresh.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, trust.get(link.name) ?? null));
+    this.#certificates = [...this.#certificates.filter(({ about }) => !about.startsWith('links.')), ...ofLinks];
+    const ignored = fresh.localKeys.filter((key) => key !== 'users' && Object.hasOwn(this.#document ?? {}, key));
+    if (ignored.length > 0)
+      log.warn("the broker's settings replace keys of this node's file: delete them there", {
+        keys: ignored.join(', '),
+      });
+  }
+
+  async #reload(options: ReloadOptions): Promise<ReloadOutcome> {
+    const { settings, read, clientTransports, https, peers, log, auditFile } = options;
+    // Also if the configuration is invalid, because log rotation may have moved the old file.
+    auditFile.reopen();
+    let fresh: NodeSettings;
+    try {
+      const local = await read();
+      fresh = this.#combine(local);
+      if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
+      else if ((this.#settings ?? settings).unprotected.length === 0)
+        throw new CommandError(exitCodes.usage, fresh.unprotected.join('\n'));
+      // All steps that can fail come before the first change.
+      const { broker, node } = settings;
+      const certificates = readCertificates({ ...fresh, broker, node });
+      requireIntact(certificates);
+      auditFile.open(fresh.log.auditFile);
+      log.setLevel(fresh.log.level);
+      const { listeners, peers: ofPeers } = certificates;
+      if (listeners !== null) clientTransports.renewTls(listeners);
+      if (listeners !== null) https?.replaceCertificate(listeners);
+      if (ofPeers !== null) peers.renewTls(ofPeers);
+      [this.#local, this.#certificates] = [local, certificates.files];
+      this.#take(options, fresh);
+    } catch (error) {
+      if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
+      log.error('the configuration was not reloaded: the node keeps its current settings', { why: error.message });
+      return { done: false, reason: `nothing has changed: ${error.message}` };
+    }
+    return reportReload(options, fresh);
+  }
 }
 
-async function reload(
-  options: ReloadOptions,
-  taken: (fresh: NodeSettings, certificates: Certificates) => void,
-): Promise<ReloadOutcome> {
-  const { settings, read, clientTransports, https, peers, destinations, links, node, log, auditFile } = options;
-  // Also if the configuration is invalid, because log rotation may have moved the old file.
-  auditFile.reopen();
-  let fresh: NodeSettings;
-  let certificates: Certificates;
-  try {
-    fresh = await read();
-    requireLogins(settings, fresh);
-    // All steps that can fail come before the first change.
-    const { broker, node: name } = settings;
-    certificates = readCertificates({ ...fresh, broker, node: name });
-    requireIntact(certificates);
-    auditFile.open(fresh.log.auditFile);
-    log.setLevel(fresh.log.level);
-    const { listeners, peers: ofPeers } = certificates;
-    clientTransports.reload(fresh.security, listeners);
-    if (listeners !== null) https?.replaceCertificate(listeners);
-    if (ofPeers !== null) peers.renewTls(ofPeers);
-    destinations.reload(fresh.destinations);
-    links.renew(certificates.links);
-    node.links.reload(fresh.links);
-  } catch (error) {
-    if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
-    log.error('the configuration was not reloaded: the node keeps its current settings', { why: error.message });
-    return { done: false, reason: `nothing has changed: ${error.message}` };
-  }
-  taken(fresh, certificates);
+function reportReload(options: ReloadOptions, fresh: NodeSettings): ReloadOutcome {
+  const { settings, log } = options;
   for (const warning of fresh.warnings) log.warn(warning);
   const { users, permissions } = fresh.security;
   log.info('reloaded users, permissions, certificates, destinations, links and log level', {

@@ -12,6 +12,7 @@ import { logOutput } from './log-output.ts';
 import { NodeHost } from './node-host.ts';
 import type { HostedNode } from './node-host.ts';
 import { readConfig } from './read-config.ts';
+import { reloadSignal } from './reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 import type { StartNode } from './start-node.ts';
 
@@ -36,7 +37,7 @@ export async function start(inputs: StartInputs): Promise<void> {
   watchForEnd(shutdown, environment);
   let hosted: HostedNode;
   try {
-    hosted = await host.start(inputs.startNode);
+    hosted = await host.start(inputs.startNode, () => readConfig(config, flags, environment, anonymous));
   } catch (error) {
     if (shutdown.isStopping) return;
     await shutdown.undoStart();
@@ -45,11 +46,7 @@ export async function start(inputs: StartInputs): Promise<void> {
   if (shutdown.isStopping) return;
   const { node, admin } = hosted;
   watchNode(node, log, shutdown);
-  reloader.begin({
-    ...hosted,
-    read: () => readConfig(config, flags, environment, anonymous),
-    signalled: (outcome) => logs.audit.record(reloadEvent(outcome)),
-  });
+  reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
   log.always('ready', readyFields(node, admin));
 }
 

@@ -10,6 +10,8 @@ export interface ConfigProblem {
   readonly given: string | null;
   /** The allowed values, or the remedy. */
   readonly allowed: string;
+  /** The value is valid, but the node lacks the users or the secret that it needs. */
+  readonly isOfNode?: true;
 }
 
 /** The configuration is invalid. The message has a line for each problem. */

@@ -1,12 +1,26 @@
 import { z } from 'zod';
 
 import { configSchema } from './schema.ts';
+import { documentKeys, secretKeyPattern } from './settings-document.ts';
+
+const namedSecret = {
+  type: 'object',
+  properties: { secret: { type: 'string' } },
+  required: ['secret'],
+  additionalProperties: false,
+};
 
 /** Returns the JSON Schema (draft 2020-12) of the configuration file, without the rules between keys. */
 export function configJsonSchema(): Record<string, unknown> {
   const schema = z.toJSONSchema(configSchema, {
     io: 'input',
-    override: ({ jsonSchema }) => {
+    override: ({ jsonSchema, path }) => {
+      const [, section] = path;
+      if (section !== 'users' && documentKeys.includes(String(section)) && secretKeyPattern.test(String(path.at(-1)))) {
+        // The name is replaced by its value before the schema is applied.
+        delete jsonSchema.type;
+        Object.assign(jsonSchema, { anyOf: [{ type: 'string' }, namedSecret] });
+      }
       if (jsonSchema['shorthand'] === undefined) return;
       // The value can also be a scalar instead of the map; `properties` applies only to the map.
       delete jsonSchema['shorthand'];

@@ -99,7 +99,12 @@ export const link: z.ZodObject = sectionKey('', {
   login: anyText(
     'User for the login at the other broker. If that is Lockstep, the user needs `link: true`.',
   ).optional(),
-  passcode: valueKey(textKey(passcodeAllowed), passcodeAllowed, 'Passcode of this user.', String).optional(),
+  passcode: valueKey(
+    textKey(passcodeAllowed),
+    passcodeAllowed,
+    'Passcode of this user, or `{ secret: NAME }` for an entry of `secrets`.',
+    String,
+  ).optional(),
   host: anyText(
     'Virtual host, sent as `host` in CONNECT. RabbitMQ uses it. Default: the host in `uri`, or `/` with `peer: stomp`.',
   ).optional(),

@@ -13,14 +13,16 @@ import type { SecuritySettings } from '../security/security-settings.ts';
 import { listenerKinds } from './access-schema.ts';
 import { linkSettings } from './link-settings.ts';
 import type { ConfiguredListenerKind, ListenerValues, TlsValues } from './access-schema.ts';
-import { ConfigError } from './config-error.ts';
+import { ConfigError, formatProblem } from './config-error.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { findWarnings } from './find-warnings.ts';
 import { misreadNumbers, spellingHint } from './misread-values.ts';
 import { PathReader } from './path-reader.ts';
-import { checkRules } from './rules.ts';
+import { checkRules, findUnprotected } from './rules.ts';
 import { configSchema, knownKeys } from './schema.ts';
 import type { ClusterTlsValues, ConfigValues, LimitValues, LogLevel } from './schema.ts';
+import { findPrivateValues, overlayDocument, pickDocument, resolveSecrets } from './settings-document.ts';
+import type { SettingsDocument } from './settings-document.ts';
 import { getIn, mergeSources } from './sources.ts';
 import type { MergedSources, Texts } from './sources.ts';
 import { mayHoldSecret, showUnlessSecret } from './without-secrets.ts';
@@ -47,7 +49,21 @@ export interface ListenerSettings {
 }
 
 /** All settings of a node. */
-export interface NodeSettings {
+export interface NodeSettings extends SettledValues {
+  /** Warnings for the log about settings that are probably mistakes. */
+  readonly warnings: readonly string[];
+  /** Descriptions of the keys that need users, if there are none, and of the named secrets without a value. */
+  readonly unprotected: readonly string[];
+  readonly missingSecrets: readonly string[];
+  /** The keys of the broker's settings that the node's own configuration sets. */
+  readonly localKeys: readonly string[];
+  /** These keys as they are written in the node's file, with their secrets. */
+  readonly fileEntries: () => SettingsDocument;
+  /** Returns the node's own configuration together with these settings of the broker. @throws ConfigError */
+  readonly withDocument: (document: SettingsDocument) => NodeSettings;
+}
+
+interface SettledValues {
   readonly broker: BrokerId;
   readonly node: NodeId;
   /** Absolute path of the data directory. */
@@ -81,8 +97,6 @@ export interface NodeSettings {
   readonly limits: LimitOptions;
   /** `auditFile`: absolute path; null: none. */
   readonly log: { readonly level: LogLevel; readonly pretty: boolean; readonly auditFile: string | null };
-  /** Warnings for the log about settings that are probably mistakes. */
-  readonly warnings: readonly string[];
 }
 
 export interface ConfigSources {
@@ -99,6 +113,10 @@ export interface ConfigSources {
   readonly resolvePath: (directory: string, path: string) => string;
   /** Whether the absolute path exists. */
   readonly exists: (path: string) => boolean;
+  /** Whether the broker's settings in that data directory have users; absent: they have none. */
+  readonly brokerHasUsers?: (data: string) => boolean;
+  /** See `UserSettings.isHashedHere`; absent: no hash is. */
+  readonly isHashedHere?: (hash: string | null) => boolean;
 }
 
 /**
@@ -106,23 +124,77 @@ export interface ConfigSources {
  * allowed values of each mistake
  */
 export function loadConfig(sources: ConfigSources): NodeSettings {
-  const { file } = sources;
-  const merged = mergeSources(file?.yaml ?? null, sources.environment, sources.flags);
+  const { settings, values, unprotected, missingSecrets } = load(sources, null);
+  // A node that joins a cluster learns the broker's users later, and refuses clients until then.
+  const mayJoin = settings.cluster.members.length > 1;
+  const isProtected =
+    unprotected.length === 0 ||
+    (!values.cluster.witness && (mayJoin || sources.brokerHasUsers?.(settings.data) === true));
+  const problems = [...(isProtected ? [] : unprotected), ...missingSecrets];
+  if (problems.length > 0) throw new ConfigError(problems.map((problem) => ({ ...problem, isOfNode: true })));
+  return settings;
+}
+
+/**
+ * Validates the settings of a broker by themselves, and returns warnings. `file`: the file that they come from.
+ * @throws ConfigError
+ */
+export function checkDocument(values: SettingsDocument, file?: YamlFile): readonly string[] {
+  const yaml = file ?? { name: '/dev/null', values, scalars: [], oddBlank: null, locate: () => '' };
+  const problems = findPrivateValues(values, (path) => yaml.locate(path));
+  if (problems.length > 0) throw new ConfigError(problems);
+  const anyMachine = { environment: {}, flags: {}, anonymous: false, memoryBytes: GIBIBYTE, workingDirectory: '' };
+  const paths = { resolvePath: (_directory: string, path: string) => path, exists: () => false };
+  return load({ file: { yaml, directory: '' }, ...anyMachine, ...paths }, null).settings.warnings;
+}
+
+interface Loaded {
+  readonly settings: NodeSettings;
+  readonly values: ConfigValues;
+  readonly unprotected: readonly ConfigProblem[];
+  readonly missingSecrets: readonly ConfigProblem[];
+}
+
+/** `document`: the settings of the broker; null: they are left out. @throws ConfigError */
+function load(sources: ConfigSources, document: SettingsDocument | null): Loaded {
+  const yaml = sources.file?.yaml ?? null;
+  const local = mergeSources(yaml, sources.environment, sources.flags);
+  const named = document === null ? local : overlayDocument(local, document);
+  const { values: resolved, missing: missingSecrets } = resolveSecrets(named, local.values, sources.environment);
+  const merged = { ...named, values: resolved };
+  const origin = (path: ConfigPath): string => merged.origin(path);
   const parsed = configSchema.safeParse(merged.values);
   if (!parsed.success) {
-    const problems = parsed.error.issues.flatMap((issue) => problemsOf(issue, merged, file?.yaml ?? null));
-    const cause = file?.yaml.oddBlank ?? null;
+    const problems = parsed.error.issues.flatMap((issue) => problemsOf(issue, merged, yaml));
+    const cause = yaml?.oddBlank ?? null;
     throw new ConfigError(cause === null ? problems : [cause, ...problems]);
   }
-  const misread = file === null ? [] : misreadNumbers(file.yaml, merged, parsed.data);
+  const misread = yaml === null || document !== null ? [] : misreadNumbers(yaml, merged, parsed.data);
   if (misread.length > 0) throw new ConfigError(misread);
   const values = sources.anonymous ? withAnonymousListeners(parsed.data) : parsed.data;
-  const broken = checkRules(values, (path) => merged.origin(path));
-  if (broken.length > 0) throw new ConfigError(broken);
+  const unprotected = findUnprotected(values, origin);
+  const broken = checkRules(values, origin);
+  if (broken.length > 0) throw new ConfigError([...unprotected, ...broken]);
   const paths = new PathReader(sources, merged);
-  const settings = settle(values, (path, text) => paths.read(path, text), sources.memoryBytes);
+  const settled = settle(values, (path, text) => paths.read(path, text), sources.memoryBytes);
   if (paths.problems.length > 0) throw new ConfigError(paths.problems);
-  return { ...settings, warnings: findWarnings(file?.yaml ?? null, values, merged) };
+  const security = {
+    ...settled.security,
+    users: settled.security.users.map((user) =>
+      sources.isHashedHere?.(user.password) === true ? { ...user, isHashedHere: true } : user,
+    ),
+    ...(unprotected.length === 0 ? {} : { needsUsers: true }),
+    ...(document?.['users'] === undefined ? {} : { isReplicated: true }),
+  };
+  const settings: NodeSettings = {
+    ...{ ...settled, security, warnings: findWarnings(yaml, values, merged) },
+    unprotected: unprotected.map(formatProblem),
+    missingSecrets: missingSecrets.map(formatProblem),
+    localKeys: Object.keys(pickDocument(local.values)),
+    fileEntries: () => pickDocument(yaml?.values ?? {}),
+    withDocument: (other) => load(sources, other).settings,
+  };
+  return { settings, values, unprotected, missingSecrets };
 }
 
 function withAnonymousListeners(values: ConfigValues): ConfigValues {
@@ -181,7 +253,7 @@ function settle(
   values: ConfigValues,
   absolute: (path: ConfigPath, text: string) => string,
   memoryBytes: number,
-): Omit<NodeSettings, 'warnings'> {
+): SettledValues {
   const { cluster, journal, log, limits, listeners } = values;
   const { sendWait, transactionAge, ...otherLimits } = limits;
   const node = values.node as NodeId;

@@ -89,7 +89,7 @@ function listeners(values: ConfigValues): Finding[] {
   return findings;
 }
 
-function access({ users, permissions }: ConfigValues): Finding[] {
+function access({ users }: ConfigValues): Finding[] {
   const findings: Finding[] = [];
   const seen = new Set<string>();
   for (const [index, { name }] of (users ?? []).entries()) {
@@ -102,14 +102,13 @@ function access({ users, permissions }: ConfigValues): Finding[] {
     }
     seen.add(name);
   }
-  if (permissions !== undefined && (users ?? []).length === 0) {
-    findings.push({
-      path: ['permissions'],
-      given: '',
-      allowed: 'needs users: without them, every login is accepted and can do everything',
-    });
-  }
   return findings;
+}
+
+function permissionsWithoutUsers({ users, permissions }: ConfigValues): Finding[] {
+  if (permissions === undefined || (users ?? []).length > 0) return [];
+  const allowed = 'needs users: without them, every login is accepted and can do everything';
+  return [{ path: ['permissions'], given: '', allowed }];
 }
 
 /** Drained queues are emptied completely, so they can't overlap with `static` (the other direction) or `exclude`. */
@@ -273,22 +272,21 @@ function diskLimits({ journal }: ConfigValues): Finding[] {
   return findings;
 }
 
-/** Checks the rules between keys. */
+/** Checks the rules between keys, except those of `findUnprotected`. */
 export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => string): ConfigProblem[] {
-  const rules = [
-    beyondLoopback,
-    adminTls,
-    listeners,
-    access,
-    links,
-    membership,
-    provenMembers,
-    timing,
-    halfSent,
-    carried,
-    diskLimits,
-  ];
-  const findings = rules.flatMap((rule) => rule(values));
+  const rules = [adminTls, listeners, access, links, membership, provenMembers, timing, halfSent, carried, diskLimits];
+  return placeFindings(
+    rules.flatMap((rule) => rule(values)),
+    origin,
+  );
+}
+
+/** Finds the keys that would be unprotected, because the configuration has no users. */
+export function findUnprotected(values: ConfigValues, origin: (path: ConfigPath) => string): ConfigProblem[] {
+  return placeFindings([...beyondLoopback(values), ...permissionsWithoutUsers(values)], origin);
+}
+
+function placeFindings(findings: readonly Finding[], origin: (path: ConfigPath) => string): ConfigProblem[] {
   return findings.map(({ path, given, allowed }) => ({
     where: origin(path),
     key: path.join('.'),

@@ -46,6 +46,7 @@ export interface ConfigValues {
   readonly destinations?: readonly DestinationRule[] | undefined;
   readonly duplicates: DuplicateValues;
   readonly links?: readonly LinkValues[] | undefined;
+  readonly secrets?: Readonly<Record<string, string>> | undefined;
   readonly cluster: ClusterValues;
   readonly slaveClients: 'serve' | 'refuse';
   readonly keepAlive: number;
@@ -303,12 +304,12 @@ const top = sectionKey('', {
   users: listKey(
     user,
     '[{ name: ann, password: "scrypt$…" }]',
-    'Users that can log in. Without `users`, any login is accepted. SIGHUP reloads them. They are not replicated: give all nodes the same entries.',
+    "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and win by name: see docs/operate/settings.md.",
   ).optional(),
   permissions: listKey(
     permission,
     '[{ match: /queue/orders.>, read: [ops], write: [ops, shop] }]',
-    'Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. SIGHUP reloads them. They are not replicated: give all nodes the same entries.',
+    'Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
@@ -318,14 +319,24 @@ const top = sectionKey('', {
   destinations: listKey(
     destinationKey,
     '[{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }]',
-    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. The policies of the master apply: give all nodes the same entries. SIGHUP reloads them.',
+    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   duplicates: duplicatesKey.prefault({}),
   links: listKey(
     link,
     '[{ name: lyon, uri: "failover:(tcp://lyon-a:61613,tcp://lyon-b:61613)", duplex: true }]',
-    'Links to other logical brokers: see docs/operate/networks.md. The master opens them: give all nodes the same entries. SIGHUP reloads them.',
+    'Links to other logical brokers: see docs/operate/networks.md. The master opens them. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
+  secrets: z
+    .record(z.string(), textKey('text, in quotes if it looks like a number'), {
+      error: 'must be a map of names to secrets, such as { lyon: "…" }',
+    })
+    .meta({
+      description:
+        'Values of the secrets that the settings of the broker name with `{ secret: NAME }`, such as the passcodes of links. The environment variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.',
+      allowed: 'a map of names to text',
+    })
+    .optional(),
   cluster: cluster.prefault({}),
   slaveClients: choiceKey(
     ['serve', 'refuse'],

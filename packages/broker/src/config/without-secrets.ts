@@ -3,7 +3,7 @@ import { withoutCredentials } from '@lockstep/kernel';
 import { quoteValue } from './config-error.ts';
 import type { ConfigPath } from './yaml-file.ts';
 
-const secretKeys: ReadonlySet<string> = new Set(['password', 'passcode', 'secret']);
+const secretKeys: ReadonlySet<string> = new Set(['password', 'passcode', 'secret', 'secrets']);
 /** Keys that name a file. Users sometimes write the secret itself there. */
 const secretFileKeys: ReadonlySet<string> = new Set(['secretFile', 'key']);
 /** Sections that contain secrets, with the path length of their keys. */

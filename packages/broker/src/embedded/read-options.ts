@@ -4,7 +4,7 @@ import { isAbsolute, resolve } from 'node:path';
 import { ConfigError } from '../config/config-error.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
-import { usableMemoryBytes } from '../cli/read-config.ts';
+import { brokerHasUsers, usableMemoryBytes } from '../cli/read-config.ts';
 import { BrokerError } from './broker-error.ts';
 
 /** The place of a mistake, in messages. */
@@ -52,6 +52,7 @@ export function readOptions(values: Values, directory: string | null): NodeSetti
       workingDirectory: directory ?? '',
       resolvePath,
       exists: existsSync,
+      brokerHasUsers,
     });
   } catch (error) {
     if (error instanceof ConfigError) throw new BrokerError(error.message, { cause: error });

@@ -24,6 +24,9 @@ export interface AuditEvent {
   readonly to?: string | undefined;
   /** Number of affected messages. */
   readonly messages?: number | undefined;
+  /** The new revision of the broker's settings, and its differences to the one before. */
+  readonly revision?: number | undefined;
+  readonly changes?: string | undefined;
 }
 
 export interface AuditTrailPorts {

@@ -49,6 +49,9 @@ export interface RefusedLogin {
 /** Remedy for `lacksUsers`. */
 export const usersRemedy = 'start it with their `users` and `permissions` (--config FILE)';
 
+export const noUsersYet =
+  'the broker has no users, and this node needs some, because it listens beyond loopback or has permissions: add one with `lockstep users add` at an admin port on loopback, or in `users` of its file';
+
 const noOthers: OtherMembers = { withUsers: [], isKnown: true, ask: () => Promise.resolve() };
 
 /** Users and permissions of a node. They can change while it runs. */
@@ -62,6 +65,7 @@ export class NodeSecurity implements NodeAccess {
   #rules: PermissionRules | null = null;
   #hosts: readonly string[] | null = null;
   #usersDigest: string | null = null;
+  #needsUsers = false;
   #generation = 0;
   #directory: DestinationDirectory = noDirectory;
   #members: OtherMembers = noOthers;
@@ -94,6 +98,11 @@ export class NodeSecurity implements NodeAccess {
   }
 
   get lacksUsers(): string | null {
+    return this.lacksMembersUsers ?? (this.#needsUsers && !this.hasUsers ? noUsersYet : null);
+  }
+
+  /** Like `lacksUsers`, but only because other members have users. */
+  get lacksMembersUsers(): string | null {
     const { withUsers } = this.#members;
     if (this.hasUsers || withUsers.length === 0) return null;
     const others = `node${withUsers.length === 1 ? '' : 's'} ${formatList(withUsers)} ${withUsers.length === 1 ? 'has' : 'have'} some`;
@@ -185,11 +194,12 @@ export class NodeSecurity implements NodeAccess {
     return this.#rules?.grantedPrefixes(this.#groupsOf(user)) ?? null;
   }
 
-  #take({ users, permissions, hosts }: SecuritySettings): void {
+  #take({ users, permissions, hosts, needsUsers, isReplicated }: SecuritySettings): void {
+    this.#needsUsers = needsUsers === true;
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
     this.#hosts = hosts;
-    this.#usersDigest = digestUsers({ users, permissions });
+    this.#usersDigest = isReplicated === true ? null : digestUsers({ users, permissions });
     this.#generation += 1;
   }
 
@@ -357,7 +367,9 @@ class ClientAccess implements Access {
   }
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
-    if (this.#entry === 'freely') return null;
+    // Connections learn of the first users over several turns.
+    if (this.#entry === 'freely' && !this.#security.hasUsers) return null;
+    if (this.#entry === 'freely') return { permission: action === 'write' ? 'write' : 'read', destination };
     const who = { user: this.user, temporaryOwner: temporaryOwner ?? null };
     return this.#security.denies(who, action, destination);
   }

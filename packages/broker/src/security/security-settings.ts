@@ -21,6 +21,10 @@ export interface SecuritySettings {
   readonly permissions: readonly PermissionRule[] | null;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
   readonly hosts: readonly string[] | null;
+  /** Whether a node without users refuses clients: it listens beyond loopback, or has permissions. */
+  readonly needsUsers?: boolean;
+  /** Whether the broker's settings have users. Those of the node are then meant to be its own. */
+  readonly isReplicated?: boolean;
 }
 
 /** The only group of clients without a login on an `anonymous` listener. */

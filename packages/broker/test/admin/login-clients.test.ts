@@ -15,7 +15,7 @@ const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
 
 /** Security settings with this access control for every listener. */
 function security(access: AccessControl): ConstructorParameters<typeof AdminAuthenticator>[0]['security'] {
-  const known = { hasUsers: true, lacksUsers: null, settled: () => Promise.resolve() };
+  const known = { hasUsers: true, lacksMembersUsers: null, settled: () => Promise.resolve() };
   return { forListener: () => access, ...known, failedLogins: 0, users: [] };
 }
 

@@ -54,7 +54,7 @@ t.test('a new secret of the members is named among the keys that wait for a rest
   const reloader = new Reloader([]);
   reloader.begin({
     ...{ settings, read, secret: readSecret(settings), https: null },
-    clientTransports: { reload: ignore },
+    clientTransports: { security: { reload: ignore } },
     destinations: { reload: ignore },
     links: { renew: ignore },
     node: { links: { reload: ignore } },
@@ -78,7 +78,7 @@ async function reloadFrom(t: Test, before: string, after: string): Promise<Reloa
     settings: await read('before.yaml'),
     secret: null,
     read: () => read('after.yaml'),
-    clientTransports: { reload: nothing },
+    clientTransports: { security: { reload: nothing }, renewTls: nothing },
     https: null,
     peers: { renewTls: nothing },
     destinations: { reload: nothing },
@@ -86,7 +86,6 @@ async function reloadFrom(t: Test, before: string, after: string): Promise<Reloa
     node: { links: { reload: nothing } },
     log: { info: nothing, warn: nothing, error: nothing, setLevel: nothing } as unknown as ReloadOptions['log'],
     auditFile: { open: nothing, reopen: nothing },
-    signalled: nothing,
   });
   const outcome = await reloader.reload();
   t.equal(reloader.refusal === null, outcome.done);

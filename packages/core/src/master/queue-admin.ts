@@ -15,6 +15,8 @@ import type { MemoryMessages } from './memory-messages.ts';
 import { MessageImport } from './message-import.ts';
 import type { MastershipStarts } from './mastership-starts.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import { settingsCommand } from '../state/settings-history.ts';
+import type { SettingsRevision } from '../state/settings-history.ts';
 import type { MessageTotals, HolderDetails } from '../model/status.ts';
 
 /** Selects messages, in the order in which they were sent. */
@@ -195,6 +197,12 @@ export class QueueAdmin {
       const origin = list?.find(position) === true ? list.deadLetter?.originalDestination : undefined;
       return origin !== undefined && this.#isOriginGone(origin);
     }).length;
+  }
+
+  /** Proposes a revision of the broker's settings: see `SettingsHistory.add`. */
+  addSettings(revision: SettingsRevision): ProposedAdminWork | null {
+    const through = this.#proposer.propose([settingsCommand(revision)]);
+    return through === null ? null : { messages: 0, through };
   }
 
   /** Pauses delivery from the queue under any master, or (`on` false) resumes it. */

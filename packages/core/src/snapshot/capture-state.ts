@@ -4,6 +4,7 @@ import type { Binding } from '../state/bindings.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { MastershipStart } from '../state/mastership-start.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
+import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -34,6 +35,7 @@ export interface CapturedState {
   /** In no particular order. */
   readonly bindings: readonly Binding[];
   readonly links: ReturnType<typeof captureLinkState>;
+  readonly settings: readonly SettingsRevision[];
   /** Null: copies are not enabled. */
   readonly copies: readonly PendingCopy[] | null;
   readonly parts: readonly TransactionPart[];
@@ -76,6 +78,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     duplicateIds,
     bindings,
     links,
+    settings: state.settings.revisions,
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     parts: parts.slice(),
     streams,

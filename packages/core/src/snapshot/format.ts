@@ -27,6 +27,9 @@ export const recordType = {
   links: 30,
   /** Present if copies are enabled, without content or with messages: see `PendingCopies`. */
   copies: 45,
+  /** A piece of a revision of the broker's settings, and then the last piece of that revision. From feature level 4. */
+  settingsPiece: 70,
+  settingsEnd: 71,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries times `countScale`. */

@@ -3,6 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
 import { ByteReader } from '../model/commands/byte-reader.ts';
+import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { persistentFlag, returnedFlag, sharedFlag } from '../state/message-chunk.ts';
 import { noTraits } from '../state/message-traits.ts';
@@ -21,6 +22,8 @@ export class StateSnapshotReader {
   readonly #state: ReplicatedState;
   readonly #links: LinkItemReader;
   readonly #input = new ByteReader();
+  /** The pieces of an incomplete revision of the settings. */
+  readonly #settings = new ByteWriter(0);
   /** Bytes of an incomplete record. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
@@ -89,6 +92,10 @@ export class StateSnapshotReader {
       case recordType.head:
         this.#head(input);
         break;
+      case recordType.settingsPiece:
+      case recordType.settingsEnd:
+        this.#settingsPiece(input, type === recordType.settingsEnd);
+        break;
       case recordType.duplicateIds:
         this.#duplicateIds(input);
         break;
@@ -153,6 +160,15 @@ export class StateSnapshotReader {
     this.#state.mastershipStart = mastershipStart;
     this.#state.loggedMs = mastershipStart.wallMs;
     this.#state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });
+  }
+
+  #settingsPiece(input: ByteReader, isLast: boolean): void {
+    this.#settings.raw(input.bytes.subarray(input.skip(input.end - input.at), input.end));
+    if (!isLast) return;
+    const whole = new ByteReader();
+    whole.start(this.#settings.view(0, this.#settings.length));
+    this.#state.settings.add(whole);
+    this.#settings.clear();
   }
 
   #copies(input: ByteReader): void {

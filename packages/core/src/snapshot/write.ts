@@ -9,6 +9,8 @@ import { deliveriesIn, persistentFlag, removedSlot, returnedFlag, sharedFlag } f
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
+import { writeRevision } from '../state/settings-history.ts';
+import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart } from '../state/transaction-parts.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
@@ -51,6 +53,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
 
   *[Symbol.iterator](): Generator<Uint8Array, void, undefined> {
     this.#writeHead();
+    for (const revision of this.#capture.settings) yield* this.#settings(revision);
     yield* this.#duplicateIds(this.#capture.duplicateIds);
     const bindings = [...this.#capture.bindings].sort((a, b) => a.position - b.position);
     yield* this.#runs(recordType.bindings, bindings, ({ position, usedMs, queue, topic, selector, notFrom }) => {
@@ -81,6 +84,18 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     record.number(duplicateLimits.idsMax);
     record.number(duplicateLimits.ageMs);
     this.#endRecord();
+  }
+
+  *#settings(revision: SettingsRevision): Generator<Uint8Array, void, undefined> {
+    const whole = new ByteWriter(0);
+    writeRevision(whole, revision);
+    for (let from = 0; from < whole.length; from += recordBytes) {
+      const to = Math.min(from + recordBytes, whole.length);
+      this.#beginRecord(to === whole.length ? recordType.settingsEnd : recordType.settingsPiece);
+      this.#record.raw(whole.view(from, to));
+      this.#endRecord();
+      if (this.#isFull()) yield this.#takeChunk();
+    }
   }
 
   /** Written in their order, which is significant. */

@@ -7,6 +7,7 @@ import type { ProposalStreamView } from './proposal-stream-state.ts';
 import { ProposalStreams } from './proposal-streams.ts';
 import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
+import { SettingsHistory } from './settings-history.ts';
 import { TemporaryQueues } from './temporary-queues.ts';
 import { TransactionParts } from './transaction-parts.ts';
 
@@ -23,6 +24,7 @@ export class ReplicatedState {
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds();
+  readonly settings: SettingsHistory = new SettingsHistory();
   /** Position of the last applied command; 0: none. */
   applied = 0;
   mastershipStart: MastershipStart = { position: 0, wallMs: 0 };

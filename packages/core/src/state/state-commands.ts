@@ -181,6 +181,8 @@ export class StateCommands {
       case commandType.link:
         this.#links.apply(position, input);
         return;
+      case commandType.settings:
+        return this.#state.settings.add(input);
       case commandType.lost:
         for (const lost of this.abandonParts(position)) this.#state.messages.release(lost);
         return;

@@ -2,6 +2,7 @@ import type { Broker } from '@lockstep/core';
 import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import { messageFilter } from '@lockstep/stomp-server';
 
+import type { AppliedSettings } from '../applied-settings.ts';
 import { nodeLimits } from '../node-limits.ts';
 import type { BrokerNodeOptions } from '../node-options.ts';
 import type { SessionHost } from '../session-host.ts';
@@ -13,6 +14,7 @@ import { JobService } from './job-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';
+import { SettingsService } from './settings-service.ts';
 
 export interface AdminServicesHost {
   readonly options: Pick<BrokerNodeOptions, 'broker' | 'node' | 'clock' | 'journal' | 'limits'>;
@@ -20,6 +22,7 @@ export interface AdminServicesHost {
   readonly broker: Broker;
   readonly questions: MemberQuestions;
   readonly host: SessionHost;
+  readonly appliedSettings: AppliedSettings;
 }
 
 /** Services for operators, available on every node. `work` must be notified when entries are applied. */
@@ -31,6 +34,7 @@ export interface AdminServices {
   readonly clocks: ClockService;
   readonly jobs: JobService;
   readonly imports: ImportService;
+  readonly settings: SettingsService;
   /** Called after the log has been closed, so no new requests arrive. */
   close(): void;
 }
@@ -42,6 +46,7 @@ export function createAdminServices({
   broker,
   questions,
   host,
+  appliedSettings,
 }: AdminServicesHost): AdminServices {
   const { node, clock } = options;
   const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
@@ -84,8 +89,13 @@ export function createAdminServices({
     },
     sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
   });
+  const settings = new SettingsService({
+    ...{ node, questions, clock, work, applied: appliedSettings, replica: broker.replica, master: broker.master },
+    members: () => records.status.members,
+    level: () => records.level,
+  });
   return {
-    ...{ work, queueService, clients, backups, clocks, jobs, imports },
+    ...{ work, queueService, clients, backups, clocks, jobs, imports, settings },
     close() {
       pager.close();
       backups.close();

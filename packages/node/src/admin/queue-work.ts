@@ -174,7 +174,7 @@ export class QueueWork {
     const foundMax = Math.min(commandMessagesMax, left ?? Infinity);
     const { positions, next } = queueAdmin.find({ queue, from, through, of, foundMax, seenMax: checkedMessagesMax });
     const withoutOrigin = order.type === 'retry' ? queueAdmin.countWithoutOrigin(queue, positions) : 0;
-    const done = await this.#proposeAndWait((now) => {
+    const done = await this.proposeAndWait((now) => {
       if (order.type === 'move') return now.move(queue, positions, order.to);
       if (order.type === 'retry') return now.move(queue, positions, null);
       return now.drop(queue, positions, order.type === 'delete' && order.forced);
@@ -208,7 +208,7 @@ export class QueueWork {
       return filter.matches(readMessage(record, one), one.redelivered, one.count + 1);
     });
     const positions = matching.slice(0, left ?? Infinity).map(({ position }) => position);
-    const done = await this.#proposeAndWait((queueAdmin) => queueAdmin.move(queue, positions, to));
+    const done = await this.proposeAndWait((queueAdmin) => queueAdmin.move(queue, positions, to));
     // Some of the chosen messages may be gone by now. Others on this page then take their place.
     const examined = positions.length < matching.length ? positions.at(-1)! : last.position;
     return typeof done === 'number' ? { messages: done, next: examined + 1 } : done;
@@ -218,14 +218,14 @@ export class QueueWork {
     work: (queueAdmin: QueueAdmin) => ProposedAdminWork | null,
     messagesBefore: number,
   ): Promise<QueueAdminStep> {
-    const done = await this.#proposeAndWait(work);
+    const done = await this.proposeAndWait(work);
     return typeof done === 'number'
       ? { done: true, messages: messagesBefore, next: null }
       : { ...done, messages: messagesBefore };
   }
 
   /** Proposes a command and waits until it has been applied. Returns the number of messages concerned. */
-  async #proposeAndWait(work: (queueAdmin: QueueAdmin) => ProposedAdminWork | null): Promise<number | Failure> {
+  async proposeAndWait(work: (queueAdmin: QueueAdmin) => ProposedAdminWork | null): Promise<number | Failure> {
     const { broker, clock } = this.#ports;
     const endMs = clock.monotonicMs() + applyTimeoutMs;
     for (;;) {

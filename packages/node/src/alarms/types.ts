@@ -29,6 +29,7 @@ export type AlarmCode =
   | 'certificate-ends'
   | 'certificate-untrusted'
   | 'reload-refused'
+  | 'settings-incomplete'
   | 'users-missing'
   | 'users-differ';
 

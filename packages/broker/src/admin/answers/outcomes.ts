@@ -27,9 +27,14 @@ export const problem: z.ZodType = z
     reason: z.string().exactOptional().meta({ description: 'Same as `detail`' }),
     done: z.literal(false).exactOptional().meta({ description: 'Present if the request was for a change' }),
     why: z
-      .enum(['refused', 'not-found', 'busy', 'no-leader', 'unknown'])
+      .enum(['refused', 'not-found', 'busy', 'outdated', 'no-leader', 'unknown'])
       .exactOptional()
       .meta({ description: 'unknown: the change may have taken effect, completely or in part' }),
     messages: countSchema('Number of messages affected before the error').exactOptional(),
+    revision: countSchema('With `outdated`: the latest revision of the settings').exactOptional(),
+    differences: z
+      .array(z.object({}).loose())
+      .exactOptional()
+      .meta({ description: 'With `outdated`: the changes since the base revision' }),
   })
   .meta({ id: 'Problem' });

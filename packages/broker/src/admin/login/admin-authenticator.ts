@@ -1,19 +1,36 @@
 import type { Address, Clock, Random } from '@lockstep/kernel';
+import { unknownSettings } from '@lockstep/node';
 import { explainDenial, fullAccess } from '@lockstep/stomp-server';
 import type { Access, Action, Admission } from '@lockstep/stomp-server';
 
+import { noUsersYet } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
 import type { UserView } from '../../security/permission-rules.ts';
 import { LoginSessions } from './login-sessions.ts';
 import type { Right } from './rights.ts';
 
+/**
+ * What a node knows of the broker's settings. `none`: nothing, and it has no master either. `loading`: it is about to
+ * learn them. `stored`: the last revision that it has applied, and no master. `updating`: the same, and it is catching
+ * up. `current`: it has caught up.
+ */
+export type SettingsKnowledge = 'none' | 'loading' | 'stored' | 'updating' | 'current';
+
+/** How long a request waits for a node that is about to learn the broker's settings. */
+const settingsWaitMs = 2000;
+const settingsPollMs = 10;
+
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users'
+    'forListener' | 'hasUsers' | 'lacksMembersUsers' | 'settled' | 'failedLogins' | 'users'
   >;
   /** No login is required. */
   readonly isOpen: boolean;
+  /** Whether the port is beyond loopback; absent: no. */
+  readonly isExposed?: boolean;
+  /** Absent: the broker has no settings. */
+  readonly knowledge?: () => SettingsKnowledge;
   /**
    * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
    */
@@ -47,17 +64,47 @@ export class AdminAuthenticator {
 
   get isOpen(): boolean {
     const { isOpen, security } = this.#options;
-    return isOpen || (!security.hasUsers && security.lacksUsers === null);
+    return isOpen || (!security.hasUsers && this.lacksUsers === null);
   }
 
   /** Returns why the node refuses all logins; null if it accepts users. */
   get lacksUsers(): string | null {
-    return this.#options.isOpen ? null : this.#options.security.lacksUsers;
+    const { isOpen, isExposed, security } = this.#options;
+    if (isOpen || security.hasUsers) return null;
+    return security.lacksMembersUsers ?? (isExposed === true ? noUsersYet : null);
   }
 
-  /** Resolves when `isOpen` is reliable: a node may first have to ask the other members. */
-  async settled(): Promise<void> {
-    if (!this.#options.isOpen) await this.#options.security.settled();
+  /**
+   * Returns why a new node refuses the request, or null. It shows how it catches up, on loopback or to its local users.
+   * Without a master, these users can do more, because the node has nothing of the broker yet.
+   */
+  explainUnknownSettings(isLook: boolean): string | null {
+    const { isOpen, isExposed, security } = this.#options;
+    const knowledge = this.#knowledge;
+    if (isOpen || (knowledge !== 'none' && knowledge !== 'loading')) return null;
+    const isAllowed = security.hasUsers ? isLook || knowledge === 'none' : isLook && isExposed !== true;
+    return isAllowed ? null : unknownSettings;
+  }
+
+  get #knowledge(): SettingsKnowledge {
+    return this.#options.knowledge?.() ?? 'current';
+  }
+
+  /**
+   * Resolves when `isOpen` is reliable: a node may first have to catch up, or to ask the other members. `isLook`: the
+   * request only watches the broker, so it waits less.
+   */
+  async settled(isLook: boolean): Promise<void> {
+    const { isOpen, security, clock } = this.#options;
+    if (isOpen) return;
+    const awaited = isLook ? ['loading'] : ['loading', 'updating', ...(security.hasUsers ? [] : ['none'])];
+    for (
+      let leftMs = isLook ? settingsWaitMs / 4 : settingsWaitMs;
+      leftMs > 0 && awaited.includes(this.#knowledge);
+      leftMs -= settingsPollMs
+    )
+      await new Promise<void>((resolve) => void clock.setTimer(settingsPollMs, resolve));
+    await security.settled();
   }
 
   /** Name of the cookie that holds the session of a page. */

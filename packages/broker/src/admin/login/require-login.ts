@@ -59,9 +59,11 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     request.access = fullAccess;
     const { url } = request.routeOptions;
     const right = url === undefined ? 'open' : rightFor(request.method, url);
-    if (right !== 'open') await gate?.settled();
+    if (right !== 'open') await gate?.settled(right === 'look');
     request.isGuarded = gate !== null && !gate.isOpen;
     if (gate === null || right === 'open') return undefined;
+    const unknown = gate.explainUnknownSettings(right === 'look');
+    if (unknown !== null) return reply.code(503).send({ reason: unknown });
     // Not 401, because no login would succeed.
     if (gate.lacksUsers !== null) return reply.code(403).send({ reason: gate.lacksUsers });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
@@ -89,6 +91,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     `${name}=${value}; Path=/; HttpOnly; SameSite=Strict${protocol === 'https' ? '; Secure' : ''}`;
 
   server.get('/api/v1/session', { schema: sessionSchema }, async (request, reply) => {
+    await gate?.settled(true);
     if (gate === null || gate.isOpen) return reply.send({ needed: false, user: null, administers: true });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
     if (typeof access === 'string') return reply.send({ needed: true, user: null, administers: false });

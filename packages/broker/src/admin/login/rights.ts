@@ -62,6 +62,11 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/transfer': 'administer',
   'POST /api/v1/clocks': 'administer',
   'DELETE /api/v1/jobs/:id': 'administer',
+  'GET /api/v1/settings': 'administer',
+  'GET /api/v1/settings/history': 'administer',
+  'POST /api/v1/settings': 'administer',
+  'POST /api/v1/settings/entries': 'administer',
+  'POST /api/v1/settings/adopt': 'administer',
   'POST /api/v1/reload': 'administer',
 };
 

@@ -39,6 +39,8 @@ export const commandType = {
   copy: 46,
   /** The same, with its delivery history at the end of the head. Needs feature level 3. */
   takeOverWithHistory: 50,
+  /** A revision of the broker's settings. Needs feature level 4. */
+  settings: 70,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

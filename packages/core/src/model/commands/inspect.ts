@@ -41,6 +41,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.unbind]: 'care',
   [commandType.postpone]: 'care',
   [commandType.enableCopies]: 'care',
+  [commandType.settings]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

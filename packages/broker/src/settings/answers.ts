@@ -1,0 +1,55 @@
+/** The answers of the admin API about the broker's settings. The console imports them, so this file imports nothing. */
+
+/** One difference between two documents. It contains no password hash. */
+export interface Difference {
+  readonly change: 'added' | 'removed' | 'changed';
+  readonly section: string;
+  /** The `name` or `match` of the entry; null: the section as a whole. */
+  readonly name: string | null;
+  /** The keys and values concerned, as text. */
+  readonly details: string;
+}
+
+/** What a change of the settings would do to the queues and clients that exist now. */
+export interface SettingsEffect {
+  /** Queues that get another policy or other permissions. */
+  readonly queues: number;
+  /** Connected clients that are disconnected, or whose user loses `read` or `write` for one of the queues. */
+  readonly clients: number;
+  /** Example: `12 queues change, 3 connected clients lose access`. */
+  readonly text: string;
+}
+
+export interface ChangeResult {
+  readonly done: true;
+  /** The latest revision: the new one, or the basis of a dry run and of a request that changes nothing. */
+  readonly revision: number;
+  /** Whether the request has made a revision. */
+  readonly changed: boolean;
+  readonly differences: readonly Difference[];
+  readonly effect: SettingsEffect;
+  readonly warnings: readonly string[];
+  /** Members that have not confirmed the new revision. */
+  readonly pending: readonly string[];
+}
+
+export interface AdoptionResult extends ChangeResult {
+  readonly keys: readonly string[];
+  readonly secrets: readonly { readonly name: string; readonly key: string; readonly variable: string }[];
+}
+
+/** A revision in the history of the broker's settings. */
+export interface SettingsHistoryItem {
+  readonly revision: number;
+  readonly atMs: number;
+  readonly author: string | null;
+  readonly changes: readonly string[];
+}
+
+/** The answer of `GET /api/v1/settings`. */
+export interface SettingsView extends SettingsHistoryItem {
+  readonly document: Readonly<Record<string, unknown>>;
+  readonly confirmed: boolean;
+  readonly localUsers: readonly string[];
+  readonly localKeys: readonly string[];
+}

@@ -1,0 +1,127 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { DestinationPattern } from '@lockstep/core';
+import { runInTurns } from '@lockstep/kernel';
+import type { Clock, Steps } from '@lockstep/kernel';
+import { formatQuantity } from '@lockstep/node';
+import type { ConnectionView, RunningNode, SubscriptionView } from '@lockstep/node';
+
+import type { NodeSettings } from '../config/load-config.ts';
+import { PermissionRules } from '../security/permission-rules.ts';
+import { ANONYMOUS_GROUP } from '../security/security-settings.ts';
+import type { SecuritySettings, UserSettings } from '../security/security-settings.ts';
+import type { SettingsEffect } from './answers.ts';
+
+type Compared = Pick<NodeSettings, 'security' | 'destinations'>;
+
+export async function findEffect(
+  node: Pick<RunningNode, 'queues' | 'clients'>,
+  clock: Clock,
+  before: Compared,
+  after: Compared,
+): Promise<SettingsEffect> {
+  const names = node.queues().map(({ name }) => name);
+  const permissions = [before.security.permissions, after.security.permissions] as const;
+  const withOtherPolicy = await runInTurns(clock, findChanged(names, before.destinations, after.destinations));
+  const withOtherPermissions = await runInTurns(clock, findChanged(names, ...permissions));
+  const queues = new Set([...withOtherPolicy, ...withOtherPermissions]).size;
+  let clients = 0;
+  if (!isDeepStrictEqual(before.security, after.security)) {
+    const [connections, subscriptions] = await Promise.all([
+      node.clients.all('connections'),
+      node.clients.all('subscriptions'),
+    ]);
+    const loss = new AccessLoss(before.security, after.security);
+    clients = await runInTurns(clock, loss.count(connections.items, subscriptions.items, withOtherPermissions));
+  }
+  const text = `${formatQuantity(queues, 'queue')} ${queues === 1 ? 'changes' : 'change'}, ${formatQuantity(clients, 'connected client')} ${clients === 1 ? 'loses' : 'lose'} access`;
+  return { queues, clients, text };
+}
+
+type Rules = readonly { readonly match: string }[] | null;
+
+/** Returns the queues whose first matching entry has other values afterwards. */
+function* findChanged(queues: readonly string[], before: Rules, after: Rules): Steps<readonly string[]> {
+  if (isDeepStrictEqual(before, after)) return [];
+  if (before === null || after === null) return queues;
+  const [old, fresh] = [before, after].map((rules) =>
+    rules.map(({ match, ...values }) => ({ pattern: DestinationPattern.parse(match), text: JSON.stringify(values) })),
+  );
+  const changed: string[] = [];
+  for (const queue of queues) {
+    const [one, other] = [old!, fresh!].map((rules) => rules.find(({ pattern }) => pattern?.covers(queue))?.text);
+    if (one !== other) changed.push(queue);
+    yield 1 + before.length + after.length;
+  }
+  return changed;
+}
+
+/** The users and permissions before or after the change. */
+class Side {
+  readonly users: ReadonlyMap<string, UserSettings>;
+  readonly #rules: PermissionRules | null;
+
+  constructor({ users, permissions }: SecuritySettings) {
+    this.users = new Map(users.map((user) => [user.name, user]));
+    this.#rules = permissions === null ? null : new PermissionRules(permissions);
+  }
+
+  groupsOf(user: string | null): readonly string[] {
+    return user === null ? [ANONYMOUS_GROUP] : (this.users.get(user)?.groups ?? []);
+  }
+
+  may(user: string | null, action: 'read' | 'write', destination: string): boolean {
+    return (this.#rules?.missingPermission(this.groupsOf(user), action, destination, () => true) ?? null) === null;
+  }
+}
+
+/** Users that neither side lists, such as the local users of other nodes, are not counted. */
+class AccessLoss {
+  readonly #before: Side;
+  readonly #after: Side;
+
+  constructor(before: SecuritySettings, after: SecuritySettings) {
+    this.#before = new Side(before);
+    this.#after = new Side(after);
+  }
+
+  *count(
+    connections: readonly ConnectionView[],
+    subscriptions: readonly SubscriptionView[],
+    queues: readonly string[],
+  ): Steps<number> {
+    if (this.#before.users.size === 0) return this.#after.users.size === 0 ? 0 : connections.length;
+    const known = connections.filter(({ user }) => user === null || this.#before.users.has(user));
+    const userOf = new Map(known.map(({ id, user }) => [id, user]));
+    const losing = new Set<string>();
+    for (const { connection, destination } of subscriptions) {
+      const user = userOf.get(connection);
+      if (user !== undefined && this.#loses(user, 'read', destination)) losing.add(connection);
+      yield 10;
+    }
+    const byGroups = new Map<string, boolean>();
+    for (const { id, user } of known) {
+      const groups = JSON.stringify([this.#before.groupsOf(user), this.#after.groupsOf(user)]);
+      if (!byGroups.has(groups)) byGroups.set(groups, yield* this.#losesAny(user, queues));
+      if (byGroups.get(groups) === true || this.#isDisconnected(user)) losing.add(id);
+      yield 10;
+    }
+    return losing.size;
+  }
+
+  #isDisconnected(user: string | null): boolean {
+    return user !== null && this.#before.users.get(user)?.password !== this.#after.users.get(user)?.password;
+  }
+
+  *#losesAny(user: string | null, queues: readonly string[]): Steps<boolean> {
+    for (const queue of queues) {
+      if (this.#loses(user, 'read', queue) || this.#loses(user, 'write', queue)) return true;
+      yield 20;
+    }
+    return false;
+  }
+
+  #loses(user: string | null, action: 'read' | 'write', destination: string): boolean {
+    return this.#before.may(user, action, destination) && !this.#after.may(user, action, destination);
+  }
+}
