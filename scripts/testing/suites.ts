@@ -113,6 +113,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   // One to two minutes of CPU time, a third of it npm's build from git.
   processSuite('package', ['test/build/package'], { files: ['test/build/deploy/image.test.js'], needsTarball: true }),
   processSuite('embedded', ['test/build/embedded']),
+  processSuite('logins', ['test/build/logins']),
   processSuite('federation', ['test/build/federation']),
   // Builds the released version from the repository's history.
   processSuite('upgrade', ['test/build/upgrade']),

@@ -23,7 +23,8 @@ export interface ClientTlsOptions {
 export interface ConnectOptions {
   /** Login for all addresses whose part of the URI has none. */
   readonly login?: string;
-  readonly passcode?: string;
+  /** A function is called for each attempt to connect, and can return a token that has been renewed. */
+  readonly passcode?: string | (() => string);
   /** The virtual host. Default: the host of the address. RabbitMQ needs `/` unless configured otherwise. */
   readonly host?: string;
   /** Further headers of CONNECT, such as `client-id`. */

@@ -7,6 +7,8 @@ import { ask, whenLoggedOut } from './api/ask.ts';
 export interface ConsoleSession {
   /** Whether a login is required. */
   readonly needed: boolean;
+  /** Whether the passcode can be a token, which needs no name. */
+  readonly tokens: boolean;
   /** Null: no user has logged in. */
   readonly user: string | null;
   /** Whether the user may change members, links and connections. */

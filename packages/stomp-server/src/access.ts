@@ -63,6 +63,19 @@ export interface Access {
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null;
   /** Each queue in `/queue/` that the client may see starts with one of these texts. Absent or null: not known. */
   grantedPrefixes?(): readonly string[] | null;
+  /** Present if the client has logged in with a token. */
+  readonly token?: RenewableToken;
+}
+
+/** A SEND to this destination renews the token of its connection. The body is the new token. */
+export const TOKEN_DESTINATION = '/session/token';
+
+/** The token of a client. When it expires, `Access.revoked` says so. */
+export interface RenewableToken {
+  /** Sets the function to call at the expiry; null removes it. */
+  watch(onExpired: (() => void) | null): void;
+  /** Replaces the token. Resolves with the reason to refuse the new one, or with null. */
+  renew(token: string): Promise<string | null>;
 }
 
 /**

@@ -16,6 +16,7 @@ export type {
   ConnectionOrigin,
   Denial,
   Permission,
+  RenewableToken,
 } from './access.ts';
 export type { BrokerPort, SessionEndpoint } from './broker-port.ts';
 export { GroupedTimers } from './connection/grouped-timers.ts';

@@ -1,5 +1,6 @@
 // Uses the parts of the package that need timers, files or libraries. Has no `require`, so that any host can load it.
 const assert = process.getBuiltinModule('node:assert/strict');
+const crypto = process.getBuiltinModule('node:crypto');
 const http = process.getBuiltinModule('node:http');
 const { text } = process.getBuiltinModule('node:stream/consumers');
 
@@ -8,9 +9,32 @@ async function get(url) {
   return `${response.statusCode} ${await text(response)}`;
 }
 
+/** The libraries for tokens and for LDAP work. The server has the issuer's key, and is no directory. */
+async function logIn(createBroker, connect) {
+  const { privateKey, publicKey } = crypto.generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const keys = JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] });
+  const server = http.createServer((_, response) => response.end(keys));
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const address = `127.0.0.1:${server.address().port}`;
+  const oidc = { issuer: `http://${address}`, keysUrl: `http://${address}`, audience: 'lockstep', timeout: '10m' };
+  const broker = await createBroker({ oidc, ldap: { servers: [`ldap://${address}`], userBase: 'dc=example' } });
+  try {
+    const parts = [{ alg: 'RS256' }, { iss: oidc.issuer, aud: 'lockstep', sub: 'ann', exp: 2 ** 33 }];
+    const signed = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+    const passcode = `${signed}.${crypto.sign('sha256', Buffer.from(signed), privateKey).toString('base64url')}`;
+    await (await connect(broker.url, { passcode, connectTimeoutMs: Infinity })).close();
+    const login = { login: 'ann', passcode: 'secret', connectTimeoutMs: Infinity };
+    await assert.rejects(connect(broker.url, login), /the directory cannot check logins/);
+  } finally {
+    await broker.close();
+    server.close();
+  }
+}
+
 /** Resolves to the answers of the admin port. */
 exports.useEverything = async ({ createBroker, BrokerError }, { connect, StompClientError }, options = {}) => {
   await assert.rejects(createBroker({ limits: { bodyByte: 1 } }), BrokerError);
+  await logIn(createBroker, connect);
   const broker = await createBroker({ admin: 0, destinations: [{ match: '/queue/>', timeToLive: '1h' }], ...options });
   try {
     for (const url of broker.urls) {

@@ -54,11 +54,15 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
   server.addHook('onSend', async (request, { statusCode }) => {
     const action = actionOf(request);
     if (action === null || isRecordedByLogin(action, request, statusCode)) return;
-    const { reason, messages } = (request.answer ?? {}) as { readonly reason?: string; readonly messages?: number };
-    const { login, to } = (request.body ?? {}) as { readonly login?: unknown; readonly to?: unknown };
+    const { reason, messages, user } = (request.answer ?? {}) as {
+      readonly reason?: string;
+      readonly messages?: number;
+      readonly user?: string;
+    };
+    const { to } = (request.body ?? {}) as { readonly to?: unknown };
     record({
       action,
-      user: action === 'login' ? String(login) : (request.access?.user ?? null),
+      user: action === 'login' ? (user ?? null) : (request.access?.user ?? null),
       address: addressOf(request),
       subject: subjectOf(request),
       result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',

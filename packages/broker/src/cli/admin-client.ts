@@ -157,7 +157,7 @@ async function sendRequest(
       method,
       signal: AbortSignal.any([silence.signal, ...timeout]),
       headers: {
-        ...(url.username === '' ? {} : { authorization: basicAuthorization(url) }),
+        ...(hasLogin(url) ? { authorization: basicAuthorization(url) } : {}),
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
       },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
@@ -202,7 +202,7 @@ function responseError(url: URL, response: Response, answer: unknown): CommandEr
     const remedy = 'give --login and --passcode-file, or LOCKSTEP_LOGIN and LOCKSTEP_PASSCODE';
     return new CommandError(
       exitCodes.failed,
-      `${url.host} requires a login: ${remedy}${url.username === '' ? '' : ` (${reason})`}`,
+      `${url.host} requires a login: ${remedy}${hasLogin(url) ? ` (${reason})` : ''}`,
     );
   }
   const advice =
@@ -213,6 +213,11 @@ function responseError(url: URL, response: Response, answer: unknown): CommandEr
     exitCodes.failed,
     `${url.host}: ${reason ?? error ?? `it answered ${response.status}: ${advice}`}`,
   );
+}
+
+/** A token is a passcode without a login. */
+function hasLogin({ username, password }: URL): boolean {
+  return username !== '' || password !== '';
 }
 
 function basicAuthorization({ username, password }: URL): string {

@@ -6,10 +6,11 @@ import type { ClientTransport, ListenerOptions } from '@lockstep/node';
 import { ClientNetwork } from '../ports/clients/client-network.ts';
 import type { ClientTls } from '../ports/clients/client-network.ts';
 import type { KeepAlive } from '../ports/keep-alive.ts';
-import { NodeNetwork } from '../ports/node-network.ts';
+import { createHostLookups, NodeNetwork } from '../ports/node-network.ts';
 import { ScryptHasher } from '../ports/scrypt-hasher.ts';
 import type { SocketSlots } from '../ports/socket-slots.ts';
 import { allowedOrigins } from '../security/allowed-origins.ts';
+import type { LoginServices } from '../security/external-logins.ts';
 import { NodeSecurity } from '../security/node-security.ts';
 import type { SecuritySettings } from '../security/security-settings.ts';
 
@@ -30,7 +31,7 @@ export class ClientTransports {
 
   /** `tls` is not null if a listener needs it. */
   constructor(settings: NodeSettings, tls: ClientTls | null, sockets: ClientSocketOptions, log: Logger, clock: Clock) {
-    this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock);
+    this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock, loginServices(log, clock));
     const networks: ClientNetwork[] = [];
     this.listeners = settings.listeners.map((listener) => {
       const { kind, listen, advertise, anonymous } = listener;
@@ -53,6 +54,20 @@ export class ClientTransports {
     this.security.reload(security);
     if (tls !== null) for (const network of this.#networks) network.renewTls(tls);
   }
+}
+
+/** The libraries are loaded on demand, so that other nodes start faster. */
+function loginServices(log: Logger, clock: Clock): LoginServices {
+  return {
+    async ldap(settings) {
+      const { LdapDirectory } = await import('../ports/logins/ldap-directory.ts');
+      return new LdapDirectory(settings, createHostLookups(), log);
+    },
+    async oidc(settings) {
+      const { TokenIssuer } = await import('../ports/logins/token-issuer.ts');
+      return new TokenIssuer(settings, createHostLookups(), log, clock);
+    },
+  };
 }
 
 function createPlainTransport({ keepAlive, slots }: ClientSocketOptions): ClientTransport {

@@ -162,7 +162,7 @@ export class NodeHost {
     const node = await startNode({
       ...settings,
       destinations,
-      alarms: { finders, lookups: () => lookupAlarms(lookups) },
+      alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
       links: { settings: settings.links, dialOf: links.dialOf },
       ...{ version, clock, random, log, hostName: hostNameOf(settings) },
       disk: this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs))),

@@ -10,6 +10,7 @@ import type { ProgramLog } from '../logging/program-log.ts';
 import type { ClientTransports } from './client-transports.ts';
 import type { DestinationPolicies, RunningNode } from '@lockstep/node';
 import type { HttpsListener } from '../ports/https-listener.ts';
+import { hasLogins } from '../security/security-settings.ts';
 import type { AuditFile } from './audit-file.ts';
 import type { NodeNetwork } from '../ports/node-network.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
@@ -180,7 +181,7 @@ const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>>
  * @throws CommandError with exit code 2
  */
 function requireLogins(settings: NodeSettings, fresh: NodeSettings): void {
-  if (fresh.security.users.length > 0) return;
+  if (hasLogins(fresh.security)) return;
   const closed = portsOf(settings).find(
     (port) =>
       !port.isAnonymous &&

@@ -4,6 +4,7 @@ import type { Address } from '@lockstep/kernel';
 
 import { parseOrigin } from '../security/allowed-origins.ts';
 import { parsePasswordHash } from '../security/password-hash.ts';
+import { isUserName } from '../security/security-settings.ts';
 import { patternKey } from './destination-schema.ts';
 import { addressKey, flagKey, valueKey, choiceKey, pathKey, reachableAddressKey, textKey } from './leaves.ts';
 import { listKey, sectionKey } from './section-key.ts';
@@ -85,9 +86,7 @@ export const tls: z.ZodObject = sectionKey(
 const nameAllowed = '1 to 255 characters, without control characters';
 const name = (description: string): z.ZodType<string> =>
   valueKey(textKey(nameAllowed), nameAllowed, description, (given) => {
-    const said = String(given);
-    // oxlint-disable-next-line no-control-regex -- it detects control characters
-    return /^[^\u0000-\u001f\u007f]{1,255}$/.test(said) ? said : undefined;
+    return isUserName(String(given)) ? String(given) : undefined;
   });
 
 const passwordAllowed = 'a hash printed by `lockstep passwd USER`: scrypt$…';

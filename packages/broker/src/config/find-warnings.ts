@@ -21,6 +21,10 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     const allowed = 'contains characters that are not UTF-8 and cannot be read: save the file as UTF-8';
     warnings.push({ where: merged.origin(path), key: path.join('.'), given: null, allowed });
   }
+  for (const key of (['ldap', 'oidc'] as const).filter((one) => values[one] !== undefined)) {
+    const allowed = 'without `permissions`, each of its users can do everything, also administer the broker';
+    if (values.permissions === undefined) warnings.push({ where: merged.origin([key]), key, given: null, allowed });
+  }
   // `/dev/null` is the usual way to name no file.
   if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {
     const allowed = 'the file has no settings: the node uses the defaults, without users';

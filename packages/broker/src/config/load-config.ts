@@ -17,6 +17,7 @@ import { ConfigError } from './config-error.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { findWarnings } from './find-warnings.ts';
 import { misreadNumbers, spellingHint } from './misread-values.ts';
+import { loginSettings } from './login-schema.ts';
 import { PathReader } from './path-reader.ts';
 import { checkRules } from './rules.ts';
 import { configSchema, knownKeys } from './schema.ts';
@@ -219,6 +220,7 @@ function settle(
       users: (values.users ?? []).map((user) => ({ ...user, password: user.password ?? null })),
       permissions: values.permissions?.map((rule) => ({ ...rule, create: rule.create ?? null })) ?? null,
       hosts: values.hosts ?? null,
+      ...loginSettings(values, absolute),
     },
     destinations: values.destinations ?? [],
     links: (values.links ?? []).map((link, i) =>

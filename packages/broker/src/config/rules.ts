@@ -3,12 +3,14 @@ import type { Address } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
+import { hasLogins } from '../security/security-settings.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { quoteValue } from './config-error.ts';
 import { idAllowed, idPattern } from './leaves.ts';
 import { listenerKinds } from './access-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues } from './access-schema.ts';
 import type { LinkValues } from './link-schema.ts';
+import { checkLdap } from './login-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import type { ConfigPath } from './yaml-file.ts';
 
@@ -28,7 +30,7 @@ const OPEN_ADMIN_HINT =
 
 function beyondLoopback(values: ConfigValues): Finding[] {
   const findings: Finding[] = [];
-  const listeners = (values.users ?? []).length > 0 ? [] : (values.listeners ?? []);
+  const listeners = hasLogins(values) ? [] : (values.listeners ?? []);
   for (const [index, listener] of listeners.entries()) {
     for (const { kind, address } of addressesOf(listener)) {
       if (isLoopback(address.host) || listener.anonymous) continue;
@@ -36,8 +38,7 @@ function beyondLoopback(values: ConfigValues): Finding[] {
     }
   }
   const { admin } = values;
-  const hasUsers = (values.users ?? []).length > 0;
-  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasUsers) {
+  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasLogins(values)) {
     findings.push({ path: ['admin', 'listen'], given: formatAddress(admin.listen), allowed: OPEN_ADMIN_HINT });
   }
   return findings;
@@ -89,7 +90,8 @@ function listeners(values: ConfigValues): Finding[] {
   return findings;
 }
 
-function access({ users, permissions }: ConfigValues): Finding[] {
+function access(values: ConfigValues): Finding[] {
+  const { users, permissions } = values;
   const findings: Finding[] = [];
   const seen = new Set<string>();
   for (const [index, { name }] of (users ?? []).entries()) {
@@ -102,7 +104,7 @@ function access({ users, permissions }: ConfigValues): Finding[] {
     }
     seen.add(name);
   }
-  if (permissions !== undefined && (users ?? []).length === 0) {
+  if (permissions !== undefined && !hasLogins(values)) {
     findings.push({
       path: ['permissions'],
       given: '',
@@ -280,6 +282,7 @@ export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => s
     adminTls,
     listeners,
     access,
+    checkLdap,
     links,
     membership,
     provenMembers,

@@ -25,6 +25,8 @@ import {
 } from './leaves.ts';
 import { link, linkTls } from './link-schema.ts';
 import type { LinkValues } from './link-schema.ts';
+import { ldap, oidc } from './login-schema.ts';
+import type { LoginValues } from './login-schema.ts';
 import { listKey, sectionKey } from './section-key.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -33,7 +35,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
  * A configuration in which each value is valid by itself. Rules between keys are checked later. Keys without a fixed
  * default can be absent.
  */
-export interface ConfigValues {
+export interface ConfigValues extends LoginValues {
   readonly broker: string;
   readonly node: string;
   readonly data: string;
@@ -305,6 +307,8 @@ const top = sectionKey('', {
     '[{ name: ann, password: "scrypt$…" }]',
     'Users that can log in. Without `users`, any login is accepted. SIGHUP reloads them. They are not replicated: give all nodes the same entries.',
   ).optional(),
+  ldap: ldap.optional(),
+  oidc: oidc.optional(),
   permissions: listKey(
     permission,
     '[{ match: /queue/orders.>, read: [ops], write: [ops, shop] }]',
@@ -355,6 +359,8 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   'cluster.tls': Object.keys(clusterTls.shape),
   tls: Object.keys(tls.shape),
   users: Object.keys(user.shape),
+  ldap: Object.keys(ldap.shape),
+  oidc: Object.keys(oidc.shape),
   permissions: Object.keys(permission.shape),
   destinations: Object.keys(destinationKey.shape),
   duplicates: Object.keys(duplicatesKey.shape),

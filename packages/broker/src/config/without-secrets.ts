@@ -10,6 +10,7 @@ const secretFileKeys: ReadonlySet<string> = new Set(['secretFile', 'key']);
 const secretSections: ReadonlyMap<unknown, number> = new Map([
   ['users', 3],
   ['links', 3],
+  ['ldap', 2],
   ['tls', 2],
   ['cluster', 2],
 ]);

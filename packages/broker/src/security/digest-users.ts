@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 
+import { hasLogins, realmsOf } from './security-settings.ts';
 import type { SecuritySettings } from './security-settings.ts';
 
 /**
@@ -9,8 +10,10 @@ import type { SecuritySettings } from './security-settings.ts';
  * A new key of users or permissions must not change the digest of configurations without it, because members of
  * different versions compare their digests.
  */
-export function digestUsers({ users, permissions }: Omit<SecuritySettings, 'hosts'>): string | null {
-  if (users.length === 0) return null;
+export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string | null {
+  if (!hasLogins(settings)) return null;
+  const { users, permissions } = settings;
+  const realms = Object.values(realmsOf(settings)).filter((realm) => realm !== null);
   const listed = users.map(({ name, password, isHashedHere, groups, link }) => {
     return [name, isHashedHere === true ? true : password, sorted(groups), link];
   });
@@ -18,7 +21,7 @@ export function digestUsers({ users, permissions }: Omit<SecuritySettings, 'host
     return [match, sorted(read), sorted(write), create === null ? null : sorted(create), sorted(admin)];
   });
   // The order of users has no effect. That of permissions has one.
-  const text = JSON.stringify([listed.map((user) => JSON.stringify(user)).sort(), rules ?? null]);
+  const text = JSON.stringify([listed.map((user) => JSON.stringify(user)).sort(), rules ?? null, ...realms]);
   return createHash('sha256').update(text).digest('base64');
 }
 

@@ -33,7 +33,8 @@ export class LoginCache {
   }
 }
 
-function forgetOldest(memory: Map<string, string> | Set<string>): void {
+/** Makes room for one more entry. */
+export function forgetOldest(memory: Map<string, unknown> | Set<string>): void {
   if (memory.size < REMEMBERED_MAX) return;
   const [oldest] = memory.keys();
   if (oldest !== undefined) memory.delete(oldest);

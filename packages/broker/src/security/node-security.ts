@@ -1,4 +1,4 @@
-import { escapeControls, isLoopback } from '@lockstep/kernel';
+import { isLoopback } from '@lockstep/kernel';
 import type { Address, Clock } from '@lockstep/kernel';
 import type {
   Access,
@@ -13,6 +13,8 @@ import type {
 import { decideAccess } from './decide-access.ts';
 import type { Requester } from './decide-access.ts';
 import { digestUsers } from './digest-users.ts';
+import { ExternalLogins } from './external-logins.ts';
+import type { LoginServices } from './external-logins.ts';
 import { formatList, noDirectory } from '@lockstep/node';
 import type { DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
 import { LoginCache } from './login-cache.ts';
@@ -22,7 +24,8 @@ import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
 import { PermissionRules } from './permission-rules.ts';
 import type { GrantedPermission, UserView } from './permission-rules.ts';
-import { ANONYMOUS_GROUP } from './security-settings.ts';
+import { isToken, refused, shorten, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
+import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
 import type { SecuritySettings, UserSettings } from './security-settings.ts';
 
 /** Hash for unknown users, so that their check takes as long as that of existing ones. */
@@ -36,6 +39,8 @@ export interface AccessPolicy {
   readonly anonymous: boolean;
   /** Name of the listener in reports of refused logins: `stomps`, `admin`. */
   readonly listener?: string;
+  /** Lifetime of the sessions of a directory's users; absent: unlimited. */
+  readonly directorySessionMs?: number;
 }
 
 /** A login that was refused. */
@@ -53,6 +58,8 @@ const noOthers: OtherMembers = { withUsers: [], isKnown: true, ask: () => Promis
 
 /** Users and permissions of a node. They can change while it runs. */
 export class NodeSecurity implements NodeAccess {
+  /** Users of the directory, and tokens. */
+  readonly external: ExternalLogins;
   readonly #hasher: PasswordHasher;
   readonly #queue: PasswordQueue;
   readonly #memory = new LoginCache();
@@ -62,13 +69,21 @@ export class NodeSecurity implements NodeAccess {
   #rules: PermissionRules | null = null;
   #hosts: readonly string[] | null = null;
   #usersDigest: string | null = null;
+  #hasUsers = false;
   #generation = 0;
   #directory: DestinationDirectory = noDirectory;
   #members: OtherMembers = noOthers;
 
-  constructor(settings: SecuritySettings, hasher: PasswordHasher, clock: Clock, limits?: PasswordQueueLimits) {
+  constructor(
+    settings: SecuritySettings,
+    hasher: PasswordHasher,
+    clock: Clock,
+    services: LoginServices,
+    limits?: PasswordQueueLimits,
+  ) {
     this.#hasher = hasher;
-    this.#queue = new PasswordQueue(hasher, clock, limits);
+    this.#queue = new PasswordQueue(clock, limits);
+    this.external = new ExternalLogins(services, this, hasher, clock);
     this.#take(settings);
   }
 
@@ -89,6 +104,10 @@ export class NodeSecurity implements NodeAccess {
   }
 
   membersChanged(): void {
+    this.recheckSessions();
+  }
+
+  recheckSessions(): void {
     this.#generation += 1;
     for (const listener of this.#listeners) listener();
   }
@@ -136,7 +155,12 @@ export class NodeSecurity implements NodeAccess {
     message: string,
   ): void {
     const reason = message.replace(/^CONNECT: /, '');
-    const refused = { login: login ?? null, remote, listener: listener ?? null, reason };
+    const refused = {
+      login: login === undefined ? null : withoutToken(login),
+      remote,
+      listener: listener ?? null,
+      reason,
+    };
     for (const tell of this.#refusalListeners) tell(refused);
   }
 
@@ -158,15 +182,21 @@ export class NodeSecurity implements NodeAccess {
 
   /** Number of wrong passcodes. */
   get failedLogins(): number {
-    return this.#queue.failures;
+    return this.#queue.failures + this.external.failures;
   }
 
-  #groupsOf(user: string | null): readonly string[] {
+  /** Returns the groups of a configured user, or with null of a client without a login. */
+  groupsOf(user: string | null): readonly string[] {
     return user === null ? [ANONYMOUS_GROUP] : (this.#users.get(user)?.groups ?? []);
   }
 
+  /** Whether there are configured users, a directory or an issuer. */
   get hasUsers(): boolean {
-    return this.#users.size > 0;
+    return this.#hasUsers;
+  }
+
+  get acceptsTokens(): boolean {
+    return this.external.acceptsTokens;
   }
 
   get usersDigest(): string | null {
@@ -174,21 +204,24 @@ export class NodeSecurity implements NodeAccess {
   }
 
   /** Checks a permission of an admitted client. `user` is null if it did not have to log in. See `Access.denies`. */
-  denies(who: Omit<Requester, 'groups'>, action: Action, destination: string | null): Denial | null {
+  denies(who: Requester, action: Action, destination: string | null): Denial | null {
     const basis = { rules: this.#rules, directory: this.#directory };
-    return decideAccess({ ...who, groups: this.#groupsOf(who.user) }, action, destination, basis);
+    return decideAccess(who, action, destination, basis);
   }
 
   /** See `Access.grantedPrefixes`. */
-  grantedPrefixes(user: string | null): readonly string[] | null {
-    return this.#rules?.grantedPrefixes(this.#groupsOf(user)) ?? null;
+  grantedPrefixes(groups: readonly string[]): readonly string[] | null {
+    return this.#rules?.grantedPrefixes(groups) ?? null;
   }
 
-  #take({ users, permissions, hosts }: SecuritySettings): void {
+  #take(settings: SecuritySettings): void {
+    const { users, permissions, hosts } = settings;
+    this.#hasUsers = hasLogins(settings);
+    this.external.configure(settings);
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
     this.#hosts = hosts;
-    this.#usersDigest = digestUsers({ users, permissions });
+    this.#usersDigest = digestUsers(settings);
     this.#generation += 1;
   }
 
@@ -218,19 +251,35 @@ export class NodeSecurity implements NodeAccess {
   ): () => void {
     const { login, passcode } = claim;
     const inPlace = this.#admitInPlace(policy, claim, from);
-    if (inPlace !== null || login === undefined || passcode === undefined) {
-      answer(inPlace ?? refused('this broker asks for a login and a passcode'));
-      return () => {};
-    }
-    return this.#compare(login, passcode, from, answer);
+    let isPending = true;
+    const answerOnce = (admission: Admission): void => {
+      if (!isPending) return;
+      isPending = false;
+      answer(admission);
+    };
+    let withdraw: (() => void) | null = null;
+    if (inPlace !== null) answerOnce(inPlace);
+    else if (this.#isTokenLogin(claim)) this.external.admitToken(passcode!, answerOnce);
+    else if (login === undefined || passcode === undefined) {
+      answerOnce(refused('this broker asks for a login and a passcode'));
+    } else if (this.external.hasDirectory && !this.#users.has(login)) {
+      const sessionMs = policy.directorySessionMs ?? Infinity;
+      withdraw = this.external.admitByDirectory({ login, passcode, sessionMs }, from, answerOnce);
+    } else withdraw = this.#compare(login, passcode, from, answerOnce);
+    return () => {
+      isPending = false;
+      withdraw?.();
+    };
+  }
+
+  /** The login of a token is ignored, unless it names a configured user, whose password can have any form. */
+  #isTokenLogin({ login = '', passcode = '' }: ConnectCredentials): boolean {
+    return this.acceptsTokens && isToken(passcode) && !this.#users.has(login);
   }
 
   /** Decides admissions that need no password check; otherwise returns null. */
-  #admitInPlace(
-    policy: AccessPolicy,
-    { login, passcode, host }: ConnectCredentials,
-    from: ConnectionOrigin,
-  ): Admission | null {
+  #admitInPlace(policy: AccessPolicy, claim: ConnectCredentials, from: ConnectionOrigin): Admission | null {
+    const { login, passcode, host } = claim;
     if (this.#hosts !== null && host !== undefined && !this.#hosts.includes(host)) {
       return refused(`this broker does not serve host ${shorten(host)}`);
     }
@@ -242,7 +291,8 @@ export class NodeSecurity implements NodeAccess {
     }
     const name = passcode === undefined ? certified.find((one) => this.#users.has(one)) : undefined;
     if (name !== undefined && (login === undefined || login === name)) return this.#enter('by certificate', from, name);
-    return policy.anonymous && login === undefined ? this.#enter('anonymously', from, null) : null;
+    const isGuest = policy.anonymous && login === undefined && !this.#isTokenLogin(claim);
+    return isGuest ? this.#enter('anonymously', from, null) : null;
   }
 
   #compare(
@@ -250,43 +300,33 @@ export class NodeSecurity implements NodeAccess {
     passcode: string,
     from: ConnectionOrigin,
     answer: (admission: Admission) => void,
-  ): () => void {
+  ): (() => void) | null {
     const password = this.#users.get(login)?.password ?? null;
     const fingerprint = this.#hasher.fingerprint(login, passcode);
-    let isPending = true;
-    const decide = (matches: boolean): void => {
-      if (!isPending) return;
-      isPending = false;
+    const decide = (matches: boolean): void =>
       answer(matches ? this.#enter('by password', from, login) : wrongLogin(login));
-    };
     const decideFromCache = (): boolean => {
       const known = this.#memory.find(fingerprint, password);
       if (known !== undefined) decide(known);
       return known !== undefined;
     };
-    if (decideFromCache()) return () => {};
+    if (decideFromCache()) return null;
+    const hash = (password === null ? undefined : parsePasswordHash(password)) ?? UNKNOWN_USER_HASH;
     const withdraw = this.#queue.add(from.remote.host, {
       login,
-      password: passcode,
       isLeaving: () => from.isLeaving?.() === true,
-      hash: (password === null ? undefined : parsePasswordHash(password)) ?? UNKNOWN_USER_HASH,
       answerFromCache: decideFromCache,
-      done: (matched) => {
-        const matches = matched && password !== null;
-        this.#memory.remember(fingerprint, password, matches);
-        // The password may have changed in the meantime.
-        decide(matches && this.#users.get(login)?.password === password);
-      },
+      check: (done) =>
+        this.#hasher.matches(passcode, hash, (matched) => {
+          const matches = matched && password !== null;
+          this.#memory.remember(fingerprint, password, matches);
+          // The password may have changed in the meantime.
+          decide(matches && this.#users.get(login)?.password === password);
+          done(matches);
+        }),
     });
-    if (withdraw === null) {
-      isPending = false;
-      answer({ outcome: 'overloaded', message: 'too many logins are waiting for their password check' });
-      return () => {};
-    }
-    return () => {
-      isPending = false;
-      withdraw();
-    };
+    if (withdraw === null) answer(tooManyLogins);
+    return withdraw;
   }
 
   /** `isOpen`: the listener accepts every client, regardless of other members. */
@@ -357,29 +397,15 @@ class ClientAccess implements Access {
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
     if (this.#entry === 'freely') return null;
-    const who = { user: this.user, temporaryOwner: temporaryOwner ?? null };
+    const who = { user: this.user, groups: this.#security.groupsOf(this.user), temporaryOwner: temporaryOwner ?? null };
     return this.#security.denies(who, action, destination);
   }
 
   grantedPrefixes(): readonly string[] | null {
-    return this.#entry === 'freely' ? null : this.#security.grantedPrefixes(this.user);
+    return this.#entry === 'freely' ? null : this.#security.grantedPrefixes(this.#security.groupsOf(this.user));
   }
-}
-
-function refused(why: string): Admission {
-  return { outcome: 'refused', message: `CONNECT: ${why}` };
-}
-
-/** The same message for an unknown user and a wrong passcode. */
-function wrongLogin(login: string): Admission {
-  return refused(`no user ${shorten(login)} with this passcode`);
 }
 
 function commonNames({ certifiedNames }: ConnectionOrigin): readonly string[] {
   return (certifiedNames ?? []).filter((name) => name.startsWith('CN:')).map((name) => name.slice(3));
-}
-
-function shorten(text: string): string {
-  const clean = escapeControls(text);
-  return clean.length > 60 ? `${clean.slice(0, 60)}…` : clean;
 }

@@ -14,8 +14,6 @@ export interface PasswordHasher {
 /** A login whose passcode must be checked. */
 export interface LoginAttempt {
   readonly login: string;
-  readonly password: string;
-  readonly hash: PasswordHash;
   /** Returns whether the client has closed its side of the connection. It may be gone and not wait for an answer. */
   readonly isLeaving: () => boolean;
   /**
@@ -23,7 +21,8 @@ export interface LoginAttempt {
    * needed.
    */
   readonly answerFromCache: () => boolean;
-  readonly done: (matches: boolean) => void;
+  /** Checks the passcode and answers the login. Calls `done` once, in a later turn; with null if it can't decide. */
+  readonly check: (done: (matches: boolean | null) => void) => void;
 }
 
 export interface PasswordQueueLimits {
@@ -42,25 +41,26 @@ interface Place {
 }
 
 /**
- * Checks passwords one at a time, so that a flood of logins uses at most one CPU and one of the worker threads that
+ * Checks passwords one at a time by default, so that a flood of logins uses at most one CPU and one of the worker threads that
  * disk access needs too. Addresses take turns, and so do the names of an address: a flood or repeated guesses delay
  * only themselves. Clients that may be gone come last. A `Lock` does not fit here, because it serves in order of
  * arrival.
  */
 export class PasswordQueue {
-  readonly #hasher: PasswordHasher;
+  readonly #checksMax: number;
   readonly #limits: PasswordQueueLimits;
   /** Waiting logins by address and name, in the order of their turns. */
   readonly #hosts = new Map<string, Map<string, LoginAttempt[]>>();
   readonly #throttle: LoginThrottle;
   readonly #clock: Clock;
   #waiting = 0;
-  #isBusy = false;
+  /** The running checks. Each name at an address has at most one, so that guesses can't overtake their delay. */
+  readonly #checking = new Set<string>();
   /** Expires when the first delayed login may be checked. */
   #delayTimer: Timer | null = null;
 
-  constructor(hasher: PasswordHasher, clock: Clock, limits: PasswordQueueLimits = defaultPasswordQueueLimits) {
-    this.#hasher = hasher;
+  constructor(clock: Clock, limits: PasswordQueueLimits = defaultPasswordQueueLimits, checksMax = 1) {
+    this.#checksMax = checksMax;
     this.#clock = clock;
     this.#throttle = new LoginThrottle(clock);
     this.#limits = limits;
@@ -72,8 +72,8 @@ export class PasswordQueue {
   }
 
   /**
-   * Adds a login. Returns null if too many are waiting, otherwise a function that cancels it. `done` is called in a
-   * later turn, unless the login is cancelled, or dropped because its client may be gone and others need the slot.
+   * Adds a login. Returns null if too many are waiting, otherwise a function that cancels it. It is checked
+   * unless the login is cancelled, or dropped because its client may be gone and others need the slot.
    */
   add(host: string, attempt: LoginAttempt): (() => void) | null {
     if (this.#waitingAt(host) >= this.#limits.perHost && !this.#dropLeaving(host)) return null;
@@ -122,16 +122,16 @@ export class PasswordQueue {
   }
 
   #checkNext(): void {
-    while (!this.#isBusy) {
+    while (this.#checking.size < this.#checksMax) {
       const place = this.#takeNext();
       if (place === null) return;
       const { host, attempt } = place;
       if (attempt.answerFromCache()) continue;
-      this.#isBusy = true;
-      this.#hasher.matches(attempt.password, attempt.hash, (matches) => {
-        this.#isBusy = false;
-        this.#throttle.record(host, attempt.login, matches);
-        attempt.done(matches);
+      const key = `${host} ${attempt.login}`;
+      this.#checking.add(key);
+      attempt.check((matches) => {
+        this.#checking.delete(key);
+        if (matches !== null) this.#throttle.record(host, attempt.login, matches);
         this.#checkNext();
       });
     }
@@ -142,6 +142,7 @@ export class PasswordQueue {
     let leaving: Place | null = null;
     for (const [host, names] of this.#hosts) {
       for (const [login, attempts] of names) {
+        if (this.#checking.has(`${host} ${login}`)) continue;
         const delayMs = this.#throttle.delayMs(host, login);
         soonestMs = Math.min(soonestMs, delayMs);
         if (delayMs > 0) continue;

@@ -13,10 +13,40 @@ export interface UserSettings {
   readonly link: boolean;
 }
 
+/** The section `ldap` of the configuration. Times are in milliseconds. */
+export interface LdapSettings {
+  readonly servers: readonly string[];
+  readonly startTls?: boolean | undefined;
+  readonly ca?: string | undefined;
+  readonly bindDn?: string | undefined;
+  readonly passcode?: string | undefined;
+  readonly userBase: string;
+  readonly userAttribute: string;
+  readonly userFilter: string;
+  readonly groupBase?: string | undefined;
+  readonly groupFilter: string;
+  readonly groupAttribute: string;
+  readonly timeout: number;
+  readonly cache: number;
+}
+
+/** The section `oidc` of the configuration. Times are in milliseconds. */
+export interface OidcSettings {
+  readonly issuer: string;
+  readonly audience: string;
+  readonly keysUrl?: string | undefined;
+  readonly ca?: string | undefined;
+  readonly nameClaim: string;
+  readonly groupsClaim: string;
+  readonly timeout: number;
+  readonly cache: number;
+}
+
 /** Users and permissions from the configuration. */
 export interface SecuritySettings {
-  /** If empty, every login is accepted. */
   readonly users: readonly UserSettings[];
+  readonly ldap?: LdapSettings | undefined;
+  readonly oidc?: OidcSettings | undefined;
   /** Null if every user may do everything. */
   readonly permissions: readonly PermissionRule[] | null;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
@@ -25,3 +55,37 @@ export interface SecuritySettings {
 
 /** The only group of clients without a login on an `anonymous` listener. */
 export const ANONYMOUS_GROUP = 'anonymous';
+
+/** Whether clients must log in. Otherwise every login is accepted. */
+export function hasLogins({
+  users,
+  ldap,
+  oidc,
+}: Partial<Record<'ldap' | 'oidc', unknown>> & { readonly users?: readonly unknown[] | undefined }): boolean {
+  return (users ?? []).length > 0 || ldap !== undefined || oidc !== undefined;
+}
+
+/**
+ * Returns for each section a text of the keys that decide who a user is; null if it is absent. Sessions end when it
+ * changes, and continue when servers or times do.
+ */
+export function realmsOf({
+  ldap,
+  oidc,
+}: Pick<SecuritySettings, 'ldap' | 'oidc'>): Record<'ldap' | 'oidc', string | null> {
+  const ofLdap = ldap && [
+    ldap.userBase,
+    ldap.userAttribute,
+    ldap.userFilter,
+    ldap.groupBase,
+    ldap.groupFilter,
+    ldap.groupAttribute,
+  ];
+  const ofOidc = oidc && [oidc.issuer, oidc.audience, oidc.nameClaim, oidc.groupsClaim];
+  return { ldap: JSON.stringify(ofLdap) ?? null, oidc: JSON.stringify(ofOidc) ?? null };
+}
+
+export function isUserName(text: string): boolean {
+  // oxlint-disable-next-line no-control-regex -- it detects control characters
+  return /^[^\u0000-\u001f\u007f]{1,255}$/.test(text);
+}

@@ -16,7 +16,7 @@ const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
 /** Security settings with this access control for every listener. */
 function security(access: AccessControl): ConstructorParameters<typeof AdminAuthenticator>[0]['security'] {
   const known = { hasUsers: true, lacksUsers: null, settled: () => Promise.resolve() };
-  return { forListener: () => access, ...known, failedLogins: 0, users: [] };
+  return { forListener: () => access, ...known, failedLogins: 0, acceptsTokens: false, users: [] };
 }
 
 function server(

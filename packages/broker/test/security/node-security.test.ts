@@ -45,13 +45,22 @@ const settings: SecuritySettings = {
   hosts: null,
 };
 
+const noService = (): Promise<never> => Promise.reject(new Error('not configured'));
+const noServices = { ldap: noService, oidc: noService };
+
 class Bench {
   readonly hasher = new FakeHasher();
   readonly security: NodeSecurity;
   readonly world = new SimWorld(1);
 
   constructor(more: Partial<SecuritySettings> = {}, limits?: PasswordQueueLimits) {
-    this.security = new NodeSecurity({ ...settings, ...more }, this.hasher, this.world.host('a').start().clock, limits);
+    this.security = new NodeSecurity(
+      { ...settings, ...more },
+      this.hasher,
+      this.world.host('a').start().clock,
+      noServices,
+      limits,
+    );
   }
 
   startLogin(
@@ -385,7 +394,9 @@ t.test('operators need the admin permission of the first matching entry', (t) =>
   ];
   const may = (security: NodeSecurity, user: string | null): boolean[] =>
     ['/queue/a.b', '/queue/b', null].map(
-      (destination) => security.denies({ user, temporaryOwner: null }, 'manage', destination) === null,
+      (destination) =>
+        security.denies({ user, groups: security.groupsOf(user), temporaryOwner: null }, 'manage', destination) ===
+        null,
     );
   const users = [...settings.users, { name: 'eve', password: null, groups: ['root'], link: false }];
   const { security } = new Bench({ users, permissions });

@@ -25,7 +25,7 @@ export interface ClientConnectionOptions {
   readonly dial?: Dial;
   readonly clock: ClientClock;
   readonly login: string | null;
-  readonly passcode: string | null;
+  readonly passcode: string | (() => string) | null;
   /** Heart-beat interval that the client offers and requests, milliseconds; 0: none. */
   readonly heartBeatMs: number;
   /** Timeout for connecting, and again for CONNECTED, milliseconds. */
@@ -217,7 +217,11 @@ export class ClientConnection {
       const login = this.broker.login ?? this.#options.login;
       const passcode = this.broker.passcode ?? this.#options.passcode;
       if (login !== null) headers.push(['login', login]);
-      if (passcode !== null) headers.push(['passcode', passcode]);
+      try {
+        if (passcode !== null) headers.push(['passcode', typeof passcode === 'function' ? passcode() : passcode]);
+      } catch (error) {
+        return fail(new StompClientError('misuse', 'connect: the function in passcode has failed', error));
+      }
       headers.push(...((this.#options.headers ?? []) as [string, string][]));
       this.write('CONNECT', headers);
     });

@@ -3,12 +3,13 @@ import { useState } from 'preact/hooks';
 
 import { Field, fieldText } from '../parts/field.tsx';
 import { Sentence } from '../parts/sentence.tsx';
-import { logIn } from '../console-session.ts';
+import { logIn, session } from '../console-session.ts';
 
 /** The login page. If the broker has users, it comes before all other pages. */
 export function Login(): JSX.Element {
   const [error, setError] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(false);
+  const takesTokens = session.value?.tokens === true;
   const submit = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
     const fields = new FormData(event.currentTarget);
@@ -25,9 +26,9 @@ export function Login(): JSX.Element {
       <h1>Lockstep</h1>
       <form onSubmit={(event) => void submit(event)}>
         <Field label="User">
-          <input name="login" required autocomplete="username" />
+          <input name="login" required={!takesTokens} autocomplete="username" />
         </Field>
-        <Field label="Passcode">
+        <Field label={takesTokens ? 'Passcode or token' : 'Passcode'}>
           <input name="passcode" type="password" required autocomplete="current-password" />
         </Field>
         <p class="failure" role="alert">

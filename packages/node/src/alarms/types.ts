@@ -29,6 +29,8 @@ export type AlarmCode =
   | 'certificate-ends'
   | 'certificate-untrusted'
   | 'reload-refused'
+  | 'directory-down'
+  | 'issuer-down'
   | 'users-missing'
   | 'users-differ';
 

@@ -70,6 +70,12 @@ export class StompConnection implements SessionEndpoint {
       onConnected: () => this.#handleOpened(),
       onClientIdRequested: () => this.#handleClientIdRequest(),
       admit: (claim) => this.#admission.checkLogin(claim),
+      onRenewalChecked: (request, refusal) => {
+        if (this.#isClosed) return;
+        this.#session.completeRenewal(request, refusal);
+        this.recheckAccess();
+        this.flush();
+      },
       submit: (request: Request) => port.submit(request),
       appliedPosition: () => port.appliedPosition,
       durableChange: (request, clientId) => port.durableChange(request, clientId),
@@ -187,6 +193,7 @@ export class StompConnection implements SessionEndpoint {
   #handleOpened(): void {
     this.#deadline?.cancel();
     this.#admission.endWait();
+    this.#session.access.token?.watch(() => this.recheckAccess());
     const timers = this.#options.heartBeatTimers ?? this.#options.clock;
     this.#heartBeats = new HeartBeats(this.#session.heartBeat, timers, {
       sendHeartBeat: () => {
@@ -367,6 +374,7 @@ export class StompConnection implements SessionEndpoint {
     this.#deadline?.cancel();
     this.#lingering.cancel();
     this.#admission.endWait();
+    this.#session.access.token?.watch(null);
     this.#probe.cancel();
     this.#frameQueue.close();
     this.#idleTransactionTimer.close();

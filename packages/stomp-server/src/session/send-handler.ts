@@ -1,4 +1,5 @@
 import { jobCommandTopic, splitComposite } from '@lockstep/core';
+import { TOKEN_DESTINATION } from '../access.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { resolveDestinations, toSendDestination } from './composite.ts';
@@ -47,6 +48,7 @@ export class SendHandler {
     const { access } = this.#context;
     const routing = routingOf(frame, written);
     if (written !== this.#lastWritten || routing !== this.#lastRouting || access.generation !== this.#lastGeneration) {
+      if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
       const parts = this.#resolveDestinations(frame, written);
       if ('message' in parts) return parts;
       const fault = findForbidden(this.#context, 'SEND', 'write', toSendDestination(parts));
@@ -89,6 +91,18 @@ export class SendHandler {
     this.#context.sink.submit({ type: 'send', session: this.#context.id, token, destination, message, canWait });
     // The broker has copied what it keeps.
     frame.releaseBody();
+    return null;
+  }
+
+  #renewToken(frame: Frame): FrameError | null {
+    const { access, unanswered, sink, limits } = this.#context;
+    const refuse = (why: string): FrameError => ({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
+    if (access.token === undefined) return refuse('this connection has not logged in with a token');
+    if (frame.bodyLength > limits.headerBytes) return refuse('the body is too long for a token');
+    this.#context.hurry();
+    const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
+    const token = Buffer.from(frame.body).toString().trim();
+    void access.token.renew(token).then((refusal) => sink.onRenewalChecked?.(request, refusal));
     return null;
   }
 

@@ -37,6 +37,8 @@ export interface SessionSink {
   durableChange?(request: SubscribeRequest, clientId: string): DurableChange;
   /** Why producers for that destination are currently blocked; null or absent: they are not. */
   blockedReasonOf?(destination: string): string | null;
+  /** The client's new token has been checked. The sink passes this on to `Session.completeRenewal`. */
+  onRenewalChecked?(request: number, refusal: string | null): void;
   /** The broker has refused one of the client's requests. */
   onRefused?(code: string): void;
 }

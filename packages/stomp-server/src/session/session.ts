@@ -201,6 +201,15 @@ export class Session {
     if (this.#phase === ADMITTING) this.#connecting.completeLogin(admission);
   }
 
+  /** See `SessionSink.onRenewalChecked`. */
+  completeRenewal(token: number, refusal: string | null): void {
+    if (refusal === null) return this.handleEffect({ type: 'reply', session: this.id, token, refusal });
+    const request = this.#unanswered.takeAnswered(token);
+    if (request === undefined || this.#phase === OVER) return;
+    const fault = refusedByBroker(request, refusal);
+    this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
+  }
+
   /**
    * Called after the user's permissions have changed. Ends the session with an ERROR if the user may no longer connect
    * or read a subscribed destination.

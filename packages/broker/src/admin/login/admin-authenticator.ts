@@ -4,13 +4,14 @@ import type { Access, Action, Admission } from '@lockstep/stomp-server';
 
 import type { NodeSecurity } from '../../security/node-security.ts';
 import type { UserView } from '../../security/permission-rules.ts';
+import { isToken } from '../../security/refusals.ts';
 import { LoginSessions } from './login-sessions.ts';
 import type { Right } from './rights.ts';
 
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users'
+    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens'
   >;
   /** No login is required. */
   readonly isOpen: boolean;
@@ -34,6 +35,9 @@ export interface AdminClient {
   /** Calls `callback` when the connection closes. The returned function cancels this. */
   readonly onClosed: (callback: () => void) => () => void;
 }
+
+/** The directory is not asked during a session, so a user whom it has removed must not keep one for ever. */
+const directorySessionMs = 12 * 3_600_000;
 
 /** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
 export class AdminAuthenticator {
@@ -69,6 +73,11 @@ export class AdminAuthenticator {
     return this.#options.security.users;
   }
 
+  /** Whether the passcode can be a token of an issuer. */
+  get acceptsTokens(): boolean {
+    return this.#options.security.acceptsTokens;
+  }
+
   get failedLogins(): number {
     return this.#options.security.failedLogins;
   }
@@ -81,15 +90,21 @@ export class AdminAuthenticator {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
       return this.#authenticate(login, passcode, from);
     }
+    if (scheme.toLowerCase() === 'bearer' && this.acceptsTokens && isToken(value))
+      return this.#authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
     return this.#sessions.accessOf(token) ?? 'the session has expired: log in again';
   }
 
   /** Resolves with a text if the login is refused: the reason. */
-  async logIn(login: string, passcode: string, from: AdminClient): Promise<{ readonly token: string } | string> {
+  async logIn(
+    login: string,
+    passcode: string,
+    from: AdminClient,
+  ): Promise<{ readonly user: string | null; readonly token: string } | string> {
     const access = await this.#authenticate(login, passcode, from);
-    return typeof access === 'string' ? access : { token: this.#sessions.open(access) };
+    return typeof access === 'string' ? access : { user: access.user, token: this.#sessions.open(access) };
   }
 
   logOut({ authorization, cookie }: Credentials): void {
@@ -125,9 +140,9 @@ export class AdminAuthenticator {
   /** Checks a passcode. The check is cancelled when the client disconnects. */
   #authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
     const { security } = this.#options;
-    const policy = security.forListener({ anonymous: false, listener: 'admin' });
+    const policy = security.forListener({ anonymous: false, listener: 'admin', directorySessionMs });
     return new Promise((resolve) => {
-      const claim = { login, passcode, host: undefined };
+      const claim = { login: login || undefined, passcode, host: undefined };
       let cancel = (): void => {};
       const stopWatching = onClosed(() => {
         cancel();

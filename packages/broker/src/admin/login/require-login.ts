@@ -29,6 +29,7 @@ const sessionSchema = {
   answers: {
     200: z.object({
       needed: z.boolean().meta({ description: 'Whether a login is required' }),
+      tokens: z.boolean().meta({ description: 'Whether the passcode can be a token of the issuer in `oidc`' }),
       user,
       administers: z.boolean().meta({ description: 'Whether the user has all rights' }),
     }),
@@ -39,7 +40,10 @@ const logInSchema = {
   summary: 'Log in',
   description: 'With the same names and passcodes as for STOMP.',
   body: inputOf({
-    login: z.string({ error: 'must be a string' }),
+    login: z
+      .string({ error: 'must be a string' })
+      .default('')
+      .meta({ description: 'Not needed if the passcode is a token' }),
     passcode: z.string({ error: 'must be a string' }),
     bearer: z
       .boolean({ error: 'must be true or false' })
@@ -89,11 +93,14 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     `${name}=${value}; Path=/; HttpOnly; SameSite=Strict${protocol === 'https' ? '; Secure' : ''}`;
 
   server.get('/api/v1/session', { schema: sessionSchema }, async (request, reply) => {
-    if (gate === null || gate.isOpen) return reply.send({ needed: false, user: null, administers: true });
+    if (gate === null || gate.isOpen)
+      return reply.send({ needed: false, tokens: false, user: null, administers: true });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
-    if (typeof access === 'string') return reply.send({ needed: true, user: null, administers: false });
+    const tokens = gate.acceptsTokens;
+    if (typeof access === 'string') return reply.send({ needed: true, tokens, user: null, administers: false });
     return reply.send({
       needed: true,
+      tokens,
       user: access.user,
       administers: gate.explainMissingRight(access, 'administer', null) === null,
     });
@@ -105,8 +112,8 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     if (gate === null || gate.isOpen) return reply.send({ user: null });
     const session = await gate.logIn(login, passcode, clientOf(request));
     if (typeof session === 'string') return reply.code(401).send({ reason: session });
-    if (bearer) return reply.send({ user: login, token: session.token });
-    return reply.header('set-cookie', cookie(session.token, request)).send({ user: login });
+    if (bearer) return reply.send(session);
+    return reply.header('set-cookie', cookie(session.token, request)).send({ user: session.user });
   });
 
   server.delete(

@@ -1,0 +1,152 @@
+import type { z } from 'zod';
+
+import { isLoopback } from '@lockstep/kernel';
+
+import type { LdapSettings, OidcSettings, SecuritySettings } from '../security/security-settings.ts';
+import { durationKey, flagKey, pathKey, textKey, timeKey, valueKey } from './leaves.ts';
+import { listKey, sectionKey } from './section-key.ts';
+import type { ConfigPath } from './yaml-file.ts';
+
+/** The sections `ldap` and `oidc` of a configuration. */
+export interface LoginValues {
+  readonly ldap?: LdapSettings | undefined;
+  readonly oidc?: OidcSettings | undefined;
+}
+
+function matchingKey(allowed: string, isValid: (text: string) => boolean, description: string): z.ZodType<string> {
+  return valueKey(textKey(allowed), allowed, description, (given) =>
+    isValid(String(given)) ? String(given) : undefined,
+  );
+}
+
+const anyText = (allowed: string, description: string): z.ZodType<string> =>
+  matchingKey(allowed, (text) => text !== '', description);
+
+const dnKey = (description: string): z.ZodType<string> =>
+  matchingKey('a distinguished name, such as ou=people,dc=example,dc=com', (text) => text.includes('='), description);
+
+const attributeKey = (description: string): z.ZodType<string> =>
+  matchingKey('the name of an attribute', (text) => /^[A-Za-z][\w-]*$/.test(text), description);
+
+const filterKey = (description: string): z.ZodType<string> =>
+  matchingKey(
+    'a search filter in parentheses, such as (objectClass=person)',
+    (text) => /^\(.*=.*\)$/.test(text) && text.split('(').length === text.split(')').length,
+    description,
+  );
+
+const server = matchingKey(
+  'ldaps://HOST[:PORT] or ldap://HOST[:PORT]',
+  (text) => /^ldaps?:\/\/[^/@?#\s]+\/?$/.test(text) && URL.canParse(text),
+  '',
+);
+
+/** Anybody who can change the keys on their way can log in as anybody. */
+export function isTrustedUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false;
+  const url = new URL(text);
+  const isEncrypted = url.protocol === 'https:' || (url.protocol === 'http:' && isLoopback(hostOf(url)));
+  return isEncrypted && url.username === '' && url.password === '';
+}
+
+/** Without the brackets of an IPv6 address. */
+export function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, '');
+}
+
+const urlKey = (description: string): z.ZodType<string> =>
+  matchingKey('a URL with https://, or with http:// on loopback', isTrustedUrl, description);
+
+export const ldap: z.ZodObject = sectionKey(
+  'Users of an LDAP directory or Active Directory log in with their passwords: see docs/operate/company-logins.md.',
+  {
+    servers: listKey(
+      server,
+      '[ldaps://dc1.example.com, ldaps://dc2.example.com]',
+      'Servers of the directory. The node asks the first one that works.',
+    ),
+    startTls: flagKey(
+      'Encrypt connections to `ldap://` servers with StartTLS. Default: `true`, except on loopback without `ca`.',
+    ).optional(),
+    ca: pathKey(
+      "PEM file with the certificate authorities for the servers' certificates. Default: those of Node.js.",
+    ).optional(),
+    bindDn: anyText(
+      'a distinguished name, or for Active Directory USER@DOMAIN',
+      'Account that searches for users and groups. If it contains `{name}`, each user searches with their own password. Default: anonymous searches.',
+    ).optional(),
+    passcode: anyText('text, in quotes if it looks like a number', 'Password of `bindDn`.').optional(),
+    userBase: dnKey('Entry below which the users are.'),
+    userAttribute: attributeKey(
+      'Attribute with the name that clients send as `login`. For Active Directory: `sAMAccountName` or `userPrincipalName`.',
+    ).prefault('uid'),
+    userFilter: filterKey('Only users that match this filter can log in.').prefault('(objectClass=*)'),
+    groupBase: dnKey('Entry below which the groups are. Default: users have no groups.').optional(),
+    groupFilter: filterKey(
+      "Finds the groups of a user. `{dn}` stands for the user's entry, and `{name}` for the name.",
+    ).prefault('(|(member={dn})(uniqueMember={dn})(memberUid={name}))'),
+    groupAttribute: attributeKey('Attribute with the name of a group, as `permissions` use it.').prefault('cn'),
+    timeout: durationKey('10ms', 'How long one server can take for a login before the node asks the next.').prefault(
+      '2s',
+    ),
+    cache: timeKey(
+      'no cache',
+      'How long the node accepts a correct password again, with the same groups, without asking the directory.',
+    ).prefault('5m'),
+  },
+);
+
+export const oidc: z.ZodObject = sectionKey(
+  'Clients log in with a token (JWT) of an OpenID Connect or OAuth 2.0 issuer: see docs/operate/company-logins.md.',
+  {
+    issuer: urlKey('The issuer, exactly as in the claim `iss` of its tokens.'),
+    audience: anyText('text', 'The name of this broker at the issuer. The claim `aud` must contain it.'),
+    keysUrl: urlKey(
+      "Address of the issuer's public keys (JWKS). Default: `jwks_uri` of its `/.well-known/openid-configuration`.",
+    ).optional(),
+    ca: pathKey(
+      "PEM file with the certificate authorities for the issuer's certificate. Default: those of Node.js.",
+    ).optional(),
+    nameClaim: anyText(
+      'the name of a claim',
+      'Claim with the name of the user. Choose one that users cannot change themselves.',
+    ).prefault('sub'),
+    groupsClaim: anyText(
+      'the name of a claim, or a path such as realm_access.roles',
+      'Claim with the groups of the user: a list, or one group. `scope` and `scp` are split at blanks.',
+    ).prefault('groups'),
+    timeout: durationKey('10ms', 'How long the issuer can take to send its keys.').prefault('2s'),
+    cache: durationKey('1s', "How long the node uses the issuer's keys without fetching them again.").prefault('5m'),
+  },
+);
+
+/** Checks the rules between the keys of `ldap`. */
+export function checkLdap({ ldap }: LoginValues): { path: ConfigPath; given: string; allowed: string }[] {
+  if (ldap === undefined) return [];
+  const { servers, bindDn, passcode, groupFilter } = ldap;
+  const hasAccount = bindDn !== undefined && !bindDn.includes('{name}');
+  const rules = [
+    ['servers', servers.length === 0, 'must have at least one server'],
+    ['bindDn', hasAccount && passcode === undefined, 'needs `passcode`, or `{name}` in the place of the user'],
+    ['passcode', !hasAccount && passcode !== undefined, 'needs a `bindDn` without `{name}`'],
+    [
+      'groupFilter',
+      !/\{(dn|name)\}/.test(groupFilter),
+      'must contain {dn} or {name}, or all users have the same groups',
+    ],
+  ] as const;
+  return rules.flatMap(([key, isBroken, allowed]) => (isBroken ? [{ path: ['ldap', key], given: '', allowed }] : []));
+}
+
+/** Returns the sections that are present, with absolute paths. */
+export function loginSettings(
+  { ldap, oidc }: LoginValues,
+  absolute: (path: ConfigPath, text: string) => string,
+): Pick<SecuritySettings, 'ldap' | 'oidc'> {
+  const trust = (key: string, ca: string | undefined): { ca?: string } =>
+    ca === undefined ? {} : { ca: absolute([key, 'ca'], ca) };
+  return {
+    ...(ldap === undefined ? {} : { ldap: { ...ldap, ...trust('ldap', ldap.ca) } }),
+    ...(oidc === undefined ? {} : { oidc: { ...oidc, ...trust('oidc', oidc.ca) } }),
+  };
+}

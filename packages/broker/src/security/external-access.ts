@@ -1,0 +1,107 @@
+import type { Clock, Timer } from '@lockstep/kernel';
+import type { Access, Action, Denial, RenewableToken } from '@lockstep/stomp-server';
+
+import type { Requester } from './decide-access.ts';
+
+/** A user that the directory or a token vouches for. */
+export interface Identity {
+  readonly name: string;
+  readonly groups: readonly string[];
+  /** End of the session by the wall clock, milliseconds since the epoch; Infinity: none. */
+  readonly expiresAtMs: number;
+}
+
+/** The permissions of groups on this node. */
+export interface GroupPermissions {
+  readonly generation: number;
+  denies(who: Requester, action: Action, destination: string | null): Denial | null;
+  grantedPrefixes(groups: readonly string[]): readonly string[] | null;
+  /** Has all sessions check their permissions again. */
+  recheckSessions(): void;
+}
+
+export interface ExternalAccessParts {
+  readonly permissions: GroupPermissions;
+  readonly clock: Clock;
+  /** Returns why the current settings no longer admit the user; null if they do. */
+  readonly findObjection: () => string | null;
+  /** Checks a further token; a text is the reason to refuse it. Null: the user has logged in with a password. */
+  readonly checkToken: ((token: string) => Promise<Identity | string>) | null;
+}
+
+/** The wall clock may be set, so a timer does not rely on it for longer. */
+const expiryCheckMsMax = 60_000;
+
+/** Permissions of a client that the directory or a token has admitted. */
+export class ExternalAccess implements Access {
+  readonly user: string;
+  readonly owner: string;
+  readonly mayLink = false;
+  readonly token?: RenewableToken;
+  readonly #parts: ExternalAccessParts;
+  #identity: Identity;
+  /** Renewals take effect in the order of their frames. A refusal ends the session, so none follows it. */
+  #lastRenewal: Promise<string | null> = Promise.resolve(null);
+  #onExpired: (() => void) | null = null;
+  #timer: Timer | null = null;
+
+  constructor(identity: Identity, parts: ExternalAccessParts) {
+    this.user = identity.name;
+    this.owner = identity.name;
+    this.#identity = identity;
+    this.#parts = parts;
+    const { checkToken } = parts;
+    if (checkToken === null) return;
+    this.token = {
+      watch: (onExpired) => this.#watch(onExpired),
+      renew: (token) =>
+        (this.#lastRenewal = this.#lastRenewal.then(
+          async (refusal) => refusal ?? this.#renew(await checkToken(token)),
+        )),
+    };
+  }
+
+  get generation(): number {
+    return this.#parts.permissions.generation;
+  }
+
+  get revoked(): string | null {
+    if (this.#leftMs > 0) return this.#parts.findObjection();
+    return `The ${this.token === undefined ? 'session' : 'token'} of ${this.user} has expired: log in again`;
+  }
+
+  maySendAs(user: string): boolean {
+    return this.user === user;
+  }
+
+  denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
+    const who = { user: this.user, groups: this.#identity.groups, temporaryOwner: temporaryOwner ?? null };
+    return this.#parts.permissions.denies(who, action, destination);
+  }
+
+  grantedPrefixes(): readonly string[] | null {
+    return this.#parts.permissions.grantedPrefixes(this.#identity.groups);
+  }
+
+  get #leftMs(): number {
+    return this.#identity.expiresAtMs - this.#parts.clock.wallMs();
+  }
+
+  #watch(onExpired: (() => void) | null): void {
+    this.#onExpired = onExpired;
+    this.#timer?.cancel();
+    if (onExpired === null) return;
+    const delayMs = Math.max(0, Math.min(this.#leftMs, expiryCheckMsMax));
+    this.#timer = this.#parts.clock.setTimer(delayMs, () => (this.#leftMs > 0 ? this.#watch(onExpired) : onExpired()));
+  }
+
+  #renew(next: Identity | string): string | null {
+    if (typeof next === 'string') return next;
+    if (next.name !== this.user) return `the token is for user ${next.name}, and this connection for ${this.user}`;
+    const [before, after] = [this.#identity, next].map(({ groups }) => JSON.stringify(groups.toSorted()));
+    this.#identity = next;
+    this.#watch(this.#onExpired);
+    if (before !== after) this.#parts.permissions.recheckSessions();
+    return null;
+  }
+}

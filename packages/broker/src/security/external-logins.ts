@@ -1,0 +1,258 @@
+import type { Clock } from '@lockstep/kernel';
+import type { AlarmCondition } from '@lockstep/node';
+import type { Admission, ConnectionOrigin } from '@lockstep/stomp-server';
+
+import { ExternalAccess } from './external-access.ts';
+import type { GroupPermissions, Identity } from './external-access.ts';
+import { forgetOldest } from './login-cache.ts';
+import { defaultPasswordQueueLimits, PasswordQueue } from './password-queue.ts';
+import type { PasswordHasher } from './password-queue.ts';
+import { refused, tooManyLogins, wrongLogin } from './refusals.ts';
+import { isUserName, realmsOf } from './security-settings.ts';
+import type { LdapSettings, OidcSettings, SecuritySettings } from './security-settings.ts';
+
+/** The result of a check. `unavailable`: no server could decide, and `LoginService.failures` has the reasons. */
+export type Verdict = Identity | { readonly refusal: string } | 'unavailable';
+
+/** A directory or an issuer of tokens. Its promises never reject. */
+export interface LoginService {
+  /** `login` is empty for a token. */
+  check(login: string, passcode: string): Promise<Verdict>;
+  /** Contacts all servers, and updates `failures`. */
+  probe(): Promise<void>;
+  /** The reasons why servers do not work, by their URLs. */
+  readonly failures: ReadonlyMap<string, string>;
+}
+
+/** Creates the services. A function is called only if its section is configured, and may load a library. */
+export interface LoginServices {
+  ldap(settings: LdapSettings): Promise<LoginService>;
+  oidc(settings: OidcSettings): Promise<LoginService>;
+}
+
+type Kind = keyof LoginServices;
+
+/** A login for the directory. */
+export interface DirectoryLogin {
+  readonly login: string;
+  readonly passcode: string;
+  /** Lifetime of the session. */
+  readonly sessionMs: number;
+}
+
+/** Logins that the directory checks at the same time. */
+const directoryChecksMax = 8;
+const probeIntervalMs = { working: 30_000, failing: 3000 };
+
+/** A service with the settings that it was created from. */
+class Source<Settings> {
+  readonly settings: Settings;
+  readonly #loading: Promise<LoginService>;
+  #service: LoginService | null = null;
+  #probedAtMs = -Infinity;
+
+  constructor(settings: Settings, create: (settings: Settings) => Promise<LoginService>) {
+    this.settings = settings;
+    this.#loading = create(settings).then((service) => (this.#service = service));
+  }
+
+  async check(login: string, passcode: string): Promise<Verdict> {
+    return (await this.#loading).check(login, passcode);
+  }
+
+  /** Returns the failures, and starts a probe if one is due, so that alarms begin and end without logins. */
+  findFailures(clock: Clock): readonly (readonly [server: string, reason: string])[] {
+    if (this.#service === null) return [];
+    const { failures } = this.#service;
+    if (clock.monotonicMs() - this.#probedAtMs >= probeIntervalMs[failures.size === 0 ? 'working' : 'failing']) {
+      this.#probedAtMs = Infinity;
+      void this.#service.probe().then(() => (this.#probedAtMs = clock.monotonicMs()));
+    }
+    return [...failures];
+  }
+}
+
+/**
+ * Admits the users of a directory, and clients with tokens. Neither can take the name of a configured user, who would
+ * lose durable subscriptions and the trust in `user-id` to them.
+ */
+export class ExternalLogins {
+  readonly #services: LoginServices;
+  readonly #permissions: GroupPermissions;
+  readonly #hasher: Pick<PasswordHasher, 'fingerprint'>;
+  readonly #clock: Clock;
+  /** Apart from the queue of configured users, who never wait for the directory. */
+  readonly #queue: PasswordQueue;
+  /** Correct passwords of the directory, by fingerprint. */
+  readonly #cache = new Map<string, { readonly identity: Identity; readonly untilMs: number }>();
+  #ldap: Source<LdapSettings> | null = null;
+  #oidc: Source<OidcSettings> | null = null;
+  #realms: Readonly<Record<Kind, string | null>> = { ldap: null, oidc: null };
+  #reservedNames: ReadonlySet<string> = new Set();
+  /** Number of checks for which no server of the directory worked. */
+  #outages = 0;
+  #refusedTokens = 0;
+
+  constructor(
+    services: LoginServices,
+    permissions: GroupPermissions,
+    hasher: Pick<PasswordHasher, 'fingerprint'>,
+    clock: Clock,
+  ) {
+    this.#services = services;
+    this.#permissions = permissions;
+    this.#hasher = hasher;
+    this.#clock = clock;
+    this.#queue = new PasswordQueue(clock, defaultPasswordQueueLimits, directoryChecksMax);
+  }
+
+  configure(settings: SecuritySettings): void {
+    const ldap = renewSource(this.#ldap, settings.ldap, (given) => this.#services.ldap(given));
+    if (ldap !== this.#ldap) this.#cache.clear();
+    this.#ldap = ldap;
+    this.#oidc = renewSource(this.#oidc, settings.oidc, (given) => this.#services.oidc(given));
+    this.#realms = realmsOf(settings);
+    this.#reservedNames = new Set(settings.users.map(({ name }) => foldName(name)));
+  }
+
+  get hasDirectory(): boolean {
+    return this.#ldap !== null;
+  }
+
+  get acceptsTokens(): boolean {
+    return this.#oidc !== null;
+  }
+
+  /** Number of wrong passwords and invalid tokens. */
+  get failures(): number {
+    return this.#queue.failures + this.#refusedTokens;
+  }
+
+  /** Call it regularly: it also probes the servers. */
+  findAlarms(): readonly AlarmCondition[] {
+    const ofDirectory = this.#ldap?.findFailures(this.#clock) ?? [];
+    const isDirectoryDown = ofDirectory.length >= new Set(this.#ldap?.settings.servers).size;
+    return [
+      ...ofDirectory.map(([server, reason]): AlarmCondition => ({
+        code: 'directory-down',
+        severity: isDirectoryDown ? 'critical' : 'warning',
+        about: server,
+        reason: `the directory server ${server} cannot check logins: ${reason}`,
+        remedy: 'check the server and the section `ldap`; configured users can log in, and sessions continue',
+      })),
+      ...(this.#oidc?.findFailures(this.#clock) ?? []).map(([issuer, reason]): AlarmCondition => ({
+        code: 'issuer-down',
+        severity: 'critical',
+        about: issuer,
+        reason: `the keys of the issuer ${issuer} cannot be fetched: ${reason}`,
+        remedy: 'check the issuer and the section `oidc`; configured users can log in, and sessions continue',
+      })),
+    ];
+  }
+
+  /** Calls `answer` in a later turn. */
+  admitToken(token: string, answer: (admission: Admission) => void): void {
+    void this.#checkToken(token).then((result) =>
+      answer(typeof result === 'string' ? refused(result) : this.#enter('oidc', result)),
+    );
+  }
+
+  /** Calls `answer` before or after it returns. The result removes the login from the queue. */
+  admitByDirectory(
+    { login, passcode, sessionMs }: DirectoryLogin,
+    from: ConnectionOrigin,
+    answer: (admission: Admission) => void,
+  ): (() => void) | null {
+    const decide = (verdict: Verdict): void => {
+      if (verdict === 'unavailable') return answer(refused('the directory cannot check logins now: try again later'));
+      if ('refusal' in verdict || this.#findFault(verdict) !== null) return answer(wrongLogin(login));
+      answer(this.#enter('ldap', { ...verdict, expiresAtMs: this.#clock.wallMs() + sessionMs }));
+    };
+    const fingerprint = this.#hasher.fingerprint(login, passcode);
+    const outagesBefore = this.#outages;
+    const answerFromCache = (): boolean => {
+      const cached = this.#cache.get(fingerprint);
+      if (cached !== undefined && this.#clock.monotonicMs() < cached.untilMs) decide(cached.identity);
+      // Logins that have waited behind a failed one do not wait for the same timeouts again.
+      else if (this.#outages !== outagesBefore) decide('unavailable');
+      // RFC 4513 §5.1.2: a bind with an empty password is anonymous, and may succeed for any name.
+      else if (passcode === '' || !isUserName(login) || this.#reservedNames.has(foldName(login)))
+        answer(wrongLogin(login));
+      else return false;
+      return true;
+    };
+    if (answerFromCache()) return null;
+    const withdraw = this.#queue.add(from.remote.host, {
+      login: foldName(login),
+      isLeaving: () => from.isLeaving?.() === true,
+      answerFromCache,
+      check: (done) =>
+        void this.#ask(() => this.#ldap, login, passcode).then((verdict) => {
+          if (verdict === 'unavailable') this.#outages++;
+          else if ('name' in verdict) this.#remember(fingerprint, verdict);
+          decide(verdict);
+          done(verdict === 'unavailable' ? null : 'name' in verdict);
+        }),
+    });
+    if (withdraw === null) answer(tooManyLogins);
+    return withdraw;
+  }
+
+  /** Asks again if the settings have changed during the check. */
+  async #ask(current: () => Source<unknown> | null, login: string, passcode: string): Promise<Verdict> {
+    for (;;) {
+      const source = current();
+      if (source === null) return { refusal: 'this broker no longer accepts such logins' };
+      const verdict = await source.check(login, passcode);
+      if (source === current()) return verdict;
+    }
+  }
+
+  #remember(fingerprint: string, identity: Identity): void {
+    forgetOldest(this.#cache);
+    this.#cache.set(fingerprint, { identity, untilMs: this.#clock.monotonicMs() + (this.#ldap?.settings.cache ?? 0) });
+  }
+
+  async #checkToken(token: string): Promise<Identity | string> {
+    const verdict = await this.#ask(() => this.#oidc, '', token);
+    if (verdict === 'unavailable') return 'the keys of the issuer cannot be fetched now: try again later';
+    const result = 'refusal' in verdict ? verdict.refusal : (this.#findFault(verdict) ?? verdict);
+    if (typeof result !== 'string') return result;
+    this.#refusedTokens++;
+    return `the token is refused: ${result}`;
+  }
+
+  #findFault({ name }: Identity): string | null {
+    if (!isUserName(name)) return 'the name of its user must have 1 to 255 characters, without control characters';
+    return this.#reservedNames.has(foldName(name)) ? `${name} is the name of a configured user` : null;
+  }
+
+  #enter(kind: Kind, identity: Identity): Admission {
+    const realm = this.#realms[kind];
+    const findObjection = (): string | null => {
+      if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;
+      return this.#findFault(identity) === null
+        ? null
+        : `There is a configured user ${identity.name} now: log in again`;
+    };
+    const checkToken = kind === 'oidc' ? (token: string) => this.#checkToken(token) : null;
+    const parts = { permissions: this.#permissions, clock: this.#clock, findObjection, checkToken };
+    return { outcome: 'admitted', access: new ExternalAccess(identity, parts) };
+  }
+}
+
+/** Keeps the source, with what it has learned, if its settings are the same. */
+function renewSource<Settings>(
+  source: Source<Settings> | null,
+  settings: Settings | undefined,
+  create: (settings: Settings) => Promise<LoginService>,
+): Source<Settings> | null {
+  if (settings === undefined) return null;
+  return JSON.stringify(source?.settings) === JSON.stringify(settings) ? source : new Source(settings, create);
+}
+
+/** Returns the same text for all spellings that a directory treats as one name (RFC 4518). */
+export function foldName(name: string): string {
+  const visible = name.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '');
+  return visible.toUpperCase().toLowerCase().replace(/\s+/g, ' ').trim();
+}

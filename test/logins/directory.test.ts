@@ -1,0 +1,170 @@
+/** Logins of a node's process at Debian's slapd. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { until } from '../harness/until.ts';
+import { basic, exchange, GuardedNode, prepareFolder } from './guarded-node.ts';
+import { account, entry, Slapd, suffix } from './slapd.ts';
+
+t.setTimeout(0);
+
+const [userBase, groupBase] = [`ou=people,${suffix}`, `ou=groups,${suffix}`];
+const oddName = 'jü*(x),+\\y $&';
+const oddDn = `uid=jü*(x)\\,\\+\\\\y $&,${userBase}`;
+const person = (uid: string, dn = `uid=${uid},${userBase}`): string =>
+  entry(dn, {
+    objectClass: 'inetOrgPerson',
+    uid,
+    cn: dn.slice(3, 6) === 'one' ? 'one' : 'two',
+    sn: uid,
+    userPassword: `${uid}-secret`,
+  });
+const entries = [
+  entry(userBase, { objectClass: 'organizationalUnit', ou: 'people' }),
+  entry(groupBase, { objectClass: 'organizationalUnit', ou: 'groups' }),
+  ...['ann', 'Bob', 'cat', 'Rescue'].map((uid) => person(uid)),
+  person(oddName, oddDn),
+  ...['one', 'two'].map((cn) => person('twin', `cn=${cn},${userBase}`)),
+  entry(`cn=ops,${groupBase}`, { objectClass: 'groupOfNames', cn: 'ops', member: [`uid=ann,${userBase}`, oddDn] }),
+  entry(`cn=shop,${groupBase}`, { objectClass: 'posixGroup', cn: 'shop', gidNumber: '1', memberUid: 'Bob' }),
+];
+
+const { folder, tls } = await prepareFolder(t);
+const slapd = await Slapd.start(join(folder, 'slapd'), tls, entries);
+t.teardown(() => slapd.kill());
+const ldap = { servers: [slapd.url], ...account, userBase, groupBase, timeout: '10m', cache: 0 };
+const broker = await GuardedNode.start(t, { ldap });
+const wrong = /^CONNECT: no user .* with this passcode$/;
+const unavailable = 'CONNECT: the directory cannot check logins now: try again later';
+
+t.test('a user has the permissions of the groups in the directory, over TCP, WebSocket and HTTP', async (t) => {
+  for (const url of [`tcp://127.0.0.1:${broker.node.stompPort}`, `ws://127.0.0.1:${broker.node.wsPort}`]) {
+    await using client = await connect(url, { login: 'bob', passcode: 'Bob-secret', connectTimeoutMs: Infinity });
+    await client.send('/queue/orders', '', { headers: { 'user-id': 'Bob' } });
+    await t.rejects(client.send('/queue/wages', ''), /user Bob has no write permission/);
+  }
+  t.same(await broker.identify(basic(' ANN', 'ann-secret')), ['ann', true], "the directory's spelling counts");
+  t.same(await broker.identify(basic('cat', 'cat-secret')), ['cat', false]);
+  t.same(await broker.identify(basic(oddName, `${oddName}-secret`)), [oddName, true]);
+});
+
+t.test('wrong logins are refused with one text', async (t) => {
+  for (const [login, passcode, why] of [
+    ['ann', 'wrong-secret', 'a wrong password'],
+    ['ann', '', 'an empty password'],
+    ['nobody', 'ann-secret', 'an unknown user'],
+    ['a*', 'ann-secret', 'a wildcard'],
+    ['x)(uid=ann', 'ann-secret', 'a part of a filter'],
+    ['twin', 'twin-secret', 'a name with two entries'],
+    ['rescue', 'Rescue-secret', 'the name of a configured user'],
+    ['Rescue', 'Rescue-secret', 'the same in another case'],
+  ] as const) {
+    t.match(await broker.tryLogin(login, passcode), wrong, why);
+  }
+});
+
+t.test('the node searches with an account, as the user or anonymously, and encrypts if it can', async (t) => {
+  const none = { bindDn: undefined, passcode: undefined };
+  for (const change of [
+    { servers: [slapd.secureUrl], ca: tls.ca },
+    { ca: tls.ca },
+    { ...none, bindDn: `uid={name},${userBase}` },
+    none,
+  ]) {
+    await broker.configure({ ldap: { ...ldap, ...change } });
+    t.same(await broker.identify(basic(oddName, `${oddName}-secret`)), [oddName, true], JSON.stringify(change));
+    t.match(await broker.tryLogin('ann', 'cat-secret'), wrong);
+  }
+});
+
+t.test('a mistake in the settings refuses logins, and the log names it', async (t) => {
+  for (const [change, reason] of [
+    [{ servers: [slapd.secureUrl] }, /unable to verify/],
+    [{ startTls: true }, /unable to verify/],
+    [{ passcode: 'outdated-secret' }, /the bind with `bindDn` and `passcode` is answered with InvalidCredentials/],
+    [{ groupBase: `ou=none,${suffix}` }, /the search in `groupBase` is answered with NoSuchObject/],
+  ] as const) {
+    const logged = broker.log.length;
+    await broker.configure({ ldap: { ...ldap, ...change } });
+    t.equal(await broker.tryLogin('ann', 'ann-secret'), unavailable);
+    if (!('startTls' in change)) await until(`${reason} in the log`, () => reason.test(broker.log.slice(logged)));
+  }
+});
+
+t.test('sessions end when the settings admit other users, and continue when the servers change', async (t) => {
+  await broker.configure({ ldap });
+  const cat = await broker.open('cat', 'cat-secret');
+  await cat.frame('CONNECTED');
+  await broker.configure({ ldap: { ...ldap, servers: [slapd.secureUrl], ca: tls.ca } });
+  t.equal(await exchange(cat, 'BEGIN\ntransaction:1'), 'RECEIPT');
+  await broker.configure({ ldap: { ...ldap, userFilter: '(!(uid=cat))' } });
+  t.equal((await cat.frame('ERROR')).headers['message'], 'The settings of `ldap` have changed: log in again');
+  t.match(await broker.tryLogin('cat', 'cat-secret'), wrong);
+});
+
+t.test('a broker with a directory and no configured user is not open', async (t) => {
+  await broker.configure({ ldap, users: undefined });
+  t.match(await broker.tryLogin('nobody', 'guess'), wrong);
+  t.equal((await fetch(`${broker.adminUrl}/api/v1/queues`)).status, 401);
+  t.equal(await broker.tryLogin('ann', 'ann-secret'), 'CONNECTED');
+});
+
+t.test('a directory that hangs holds up neither configured users nor those in the cache', async (t) => {
+  await broker.configure({ ldap: { ...ldap, cache: '1h' } });
+  t.equal(await broker.tryLogin('ann', 'ann-secret'), 'CONNECTED');
+  slapd.signal('SIGSTOP');
+  const waiting = await Promise.all(Array.from({ length: 20 }, (_, i) => broker.open(`user${i}`, 'guess')));
+  const bob = await broker.open('Bob', 'Bob-secret');
+  t.equal(await broker.tryLogin('rescue', 'rescue-secret'), 'CONNECTED');
+  t.equal(await broker.tryLogin('ann', 'ann-secret'), 'CONNECTED');
+  t.same(bob.frames, []);
+  for (const client of waiting) client.drop();
+  slapd.signal('SIGCONT');
+  await bob.frame('CONNECTED');
+  bob.drop();
+});
+
+t.test('the node asks the next server if one is silent or sends something else', async (t) => {
+  const other = createServer((socket) => socket.on('error', () => {}).write('SSH-2.0-other\r\n'));
+  await once(other.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => void other.close());
+  const url = `ldap://127.0.0.1:${(other.address() as AddressInfo).port}`;
+  await broker.configure({ ldap: { ...ldap, servers: [url, slapd.url], timeout: '1s' } });
+  // On a busy machine, slapd may miss the timeout too.
+  await until('a login', async () => (await broker.tryLogin('ann', 'ann-secret')) === 'CONNECTED');
+  const isAlone = async (): Promise<boolean> =>
+    (await broker.alarms('directory-down')).map(({ about, severity }) => `${about} ${severity}`).join() ===
+    `${url} warning`;
+  await until('a warning', isAlone);
+  t.match(broker.log, `the directory server ${url} cannot check logins: no answer within 1000 ms`);
+});
+
+t.test('a directory that is down refuses new logins with an alarm, and sessions continue', async (t) => {
+  await broker.configure({ ldap });
+  const ann = await broker.open('ann', 'ann-secret');
+  await ann.frame('CONNECTED');
+  slapd.setPassword(`uid=ann,${userBase}`, 'new-secret');
+  t.match(await broker.tryLogin('ann', 'ann-secret'), wrong);
+  await slapd.kill();
+  t.equal(await broker.tryLogin('ann', 'new-secret'), unavailable);
+  const alarm = await until(
+    'the alarm',
+    async () => (await broker.alarms('directory-down')).find(({ about }) => about === slapd.url) ?? null,
+  );
+  t.match(alarm, { severity: 'critical', reason: /ECONNREFUSED/ });
+  t.equal(await exchange(ann, 'SEND\ndestination:/queue/wages'), 'RECEIPT');
+  ann.drop();
+  await slapd.revive();
+  await until(
+    'the end of the alarm, without a login',
+    async () => (await broker.alarms('directory-down')).length === 0,
+  );
+  t.equal(await broker.tryLogin('ann', 'new-secret'), 'CONNECTED');
+  t.notMatch(broker.log, /-secret/, 'no password is in the log');
+});
