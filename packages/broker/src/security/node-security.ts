@@ -18,7 +18,7 @@ import type { LoginServices } from './external-logins.ts';
 import { formatList, noDirectory } from '@lockstep/node';
 import type { DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
 import { LoginCache } from './login-cache.ts';
-import { parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
+import { isRabbitMqHash, parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
 import type { PasswordHash } from './password-hash.ts';
 import { PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher, PasswordQueueLimits } from './password-queue.ts';
@@ -171,6 +171,7 @@ export class NodeSecurity implements NodeAccess {
       name,
       groups,
       hasPassword: password !== null,
+      hasRabbitMqHash: isRabbitMqHash(password),
       link,
       permissions: this.#rules?.permissionsOf(groups) ?? all,
     }));
