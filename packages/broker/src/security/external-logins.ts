@@ -42,6 +42,7 @@ export interface DirectoryLogin {
 
 /** Logins that the directory checks at the same time. */
 const directoryChecksMax = 8;
+const passcodeLengthMax = 1024;
 const probeIntervalMs = { working: 30_000, failing: 3000 };
 
 /** A service with the settings that it was created from. */
@@ -168,6 +169,10 @@ export class ExternalLogins {
       if ('refusal' in verdict || this.#findFault(verdict) !== null) return answer(wrongLogin(login));
       answer(this.#enter('ldap', { ...verdict, expiresAtMs: this.#clock.wallMs() + sessionMs }));
     };
+    if (!isPlausible(passcode) || this.#findFault({ name: login }) !== null) {
+      answer(wrongLogin(login));
+      return null;
+    }
     const fingerprint = this.#hasher.fingerprint(login, passcode);
     const outagesBefore = this.#outages;
     const answerFromCache = (): boolean => {
@@ -175,9 +180,6 @@ export class ExternalLogins {
       if (cached !== undefined && this.#clock.monotonicMs() < cached.untilMs) decide(cached.identity);
       // Logins that have waited behind a failed one do not wait for the same timeouts again.
       else if (this.#outages !== outagesBefore) decide('unavailable');
-      // RFC 4513 §5.1.2: a bind with an empty password is anonymous, and may succeed for any name.
-      else if (passcode === '' || !isUserName(login) || this.#reservedNames.has(foldName(login)))
-        answer(wrongLogin(login));
       else return false;
       return true;
     };
@@ -222,7 +224,7 @@ export class ExternalLogins {
     return `the token is refused: ${result}`;
   }
 
-  #findFault({ name }: Identity): string | null {
+  #findFault({ name }: Pick<Identity, 'name'>): string | null {
     if (!isUserName(name)) return 'the name of its user must have 1 to 255 characters, without control characters';
     return this.#reservedNames.has(foldName(name)) ? `${name} is the name of a configured user` : null;
   }
@@ -239,6 +241,14 @@ export class ExternalLogins {
     const parts = { permissions: this.#permissions, clock: this.#clock, findObjection, checkToken };
     return { outcome: 'admitted', access: new ExternalAccess(identity, parts) };
   }
+}
+
+/**
+ * A bind with an empty password is anonymous, and may succeed for any name (RFC 4513 §5.1.2). Some servers end a password
+ * at a NUL, and close the connection after a very long one, which would count as their failure.
+ */
+function isPlausible(passcode: string): boolean {
+  return passcode !== '' && passcode.length <= passcodeLengthMax && !passcode.includes('\0');
 }
 
 /** Keeps the source, with what it has learned, if its settings are the same. */

@@ -1,0 +1,28 @@
+import t from 'tap';
+
+import { withoutSecrets } from '../../src/config/without-secrets.ts';
+import { configErrors, load } from './load.ts';
+
+const ldap = (more: string): string => `ldap: { servers: ['ldaps://a'], userBase: dc=example, ${more} }`;
+
+t.test('a directory counts as users beyond loopback, and its passcode is a secret', (t) => {
+  const section = ldap('ca: ca.crt, bindDn: cn=reader, passcode: reader-secret');
+  const { security, warnings } = load({ yaml: `listeners: [{ stomp: '0.0.0.0:61613' }]\n${section}` });
+  t.equal(security.ldap?.ca, '/etc/lockstep/ca.crt');
+  t.match(warnings, [/ldap: without `permissions`, each of its users can do everything/]);
+  t.notMatch(JSON.stringify(withoutSecrets(security)), 'reader-secret');
+  t.end();
+});
+
+t.test('settings that would open a door are refused', (t) => {
+  for (const [yaml, error] of [
+    [ldap('bindDn: cn=reader'), /ldap\.bindDn: needs `passcode`/],
+    [ldap("bindDn: cn=reader, passcode: ''"), /ldap\.passcode: must be text/],
+    [ldap('groupFilter: (objectClass=group)'), /ldap\.groupFilter: must contain \{dn\} or \{name\}/],
+    ["oidc: { issuer: 'http://login.example', audience: lockstep }", /oidc\.issuer: .*must be a URL with https/],
+    ["oidc: { issuer: 'https://login.example' }", /oidc\.audience: is missing/],
+  ] as const) {
+    t.match(configErrors({ yaml }), [error], yaml);
+  }
+  t.end();
+});
