@@ -3,12 +3,14 @@ import type { Address } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
+import { hasLogins } from '../security/security-settings.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { quoteValue } from './config-error.ts';
 import { idAllowed, idPattern } from './leaves.ts';
 import { listenerKinds } from './access-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues } from './access-schema.ts';
 import type { LinkValues } from './link-schema.ts';
+import { checkLdap } from './login-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import type { ConfigPath } from './yaml-file.ts';
 
@@ -28,7 +30,7 @@ const OPEN_ADMIN_HINT =
 
 function beyondLoopback(values: ConfigValues): Finding[] {
   const findings: Finding[] = [];
-  const listeners = (values.users ?? []).length > 0 ? [] : (values.listeners ?? []);
+  const listeners = hasLogins(values) ? [] : (values.listeners ?? []);
   for (const [index, listener] of listeners.entries()) {
     for (const { kind, address } of addressesOf(listener)) {
       if (isLoopback(address.host) || listener.anonymous) continue;
@@ -36,8 +38,7 @@ function beyondLoopback(values: ConfigValues): Finding[] {
     }
   }
   const { admin } = values;
-  const hasUsers = (values.users ?? []).length > 0;
-  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasUsers) {
+  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasLogins(values)) {
     findings.push({ path: ['admin', 'listen'], given: formatAddress(admin.listen), allowed: OPEN_ADMIN_HINT });
   }
   return findings;
@@ -118,8 +119,8 @@ function access({ users }: ConfigValues): Finding[] {
   return findings;
 }
 
-function permissionsWithoutUsers({ users, permissions }: ConfigValues): Finding[] {
-  if (permissions === undefined || (users ?? []).length > 0) return [];
+function permissionsWithoutUsers(values: ConfigValues): Finding[] {
+  if (values.permissions === undefined || hasLogins(values)) return [];
   const allowed = 'needs users: without them, every login is accepted and can do everything';
   return [{ path: ['permissions'], given: '', allowed }];
 }
@@ -291,6 +292,7 @@ export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => s
     adminTls,
     listeners,
     access,
+    checkLdap,
     collectedTopics,
     links,
     membership,

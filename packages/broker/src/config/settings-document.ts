@@ -10,9 +10,16 @@ import type { ConfigPath } from './yaml-file.ts';
 /** The settings of a broker, with the values as they are written in a file. */
 export type SettingsDocument = Readonly<Record<string, unknown>>;
 
-const sharedKeys = ['users', 'permissions', 'destinations', 'links', 'hosts', 'ldap', 'oidc'];
 /** The keys of the configuration that the settings of a broker can have. All others belong to a machine. */
-export const documentKeys: readonly string[] = sharedKeys.filter((key) => knownKeys['']!.includes(key));
+export const documentKeys: readonly string[] = [
+  'users',
+  'permissions',
+  'destinations',
+  'links',
+  'hosts',
+  'ldap',
+  'oidc',
+];
 
 /** The keys whose values are secrets, in all sections but `users`. Such a value can be `{ secret: NAME }`. */
 export const secretKeyPattern: RegExp = /(?:passcode|password|secret)$/i;

@@ -194,6 +194,162 @@ export interface CreateBrokerOptions {
     link?: boolean;
   }[];
   /**
+   * Users of an LDAP directory or Active Directory log in with their passwords: see docs/operate/company-logins.md.
+   */
+  ldap?: {
+    /**
+     * Servers of the directory. The node asks the first one that works.
+     *
+     * Allowed: a list, such as [ldaps://dc1.example.com, ldaps://dc2.example.com].
+     *
+     * Items: Allowed: ldaps://HOST[:PORT] or ldap://HOST[:PORT].
+     */
+    servers: string[];
+    /**
+     * Encrypt connections to `ldap://` servers with StartTLS. Default: `true`, except on loopback without `ca`.
+     */
+    startTls?: boolean;
+    /**
+     * PEM file with the certificate authorities for the servers' certificates. Default: those of Node.js.
+     *
+     * Allowed: a path, absolute or relative to the working directory.
+     */
+    ca?: string;
+    /**
+     * Account that searches for users and groups. If it contains `{name}`, each user searches with their own password. Default: anonymous searches.
+     *
+     * Allowed: a distinguished name, or for Active Directory USER@DOMAIN.
+     */
+    bindDn?: string;
+    /**
+     * Password of `bindDn`.
+     *
+     * Allowed: text, in quotes if it looks like a number.
+     */
+    passcode?: string;
+    /**
+     * Entry below which the users are.
+     *
+     * Allowed: a distinguished name, such as ou=people,dc=example,dc=com.
+     */
+    userBase: string;
+    /**
+     * Attribute with the name that clients send as `login`. For Active Directory: `sAMAccountName` or `userPrincipalName`.
+     *
+     * Allowed: the name of an attribute.
+     *
+     * Default: `uid`.
+     */
+    userAttribute?: string;
+    /**
+     * Only users that match this filter can log in.
+     *
+     * Allowed: a search filter in parentheses, such as (objectClass=person).
+     *
+     * Default: `(objectClass=*)`.
+     */
+    userFilter?: string;
+    /**
+     * Entry below which the groups are. Default: users have no groups.
+     *
+     * Allowed: a distinguished name, such as ou=people,dc=example,dc=com.
+     */
+    groupBase?: string;
+    /**
+     * Finds the groups of a user. `{dn}` stands for the user's entry, and `{name}` for the name.
+     *
+     * Allowed: a search filter in parentheses, such as (objectClass=person).
+     *
+     * Default: `(|(member={dn})(uniqueMember={dn})(memberUid={name}))`.
+     */
+    groupFilter?: string;
+    /**
+     * Attribute with the name of a group, as `permissions` use it.
+     *
+     * Allowed: the name of an attribute.
+     *
+     * Default: `cn`.
+     */
+    groupAttribute?: string;
+    /**
+     * How long one server can take for a login before the node asks the next.
+     *
+     * Allowed: a time of at least 10ms, such as 5s, or a number of milliseconds.
+     *
+     * Default: `2s`.
+     */
+    timeout?: string | number;
+    /**
+     * How long the node accepts a correct password again, with the same groups, without asking the directory.
+     *
+     * Allowed: a time, such as 500ms or 5m, or a number of milliseconds; 0 means no cache.
+     *
+     * Default: `5m`.
+     */
+    cache?: string | number;
+  };
+  /**
+   * Clients log in with a token (JWT) of an OpenID Connect or OAuth 2.0 issuer: see docs/operate/company-logins.md.
+   */
+  oidc?: {
+    /**
+     * The issuer, exactly as in the claim `iss` of its tokens.
+     *
+     * Allowed: a URL with https://, or with http:// on loopback.
+     */
+    issuer: string;
+    /**
+     * The name of this broker at the issuer. The claim `aud` must contain it.
+     *
+     * Allowed: text.
+     */
+    audience: string;
+    /**
+     * Address of the issuer's public keys (JWKS). Default: `jwks_uri` of its `/.well-known/openid-configuration`.
+     *
+     * Allowed: a URL with https://, or with http:// on loopback.
+     */
+    keysUrl?: string;
+    /**
+     * PEM file with the certificate authorities for the issuer's certificate. Default: those of Node.js.
+     *
+     * Allowed: a path, absolute or relative to the working directory.
+     */
+    ca?: string;
+    /**
+     * Claim with the name of the user. Choose one that users cannot change themselves.
+     *
+     * Allowed: the name of a claim.
+     *
+     * Default: `sub`.
+     */
+    nameClaim?: string;
+    /**
+     * Claim with the groups of the user: a list, or one group. `scope` and `scp` are split at blanks.
+     *
+     * Allowed: the name of a claim, or a path such as realm_access.roles.
+     *
+     * Default: `groups`.
+     */
+    groupsClaim?: string;
+    /**
+     * How long the issuer can take to send its keys.
+     *
+     * Allowed: a time of at least 10ms, such as 5s, or a number of milliseconds.
+     *
+     * Default: `2s`.
+     */
+    timeout?: string | number;
+    /**
+     * How long the node uses the issuer's keys without fetching them again.
+     *
+     * Allowed: a time of at least 1s, such as 5s, or a number of milliseconds.
+     *
+     * Default: `5m`.
+     */
+    cache?: string | number;
+  };
+  /**
    * Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. SIGHUP reloads them. They are not replicated: give all nodes the same entries.
    *
    * Allowed: a list, such as [{ match: /queue/orders.>, read: [ops], write: [ops, shop] }].

@@ -8,9 +8,10 @@ import { checkDocument } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
 import { PermissionRules } from '../security/permission-rules.ts';
+import { hasLogins } from '../security/security-settings.ts';
 import type { SecuritySettings } from '../security/security-settings.ts';
-import { entriesOf, findDifferences, formatDifference } from './differences.ts';
-import type { ChangeResult, Difference } from './answers.ts';
+import { entriesOf, findDifferences, summarizeDifferences } from './differences.ts';
+import type { ChangeResult } from './answers.ts';
 import { SettingsRefusal } from './edit-document.ts';
 import { findEffect } from './find-effect.ts';
 
@@ -38,8 +39,6 @@ type SettingsNode = Pick<RunningNode, 'settings' | 'queues' | 'clients'>;
 
 /** Each revision is one entry of the log, and each node parses it in one turn. */
 export const documentCharactersMax: number = 4 * 1024 * 1024;
-/** The history keeps this many differences of a revision. */
-const listedChangesMax = 50;
 /** How often a change without a base revision is made again after another one came first. */
 const attemptsMax = 20;
 
@@ -64,7 +63,7 @@ export async function changeSettings(
     const revision = latest.revision + 1;
     const outcome = await node.settings.add({
       ...{ revision, atMs: Math.floor(host.clock.wallMs()), author: request.author ?? '' },
-      ...{ changes: summarize(plan.differences), document },
+      ...{ changes: summarizeDifferences(plan.differences), document },
     });
     if (outcome.done) return { done: true, revision, changed: true, ...plan, pending: outcome.pending };
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
@@ -75,17 +74,11 @@ function refuseInvalid(error: unknown): never {
   throw error instanceof ConfigError ? new SettingsRefusal('refused', error.message) : error;
 }
 
-function summarize(differences: readonly Difference[]): string {
-  const lines = differences.slice(0, listedChangesMax).map((one) => formatDifference(one).slice(0, 500));
-  const more = differences.length - lines.length;
-  return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
-}
-
 async function describeConflict(node: SettingsNode, base: number, latest: SettingsRevision): Promise<SettingsRefusal> {
   const { value: old } = await node.settings.read(base);
   const earlier = base === 0 ? {} : old === null ? null : documentOf(old);
   const differences = earlier === null ? [] : findDifferences(earlier, documentOf(latest));
-  const since = differences.length === 0 ? '' : `; changed since then:\n${summarize(differences)}`;
+  const since = differences.length === 0 ? '' : `; changed since then:\n${summarizeDifferences(differences)}`;
   const reason = `nothing was changed: the change is based on revision ${base}, and the latest is ${latest.revision}${since}`;
   return new SettingsRefusal('outdated', reason, { revision: latest.revision, differences });
 }
@@ -126,8 +119,8 @@ async function planChange(
 /** Returns warnings. @throws SettingsRefusal if the broker would be open, or closed to all administrators */
 function checkAdministrators(before: SecuritySettings, after: SecuritySettings, request: ChangeRequest): string[] {
   const { users, permissions } = after;
-  if (users.length === 0) {
-    if (before.users.length === 0 || request.allowOpen) return [];
+  if (!hasLogins(after)) {
+    if (!hasLogins(before) || request.allowOpen) return [];
     const reason = 'without users, nobody may administer the broker by name, and anybody could do everything';
     throw new SettingsRefusal('refused', `${reason}: keep a user, or confirm this with --allow-open (\`allowOpen\`)`);
   }
@@ -136,12 +129,16 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
     ({ password, groups }) => password !== null && rules?.isAdmin(groups, null) !== false,
   );
   if (administrators.length === 0) {
+    // Only the directory or the issuer knows the members of its groups.
+    const hasAdminGroup =
+      (permissions?.find(({ match }) => match === '>')?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
+    if (hasAdminGroup && hasLogins({ ...after, users: [] }))
+      return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy = "a user with a password needs a group that has `admin` in the permission with match: '>'";
     throw new SettingsRefusal('refused', `nobody could administer the broker with these settings: ${remedy}`);
   }
   const names = formatList(administrators.slice(0, 5).map(({ name }) => name));
-  if (before.users.length === 0)
-    return [`clients and commands need a login with these settings; administrators: ${names}`];
+  if (!hasLogins(before)) return [`clients and commands need a login with these settings; administrators: ${names}`];
   const wasUser = before.users.some(({ name }) => name === request.author);
   if (!wasUser || administrators.some(({ name }) => name === request.author)) return [];
   return [`${request.author} cannot administer the broker with these settings; administrators: ${names}`];

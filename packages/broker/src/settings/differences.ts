@@ -95,3 +95,12 @@ export function formatDifference({ change, section, name, details }: Difference)
     `${signs[change]} ${section}${name === null ? '' : ` ${name}`}${details === '' ? '' : `: ${details}`}`,
   );
 }
+
+/** The history keeps this many differences of a revision. */
+const listedChangesMax = 50;
+
+export function summarizeDifferences(differences: readonly Difference[]): string {
+  const lines = differences.slice(0, listedChangesMax).map((one) => formatDifference(one).slice(0, 500));
+  const more = differences.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
+}

@@ -8,7 +8,7 @@ import type { ConnectionView, RunningNode, SubscriptionView } from '@lockstep/no
 
 import type { NodeSettings } from '../config/load-config.ts';
 import { PermissionRules } from '../security/permission-rules.ts';
-import { ANONYMOUS_GROUP } from '../security/security-settings.ts';
+import { ANONYMOUS_GROUP, hasLogins } from '../security/security-settings.ts';
 import type { SecuritySettings, UserSettings } from '../security/security-settings.ts';
 import type { SettingsEffect } from './answers.ts';
 
@@ -31,8 +31,11 @@ export async function findEffect(
       node.clients.all('connections'),
       node.clients.all('subscriptions'),
     ]);
+    const isClosing = !hasLogins(before.security) && hasLogins(after.security);
     const loss = new AccessLoss(before.security, after.security);
-    clients = await runInTurns(clock, loss.count(connections.items, subscriptions.items, withOtherPermissions));
+    clients = isClosing
+      ? connections.items.length
+      : await runInTurns(clock, loss.count(connections.items, subscriptions.items, withOtherPermissions));
   }
   const text = `${formatQuantity(queues, 'queue')} ${queues === 1 ? 'changes' : 'change'}, ${formatQuantity(clients, 'connected client')} ${clients === 1 ? 'loses' : 'lose'} access`;
   return { queues, clients, text };
@@ -90,7 +93,6 @@ class AccessLoss {
     subscriptions: readonly SubscriptionView[],
     queues: readonly string[],
   ): Steps<number> {
-    if (this.#before.users.size === 0) return this.#after.users.size === 0 ? 0 : connections.length;
     const known = connections.filter(({ user }) => user === null || this.#before.users.has(user));
     const userOf = new Map(known.map(({ id, user }) => [id, user]));
     const losing = new Set<string>();

@@ -30,6 +30,8 @@ export type AlarmCode =
   | 'certificate-untrusted'
   | 'reload-refused'
   | 'settings-incomplete'
+  | 'directory-down'
+  | 'issuer-down'
   | 'users-missing'
   | 'users-differ';
 

@@ -15,7 +15,7 @@ export interface ExportBlock {
 
 export interface ExportSource {
   /** Its state must not change during the export. */
-  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'durableOwnerOf'>;
+  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'durableOwnerOf' | 'settings'>;
   /** Id of the logical broker. */
   readonly id: string;
   /** Returns the commands at these positions in the same order. Messages whose command is null are left out. */
@@ -38,7 +38,7 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
     return { text, messages };
   };
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
-  yield block([headLine(id), ...bindings, ''].join('\n'));
+  yield block([headLine(id, replica.settings.at(-1)?.document), ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {

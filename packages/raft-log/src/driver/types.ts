@@ -55,6 +55,8 @@ export interface StateMachine {
 export interface MachineFormats {
   /** The newest readable version of each format, by name. */
   readonly versions: Readonly<Record<string, number>>;
+  /** The formats that are written only from a feature level on, with that level. */
+  readonly levels?: Readonly<Record<string, number>>;
   /**
    * Describes the part of the command that this version cannot read, as a phrase that follows "holds"; null: it can
    * apply the command. Must be cheap: called for each entry that arrives, and at a start for each one in the log. The

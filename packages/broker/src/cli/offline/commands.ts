@@ -50,6 +50,10 @@ export function addOfflineCommands(program: Command): void {
     )
     .option('--only <queue>', 'import only the messages of this queue')
     .option('--partial', 'omit messages that are damaged in the file instead of refusing the import')
+    .option(
+      '--settings',
+      'also replace the settings of the broker (users, permissions, policies, links) with those in the file',
+    )
     .option('--broker <id>', 'for a new directory: id of the logical broker (default: lockstep)')
     .option('--node <id>', 'for a new directory: id of the node (default: a)')
     .option('--json', 'print one line of JSON')
