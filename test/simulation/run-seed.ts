@@ -10,6 +10,7 @@ import { drawLogStart } from './log-start.ts';
 import { Reader } from './reader.ts';
 import { drawScenario } from './scenario.ts';
 import type { nodeCounts } from './scenario.ts';
+import { SettingsChanges } from './settings-changes.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { ClusterMutation } from './sim-cluster.ts';
 import { watchWitnesses } from './witness-watch.ts';
@@ -72,6 +73,7 @@ export async function runSeed({
   const { checker } = workload;
   if (scenario.witnesses.length > 0) watchWitnesses(cluster);
   const reader = scenario.readsMs === null ? null : new Reader(cluster, random.fork('reader'), scenario.readsMs);
+  const settings = isMutated ? null : new SettingsChanges(cluster, random.fork('settings'));
   let nemesis: Nemesis | null = null;
   let violation: SeedReport['violation'] = null;
   try {
@@ -85,8 +87,9 @@ export async function runSeed({
     cluster.upgradeAll();
     workload.close();
     reader?.close();
+    settings?.close();
     cluster.underLoad = false;
-    await step(() => workload.missing ?? findDifference(cluster), convergeMs);
+    await step(() => workload.missing ?? findDifference(cluster) ?? settings?.findLagging() ?? null, convergeMs);
     invariants.checkDeeply(cluster.views);
     checkWorkload(workload, nemesis.faultCounts.has('fullDisk'));
   } catch (error) {

@@ -57,8 +57,12 @@ async function upgradeFrom(t: Test, released: Launch, secured: boolean): Promise
   ] as const)
     await replace(t, cluster, node, launch);
   for (const node of cluster.nodes) t.notMatch(logOf(node), newLevel, `${node.id} uses no new feature yet`);
+  const body = { document: { destinations: [{ match: '/queue/limited', maxMessages: 1 }] } };
+  const apply = (): Promise<Response> => cluster.ask(a, '/api/v1/settings', { method: 'POST', body });
+  t.match(await (await apply()).json(), { status: 400, reason: /node c is too old/ });
   await replace(t, cluster, c, today);
   await until('the new level to be in use', () => cluster.nodes.some((node) => newLevel.test(logOf(node))));
+  t.match(await (await apply()).json(), { revision: 1, changed: true });
 
   // A downgrade is no longer possible, and the attempt has no effect.
   await cluster.kill(c, 'SIGTERM');

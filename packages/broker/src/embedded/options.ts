@@ -159,7 +159,7 @@ export interface CreateBrokerOptions {
     ca?: string;
   };
   /**
-   * Users that can log in. Without `users`, any login is accepted. SIGHUP reloads them. They are not replicated: give all nodes the same entries.
+   * Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and win by name: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ name: ann, password: "scrypt$…" }].
    */
@@ -226,7 +226,11 @@ export interface CreateBrokerOptions {
      *
      * Allowed: text, in quotes if it looks like a number.
      */
-    passcode?: string;
+    passcode?:
+      | string
+      | {
+          secret: string;
+        };
     /**
      * Entry below which the users are.
      *
@@ -350,7 +354,7 @@ export interface CreateBrokerOptions {
     cache?: string | number;
   };
   /**
-   * Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. SIGHUP reloads them. They are not replicated: give all nodes the same entries.
+   * Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. Keep them in the settings of the broker: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ match: /queue/orders.>, read: [ops], write: [ops, shop] }].
    */
@@ -409,7 +413,7 @@ export interface CreateBrokerOptions {
    */
   hosts?: (string | number)[];
   /**
-   * Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. The policies of the master apply: give all nodes the same entries. SIGHUP reloads them.
+   * Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. Keep them in the settings of the broker: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }].
    */
@@ -575,7 +579,7 @@ export interface CreateBrokerOptions {
     age?: string | number;
   };
   /**
-   * Links to other logical brokers: see docs/operate/networks.md. The master opens them: give all nodes the same entries. SIGHUP reloads them.
+   * Links to other logical brokers: see docs/operate/networks.md. The master opens them. Keep them in the settings of the broker: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ name: lyon, uri: "failover:(tcp://lyon-a:61613,tcp://lyon-b:61613)", duplex: true }].
    */
@@ -667,11 +671,15 @@ export interface CreateBrokerOptions {
      */
     login?: string;
     /**
-     * Passcode of this user.
+     * Passcode of this user, or `{ secret: NAME }` for an entry of `secrets`.
      *
      * Allowed: text, in quotes if it looks like a number.
      */
-    passcode?: string;
+    passcode?:
+      | string
+      | {
+          secret: string;
+        };
     /**
      * Virtual host, sent as `host` in CONNECT. RabbitMQ uses it. Default: the host in `uri`, or `/` with `peer: stomp`.
      *
@@ -728,6 +736,14 @@ export interface CreateBrokerOptions {
      */
     messageBytes?: string | number;
   }[];
+  /**
+   * Values of the secrets that the settings of the broker name with `{ secret: NAME }`, such as the passcodes of links. The environment variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.
+   *
+   * Allowed: a map of names to text.
+   */
+  secrets?: {
+    [k: string]: string;
+  };
   /**
    * The nodes of this logical broker. Without `members`, it has only this node.
    */
