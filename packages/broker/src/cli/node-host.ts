@@ -191,20 +191,8 @@ export class NodeHost {
       cluster: { ...settings.cluster, secret, tls: certificates.peers },
     });
     this.#node = node;
-    const { auditFile } = this.logs;
-    reloader.begin({
-      settings,
-      read,
-      secret,
-      clientTransports,
-      https,
-      peers,
-      destinations,
-      links,
-      node,
-      log,
-      auditFile,
-    });
+    const reloaded = { clientTransports, https, peers, destinations, links, node, log };
+    reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
     node.appliedSettings.follow(reloader);
     this.#loadAdminSoon();
     return { settings, node, admin: this.#admin?.bound ?? null };

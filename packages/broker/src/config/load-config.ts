@@ -182,7 +182,7 @@ function load(sources: ConfigSources, document: SettingsDocument | null): Loaded
   const security = {
     ...settled.security,
     users: settled.security.users.map((user) =>
-      sources.isHashedHere?.(user.password) === true ? { ...user, isHashedHere: true } : user,
+      sources.isHashedHere === undefined ? user : { ...user, isHashedHere: sources.isHashedHere(user.password) },
     ),
     ...(unprotected.length === 0 ? {} : { needsUsers: true }),
     ...(document?.['users'] === undefined ? {} : { isReplicated: true }),
