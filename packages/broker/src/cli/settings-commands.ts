@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
 
 import { withAdmin } from './admin-options.ts';
-import type { SettingsFlags } from './settings.ts';
+import type * as entryCommands from './settings-entries.ts';
+import type * as documentCommands from './settings.ts';
 
-type Commands = typeof import('./settings.ts') & typeof import('./settings-entries.ts');
+type Commands = typeof documentCommands & typeof entryCommands;
+type SettingsFlags = documentCommands.SettingsFlags;
 
 /** Sets the action of a command. `run` gets the arguments, and the options of the command and its parents. */
 function act(command: Command, run: (commands: Commands, flags: SettingsFlags, args: string[]) => Promise<void>): void {
