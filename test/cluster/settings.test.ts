@@ -43,8 +43,7 @@ t.test('users and policies change under load and through a fail-over, and all no
     for (const node of cluster.nodes) t.match(await (await cluster.ask(node, '/api/v1/users')).text(), 'bob');
     t.match(await readFile(`${slave.data}/formats.json`, 'utf8'), '"settings": 1');
   };
-  // The clients of the load have no login.
-  await underLoad(t, faults, { config: `users: [{ name: local, password: '${hash}' }]`, flags: ['--anonymous'] });
+  await underLoad(t, faults, { secured: true });
 });
 
 t.test('a file is adopted, and no node is open after a restart, as a new member or after an import', async (t) => {
