@@ -188,12 +188,12 @@ export class ExternalLogins {
       login: foldName(login),
       isLeaving: () => from.isLeaving?.() === true,
       answerFromCache,
-      check: (done) =>
+      check: (report) =>
         void this.#ask(() => this.#ldap, login, passcode).then((verdict) => {
           if (verdict === 'unavailable') this.#outages++;
           else if ('name' in verdict) this.#remember(fingerprint, verdict);
           decide(verdict);
-          done(verdict === 'unavailable' ? null : 'name' in verdict);
+          report(verdict === 'unavailable' ? null : 'name' in verdict);
         }),
     });
     if (withdraw === null) answer(tooManyLogins);

@@ -49,7 +49,7 @@ export class LdapDirectory implements LoginService {
   async probe(): Promise<void> {
     const { servers, passcode, userBase, groupBase = userBase } = this.#settings;
     const ask = async (client: Client): Promise<void> => {
-      if (passcode === undefined) return void (await client.bind('', '').catch(ignoreResult));
+      if (passcode === undefined) return client.bind('', '').catch(ignoreResult);
       await this.#bindAccount(client);
       await search(client, 'userBase', userBase, { scope: 'base', attributes: ['1.1'] });
       await search(client, 'groupBase', groupBase, { scope: 'base', attributes: ['1.1'] });
