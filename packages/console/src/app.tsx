@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 
+import { refreshSession } from './console-session.ts';
 import { DocumentationLink } from './documentation.tsx';
 import { Navigation } from './navigation.tsx';
 import { ApiPage } from './pages/api/api-page.tsx';
@@ -10,10 +11,12 @@ import { Nodes } from './pages/nodes.tsx';
 import { Overview } from './pages/overview.tsx';
 import { QueuePage } from './pages/queue/queue-page.tsx';
 import { Queues } from './pages/queues.tsx';
+import { Permissions, Policies } from './pages/settings/patterns.tsx';
+import { Revisions } from './pages/settings/revisions.tsx';
+import { Users } from './pages/settings/users.tsx';
 import { Subscriptions } from './pages/subscriptions.tsx';
 import { TopicPage } from './pages/topic-page.tsx';
 import { Topics } from './pages/topics.tsx';
-import { Users } from './pages/users.tsx';
 import { Banner } from './parts/banner.tsx';
 import { DialogHost } from './parts/dialog.tsx';
 import { Notices } from './parts/notices.tsx';
@@ -31,6 +34,9 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
   connections: Connections,
   links: LinksPage,
   users: Users,
+  permissions: Permissions,
+  policies: Policies,
+  revisions: Revisions,
   api: ApiPage,
 };
 
@@ -52,6 +58,7 @@ export function App(): JSX.Element {
     // Keyboards and screen readers continue where the new page begins.
     if (isFirst.current) isFirst.current = false;
     else {
+      void refreshSession();
       scrollTo(0, 0);
       main.current?.focus({ preventScroll: true });
     }

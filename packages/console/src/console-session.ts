@@ -2,6 +2,7 @@ import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
 import { ask, whenLoggedOut } from './api/ask.ts';
+import { useResource } from './api/polled-resource.ts';
 
 /** The response to `GET /api/v1/session`. */
 export interface ConsoleSession {
@@ -32,6 +33,25 @@ export async function openSession(): Promise<ConsoleSession> {
       await new Promise((resolve) => setTimeout(resolve, 1000));
     }
   }
+}
+
+/** Asks again, because the user's permissions may have changed. */
+export async function refreshSession(): Promise<void> {
+  const answer = await ask<ConsoleSession>('GET', 'api/v1/session').catch(() => null);
+  if (answer !== null) known.value = answer.value;
+}
+
+/** Whether the user may change the broker as a whole. */
+export function administers(): boolean {
+  return known.value?.administers === true;
+}
+
+export type DestinationAction = 'read' | 'write' | 'manage' | 'end';
+
+/** Returns what the user may do with the destination; nothing until the node has answered. */
+export function useActions(destination: string): readonly DestinationAction[] {
+  const path = `api/v1/session/actions?destination=${encodeURIComponent(destination)}`;
+  return useResource<readonly DestinationAction[]>(path, 10_000).value ?? [];
 }
 
 /** @throws ApiError with the reason of a refusal */

@@ -30,6 +30,9 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   connections: { title: 'Flow control', path: 'docs/clients/flow-control.md' },
   links: { title: 'Networks of brokers', path: 'docs/operate/networks.md' },
   users: { title: 'Security', path: 'docs/operate/security.md' },
+  permissions: { title: 'Permissions', path: 'docs/operate/security.md#permissions' },
+  policies: { title: 'Policies of destinations', path: 'docs/operate/configuration.md#destinations-list' },
+  revisions: { title: 'Web console', path: 'docs/operate/console.md#change-the-settings' },
   api: { title: 'Admin API', path: 'docs/reference/admin-api.md' },
 };
 

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { Icon } from './parts/icons.tsx';
 import type { IconName } from './parts/icons.tsx';
 import { route } from './route.ts';
-import { logOut, session } from './console-session.ts';
+import { administers, logOut, session } from './console-session.ts';
 import { brokerStatus, connectionProblem } from './standing.ts';
 import type { ConnectionProblem } from './standing.ts';
 import { setTheme, theme } from './theme.ts';
@@ -16,6 +16,7 @@ interface Entry {
   readonly icon: IconName;
   /** The page of a single item. */
   readonly single?: string;
+  readonly isForAdministrators?: boolean;
 }
 
 const entries: readonly Entry[] = [
@@ -26,7 +27,10 @@ const entries: readonly Entry[] = [
   { page: 'subscriptions', title: 'Durable subscriptions', icon: 'subscriptions', single: 'dsub' },
   { page: 'connections', title: 'Connections', icon: 'connections' },
   { page: 'links', title: 'Network', icon: 'links' },
-  { page: 'users', title: 'Users', icon: 'users' },
+  { page: 'users', title: 'Users', icon: 'users', isForAdministrators: true },
+  { page: 'permissions', title: 'Permissions', icon: 'permissions', isForAdministrators: true },
+  { page: 'policies', title: 'Policies', icon: 'policies', isForAdministrators: true },
+  { page: 'revisions', title: 'Revisions', icon: 'revisions', isForAdministrators: true },
   { page: 'api', title: 'API', icon: 'api' },
 ];
 
@@ -34,6 +38,7 @@ const entries: readonly Entry[] = [
 export function Navigation(): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const { page: now } = route.value;
+  const permitted = entries.filter(({ isForAdministrators }) => isForAdministrators !== true || administers());
   return (
     <header class={isOpen ? 'side open' : 'side'}>
       <div class="brand">
@@ -50,7 +55,7 @@ export function Navigation(): JSX.Element {
         </button>
       </div>
       <nav aria-label="Pages">
-        {entries.map(({ page, title, icon, single }) => (
+        {permitted.map(({ page, title, icon, single }) => (
           <a
             key={page}
             href={`#/${page}`}

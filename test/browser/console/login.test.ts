@@ -1,4 +1,4 @@
-/** The console of a node with users requires a login, and explains refused actions. */
+/** The console of a node with users requires a login, and has no buttons for actions that the user may not take. */
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,17 +7,21 @@ import type { Browser } from 'playwright-core';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { connect } from '@lockstep/client';
+
+import { freePorts } from '../../harness/free-ports.ts';
 import { ProgramRun } from '../../harness/program-runs.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
 
 /** Starts a node with two users: ann may use the shop's queues, and kim has all permissions. */
-async function startWithUsers(t: Test): Promise<{ readonly browser: Browser; readonly adminPort: number }> {
+async function startWithUsers(t: Test): Promise<{ browser: Browser; adminPort: number; stompPort: number }> {
   const passwd = new ProgramRun(['passwd', 'ann', '--password', 'secret']);
   const password = (await passwd.ended).stdout.trim();
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-login-'));
   const config = join(directory, 'lockstep.yaml');
+  const [stompPort = 0] = await freePorts(1);
   const settings = {
-    ...{ data: 'data', listeners: [{ stomp: '127.0.0.1:0' }], admin: '127.0.0.1:0' },
+    ...{ data: 'data', listeners: [{ stomp: stompPort }], admin: '127.0.0.1:0' },
     users: [
       { name: 'ann', password, groups: ['shop', 'everybody-who-may-read-the-newsletters'] },
       { name: 'kim', password, groups: ['operators'] },
@@ -25,6 +29,7 @@ async function startWithUsers(t: Test): Promise<{ readonly browser: Browser; rea
     permissions: [
       { match: '/queue/orders.>', read: ['shop'], write: ['shop'] },
       { match: '/queue/a.queue.with.a.name.that.is.longer.than.the.screen.of.a.phone', read: ['shop'] },
+      { match: '/topic/news', read: ['shop'] },
       { match: '>', read: ['operators'], write: ['operators'], admin: ['operators'] },
     ],
   };
@@ -38,7 +43,7 @@ async function startWithUsers(t: Test): Promise<{ readonly browser: Browser; rea
     await rm(directory, { recursive: true, force: true });
   });
   const { admin } = JSON.parse(await node.line(/"msg":"ready"/)) as { readonly admin: string };
-  return { browser, adminPort: Number(admin.split(':')[1]) };
+  return { browser, stompPort, adminPort: Number(admin.split(':')[1]) };
 }
 
 async function logIn(opened: OpenConsole, user: string, passcode: string): Promise<void> {
@@ -47,8 +52,8 @@ async function logIn(opened: OpenConsole, user: string, passcode: string): Promi
   await opened.press('Log in');
 }
 
-t.test('a user can log in and out, and is told which permission a refused action requires', async (t) => {
-  const { browser, adminPort } = await startWithUsers(t);
+t.test('a user can log in and out, and sees only the buttons that the permissions allow', async (t) => {
+  const { browser, adminPort, stompPort } = await startWithUsers(t);
   const opened = await OpenConsole.at(browser, { adminPort });
   const { page } = opened;
   await logIn(opened, 'ann', 'wrong');
@@ -58,12 +63,21 @@ t.test('a user can log in and out, and is told which permission a refused action
   await page.getByRole('heading', { name: 'Overview' }).waitFor();
   await page.getByText('Messages per second').waitFor();
 
-  await opened.go('nodes');
-  await opened.press('Transfer mastership…');
-  const dialog = page.getByRole('dialog');
-  await dialog.getByRole('button', { name: 'Transfer' }).click();
-  await dialog.getByRole('alert').getByText('user ann has no admin permission for the whole broker').waitFor();
-  await page.keyboard.press('Escape');
+  const client = await connect(`tcp://ann:secret@127.0.0.1:${stompPort}`, { connectTimeoutMs: Infinity });
+  await client.send('/queue/orders', 'an order');
+  for (const [place, text, buttons] of [
+    ['nodes', 'master', []],
+    ['queues', 'orders', []],
+    ['connections', '127.0.0.1:', []],
+    ['queue/orders', 'an order', ['Send…']],
+    ['topic/news', 'Subscribers', []],
+  ] as const) {
+    await opened.go(place);
+    await page.getByRole('main').getByText(text).first().waitFor();
+    t.same(await page.getByRole('button', { name: /…/ }).allInnerTexts(), buttons, place);
+  }
+  await client.close();
+  t.equal(await page.getByRole('link', { name: /^(Users|Permissions|Policies|Revisions)$/ }).count(), 0);
 
   await opened.press('Log out');
   await page.getByLabel('Passcode').waitFor();

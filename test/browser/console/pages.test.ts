@@ -26,6 +26,9 @@ const pages: Readonly<Record<string, string>> = {
   connections: 'Close…',
   links: 'This broker has no links to other brokers',
   users: 'This node has no users',
+  permissions: 'There are no permissions',
+  policies: 'There are no policies',
+  revisions: 'There are no revisions',
   api: '/api/v1/queues/{name}/move',
   nowhere: 'There is no such page',
 };

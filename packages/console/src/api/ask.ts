@@ -2,10 +2,13 @@
 export class ApiError extends Error {
   /** HTTP status; 0: the node did not answer. */
   readonly status: number;
+  /** The body of the answer. */
+  readonly answer: unknown;
 
-  constructor(reason: string, status: number) {
+  constructor(reason: string, status: number, answer: unknown = null) {
     super(reason);
     this.status = status;
+    this.answer = answer;
   }
 }
 
@@ -43,7 +46,7 @@ export async function ask<T>(
   // A proxy answers in the place of a node that it can't reach.
   if (response.status >= 502 && reasonOf(value) === null) throw new ApiError(silent, 0);
   if (!response.ok)
-    throw new ApiError(reasonOf(value) ?? `the answer has the status ${response.status}`, response.status);
+    throw new ApiError(reasonOf(value) ?? `the answer has the status ${response.status}`, response.status, value);
   const missing = response.headers.get('lockstep-missing')?.split(',') ?? [];
   return { value: value as T, missing };
 }

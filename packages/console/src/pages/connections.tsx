@@ -60,6 +60,7 @@ const columns: readonly Column<ConnectionView>[] = [
   {
     key: 'close',
     title: 'Actions',
+    isForAdministrators: true,
     isNumber: true,
     cell: (connection) => (
       <button type="button" aria-label={`Close… ${connection.client}`} onClick={() => close(connection)}>

@@ -4,6 +4,7 @@ import type { MembersAnswer, NodeStatus, MemberWithRole } from '@lockstep/broker
 
 import { figuresOf } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
+import { administers } from '../console-session.ts';
 import { bytesText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Facts } from '../parts/facts.tsx';
@@ -44,7 +45,13 @@ const columns: readonly Column<MemberWithRole>[] = [
     cell: ({ id }) => <FreeRoom node={id} />,
   },
   { key: 'lag', title: 'Behind', isNumber: true, cell: ({ lagEntries }) => <Count value={lagEntries} /> },
-  { key: 'actions', title: 'Actions', isNumber: true, cell: (member) => <MemberActions member={member} /> },
+  {
+    key: 'actions',
+    title: 'Actions',
+    isForAdministrators: true,
+    isNumber: true,
+    cell: (member) => <MemberActions member={member} />,
+  },
 ];
 
 /** Null: unknown. */
@@ -71,14 +78,16 @@ export function Nodes(): JSX.Element {
     <>
       <div class="head">
         <h1>Nodes</h1>
-        <div class="actions">
-          <button type="button" onClick={() => confirmTransfer(null)}>
-            Transfer mastership…
-          </button>
-          <button type="button" onClick={openAddNode}>
-            Add a node…
-          </button>
-        </div>
+        {administers() && (
+          <div class="actions">
+            <button type="button" onClick={() => confirmTransfer(null)}>
+              Transfer mastership…
+            </button>
+            <button type="button" onClick={openAddNode}>
+              Add a node…
+            </button>
+          </div>
+        )}
       </div>
       <Loaded resource={resource} what="the members">
         {() => (

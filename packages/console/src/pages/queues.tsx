@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 
 import type { QueueStatus } from '@lockstep/broker';
 
+import { administers } from '../console-session.ts';
 import { bytesText, rateText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
@@ -73,9 +74,11 @@ export function Queues(): JSX.Element {
       columns={columns}
       none="There are no queues yet. The first message or subscription creates one."
     >
-      <button type="button" class="last" onClick={confirmRetryAll}>
-        Retry all dead letters…
-      </button>
+      {administers() && (
+        <button type="button" class="last" onClick={confirmRetryAll}>
+          Retry all dead letters…
+        </button>
+      )}
     </QueuePages>
   );
 }

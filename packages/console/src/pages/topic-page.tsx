@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 
+import { useActions } from '../console-session.ts';
 import { Explain } from '../parts/explain.tsx';
 import { publish } from '../parts/publish.tsx';
 import { shortName } from './queue-cells.tsx';
@@ -7,12 +8,13 @@ import { Subscribers } from './subscribers.tsx';
 
 /** The page of a topic: its subscribers and their backlogs. */
 export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
+  const may = useActions(topic);
   return (
     <>
       <div class="head">
         <h1>{shortName(topic)}</h1>
         <span class="quiet">topic</span>
-        {!/[*>]/.test(topic) && (
+        {!/[*>]/.test(topic) && may.includes('write') && (
           <button type="button" class="last" onClick={() => publish(topic)}>
             Send…
           </button>

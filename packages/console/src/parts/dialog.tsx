@@ -17,12 +17,20 @@ export interface DialogOptions {
   readonly isDangerous?: boolean;
   /** Named form controls, whose values `carryOut` receives. */
   readonly fields?: ComponentChildren;
-  /** Performs the action and returns a text for the user. An error is shown in the dialog, which stays open. */
-  readonly carryOut: (fields: FormData) => Promise<string>;
+  /**
+   * Performs the action and returns a text for the user. The dialog stays open after null, and after an error, which it
+   * shows.
+   */
+  readonly carryOut: (fields: FormData) => Promise<string | null>;
+}
+
+/** Shows a dialog of another form. It is closed like the others. */
+export function showDialog(dialog: JSX.Element): void {
+  open.value = { dialog, place: currentPlace() };
 }
 
 /** The open dialog, with the page on which it was opened. */
-const open = signal<{ readonly options: DialogOptions; readonly place: string } | null>(null);
+const open = signal<{ readonly dialog: JSX.Element; readonly place: string } | null>(null);
 
 function currentPlace(): string {
   const { page, name } = route.value;
@@ -31,7 +39,7 @@ function currentPlace(): string {
 
 /** Opens a dialog that asks for confirmation. */
 export function openDialog(options: DialogOptions): void {
-  open.value = { options, place: currentPlace() };
+  showDialog(<ActionDialog key={options.title} {...options} />);
 }
 
 /** Shows the open dialog, and closes it when the user leaves the page to which it belongs. */
@@ -40,12 +48,17 @@ export function DialogHost(): JSX.Element | null {
   useEffect(() => {
     if (open.peek()?.place !== place) open.value = null;
   }, [place]);
-  if (open.value?.place !== place) return null;
-  const { options } = open.value;
-  return <ActionDialog key={options.title} {...options} />;
+  return open.value?.place === place ? open.value.dialog : null;
 }
 
-function ActionDialog({ title, text, action, isDangerous = false, fields, carryOut }: DialogOptions): JSX.Element {
+export function ActionDialog({
+  title,
+  text,
+  action,
+  isDangerous = false,
+  fields,
+  carryOut,
+}: DialogOptions): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   const [error, setError] = useState<string | null>(null);
@@ -57,7 +70,9 @@ function ActionDialog({ title, text, action, isDangerous = false, fields, carryO
     setBusy(true);
     setError(null);
     try {
-      notify(await carryOut(new FormData(event.currentTarget)));
+      const told = await carryOut(new FormData(event.currentTarget));
+      if (told === null) return setBusy(false);
+      notify(told);
       dialog.current?.close();
       refreshAll();
     } catch (failure) {

@@ -1,6 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 
+import { administers } from '../console-session.ts';
 import { sortBy, sorted, sortOf } from './sorting.ts';
 import type { Sort } from './sorting.ts';
 import { rowPixels, useVisibleRows } from './visible-rows.ts';
@@ -16,6 +17,8 @@ export interface Column<Item> {
   readonly isMinor?: boolean;
   /** Whether the column takes the remaining width. */
   readonly isWide?: boolean;
+  /** Absent for users who do not administer the broker. */
+  readonly isForAdministrators?: boolean;
 }
 
 interface TableProps<Item> {
@@ -31,12 +34,13 @@ interface TableProps<Item> {
 }
 
 /** A sortable table that draws only the visible rows. */
-export function Table<Item>({ label, columns, items, idOf, sort: usual, none }: TableProps<Item>): JSX.Element {
+export function Table<Item>({ label, columns: all, items, idOf, sort: usual, none }: TableProps<Item>): JSX.Element {
+  const columns = all.filter(({ isForAdministrators }) => isForAdministrators !== true || administers());
   const sort = sortOf(label, usual);
   const rows = useMemo(() => {
-    const valueOf = columns.find(({ key }) => key === sort.key)?.value;
+    const valueOf = all.find(({ key }) => key === sort.key)?.value;
     return valueOf === undefined ? items : sorted(items, valueOf, sort.isDescending);
-  }, [items, columns, sort]);
+  }, [items, all, sort]);
   const body = useRef<HTMLTableSectionElement>(null);
   const { from, to } = useVisibleRows(body, rows.length);
   if (rows.length === 0) return <p class="none">{none}</p>;

@@ -5,6 +5,7 @@ import { fullAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 
 import { done } from '../answers/outcomes.ts';
+import { textWhere } from '../inputs.ts';
 import { inputOf } from '../openapi/check-input.ts';
 import type { TypedServer } from '../openapi/typed-server.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
@@ -51,6 +52,22 @@ const logInSchema = {
       .meta({ description: 'Return a token for programs instead of setting a cookie' }),
   }),
   answers: { 200: z.object({ user, token: z.string().exactOptional() }) },
+};
+
+const actions = ['read', 'write', 'manage', 'end'] as const;
+
+const actionsSchema = {
+  summary: 'What the user may do with a destination',
+  querystring: inputOf({
+    destination: textWhere(
+      (given) => parseDestination(given) !== null,
+      'a queue or a topic',
+      'Such as `/queue/orders`',
+    ),
+  }),
+  answers: {
+    200: z.array(z.enum(actions)).meta({ description: '`manage`: purge, pause, move and retry. `end`: delete.' }),
+  },
 };
 
 const logOutSchema = { summary: 'Log out', answers: { 200: done } };
@@ -106,6 +123,10 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     });
   });
 
+  server.get('/api/v1/session/actions', { schema: actionsSchema }, ({ access, query }) =>
+    actions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
+  );
+
   const options = { preValidation: [refuseCrossOriginRequests, requireJson], schema: logInSchema };
   server.post('/api/v1/session', options, async (request, reply) => {
     const { login, passcode, bearer } = request.body;
@@ -125,6 +146,10 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
       return reply.header('set-cookie', `${cookie('', request)}; Max-Age=0`).send({ done: true });
     },
   );
+}
+
+function parseDestination(name: string): string | null {
+  return name.startsWith('/topic/') ? parseTopicName(name) : parseQueueName(name);
 }
 
 function credentialsOf({ headers: { authorization, cookie } }: FastifyRequest): Credentials {

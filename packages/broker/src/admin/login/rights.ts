@@ -19,6 +19,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/session': 'open',
   'POST /api/v1/session': 'open',
   'DELETE /api/v1/session': 'open',
+  'GET /api/v1/session/actions': 'look',
   'GET /metrics': 'look',
   'GET /api/v1/status': 'look',
   'GET /api/v1/members': 'look',

@@ -31,6 +31,7 @@ const columns: readonly Column<RemoteBacklogView>[] = [
   {
     key: 'actions',
     title: 'Actions',
+    isForAdministrators: true,
     isNumber: true,
     cell: (backlog) => (
       <div class="actions">

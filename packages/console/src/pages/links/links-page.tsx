@@ -71,7 +71,13 @@ const columns: readonly Column<LinkView>[] = [
   { key: 'bound', title: 'In flight', isNumber: true, cell: ({ bound }) => <Count value={bound} /> },
   { key: 'sent', title: 'Sent', isNumber: true, isMinor: true, cell: ({ handedOver }) => <Count value={handedOver} /> },
   { key: 'taken', title: 'Received', isNumber: true, isMinor: true, cell: ({ taken }) => <Count value={taken} /> },
-  { key: 'actions', title: 'Actions', isNumber: true, cell: (link) => <LinkActions link={link} /> },
+  {
+    key: 'actions',
+    title: 'Actions',
+    isForAdministrators: true,
+    isNumber: true,
+    cell: (link) => <LinkActions link={link} />,
+  },
 ];
 
 function LinkActions({ link }: { readonly link: LinkView }): JSX.Element {

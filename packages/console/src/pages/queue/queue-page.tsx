@@ -3,6 +3,8 @@ import type { JSX } from 'preact';
 import type { QueueAdminView, QueueSample } from '@lockstep/broker';
 
 import { useResource } from '../../api/polled-resource.ts';
+import { useActions } from '../../console-session.ts';
+import type { DestinationAction } from '../../console-session.ts';
 import { bytesText, changeText, numberText, rateText } from '../../format.ts';
 import { Explain } from '../../parts/explain.tsx';
 import { Figures } from '../../parts/facts.tsx';
@@ -38,12 +40,13 @@ const charts = [
 export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const known = useResource<QueueAdminView>(queuePath(queue), 1000);
   const { value, atMs } = known;
+  const may = useActions(queue);
   return (
     <>
       <div class="head">
         <h1>{shortName(queue)}</h1>
         {value?.paused === true && <span class="tag warn">paused</span>}
-        {value !== null && <Actions queue={value} />}
+        {value !== null && <Actions queue={value} may={may} />}
       </div>
       <Explain subject={queue} />
       <Loaded resource={known} what="the queue">
@@ -57,35 +60,49 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
             charts={charts}
           />
           <Subscribers destination={queue} />
-          <Messages queue={queue} />
+          {may.includes('read') && <Messages queue={queue} />}
         </>
       )}
     </>
   );
 }
 
-function Actions({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
+function Actions({
+  queue,
+  may,
+}: {
+  readonly queue: QueueAdminView;
+  readonly may: readonly DestinationAction[];
+}): JSX.Element {
   const { name, paused } = queue;
   return (
     <div class="actions">
-      <button type="button" onClick={() => publish(name)}>
-        Send…
-      </button>
-      <button type="button" onClick={() => (paused ? void resumeQueue(queue) : confirmPause(queue))}>
-        {paused ? 'Resume' : 'Pause…'}
-      </button>
-      <button type="button" onClick={() => confirmMove(queue)}>
-        Move…
-      </button>
-      <button type="button" onClick={() => confirmRetry(name)}>
-        Retry dead letters…
-      </button>
-      <button type="button" class="danger" onClick={() => confirmPurge(queue)}>
-        Purge…
-      </button>
-      <button type="button" class="danger" onClick={() => confirmDelete(queue)}>
-        Delete…
-      </button>
+      {may.includes('write') && (
+        <button type="button" onClick={() => publish(name)}>
+          Send…
+        </button>
+      )}
+      {may.includes('manage') && (
+        <>
+          <button type="button" onClick={() => (paused ? void resumeQueue(queue) : confirmPause(queue))}>
+            {paused ? 'Resume' : 'Pause…'}
+          </button>
+          <button type="button" onClick={() => confirmMove(queue)}>
+            Move…
+          </button>
+          <button type="button" onClick={() => confirmRetry(name)}>
+            Retry dead letters…
+          </button>
+          <button type="button" class="danger" onClick={() => confirmPurge(queue)}>
+            Purge…
+          </button>
+        </>
+      )}
+      {may.includes('end') && (
+        <button type="button" class="danger" onClick={() => confirmDelete(queue)}>
+          Delete…
+        </button>
+      )}
     </div>
   );
 }

@@ -1,0 +1,226 @@
+import type { JSX } from 'preact';
+
+import type { SettingsView } from '@lockstep/broker';
+
+import { useResource } from '../../api/polled-resource.ts';
+import { Field, fieldText } from '../../parts/field.tsx';
+import { Loaded } from '../../parts/loaded.tsx';
+import { isFound, Search } from '../../parts/search.tsx';
+import { Sentence } from '../../parts/sentence.tsx';
+import { Table } from '../../parts/table.tsx';
+import type { Column } from '../../parts/table.tsx';
+import { openChange } from './change-dialog.tsx';
+import { changedValues, entriesOf, KeyField, Unconfirmed, useSettings, valueText } from './entries.tsx';
+import type { Entry, KeySchema } from './entries.tsx';
+
+/** A list of the settings in which the first entry that matches a destination applies. */
+interface PatternList {
+  readonly section: 'permissions' | 'destinations';
+  readonly title: string;
+  readonly noun: string;
+  readonly rule: string;
+  /** What applies without the list. */
+  readonly absent: string;
+  /** The values that the form of the first entry begins with. */
+  readonly first: Entry;
+}
+
+const permissions: PatternList = {
+  section: 'permissions',
+  title: 'Permissions',
+  noun: 'permission',
+  rule: 'The first entry that matches a destination applies. Without one, the destination is closed to everybody.',
+  absent: 'There are no permissions, so every user may do everything. Begin with `>` for the administrators.',
+  first: { match: '>' },
+};
+
+const policies: PatternList = {
+  section: 'destinations',
+  title: 'Policies',
+  noun: 'policy',
+  rule: 'The first entry that matches a destination applies. Keys that it lacks have their defaults.',
+  absent: 'There are no policies, so all destinations have the defaults.',
+  first: {},
+};
+
+type Keys = Readonly<Record<string, KeySchema>>;
+
+interface SettingsSchema {
+  readonly properties: Readonly<Record<string, { readonly items: { readonly properties: Keys } }>>;
+}
+
+/** What the dialogs of a list need. */
+interface Editable {
+  readonly list: PatternList;
+  readonly settings: SettingsView;
+  /** All but `match`. */
+  readonly keys: Keys;
+}
+
+interface Row {
+  readonly match: string;
+  readonly values: Entry;
+  readonly index: number;
+  /** Whether an earlier entry has the same pattern. The admin API only finds the first. */
+  readonly isRepeated: boolean;
+}
+
+export const Permissions = (): JSX.Element => <PatternPage list={permissions} />;
+export const Policies = (): JSX.Element => <PatternPage list={policies} />;
+
+function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
+  const { section, title, noun } = list;
+  const resource = useSettings();
+  const settings = resource.value;
+  const schema = useResource<SettingsSchema>('api/v1/settings/schema', 600_000).value;
+  const { match: _match, ...keys } = schema?.properties[section]?.items.properties ?? {};
+  const isInFile = settings?.localKeys.includes(section) === true;
+  const editable = settings === null || schema === null || isInFile ? null : { list, settings, keys };
+  const inFile = `The file of this node sets \`${section}\`, so they cannot be changed here. \`lockstep settings adopt\` copies them into the broker; then delete them from the files.`;
+  return (
+    <>
+      <div class="head">
+        <h1>{title}</h1>
+        <Search label={`Search ${title.toLowerCase()}`} />
+        {editable !== null && (
+          <button type="button" class="last" onClick={() => openEntry(editable, null)}>
+            Add a {noun}…
+          </button>
+        )}
+      </div>
+      <Unconfirmed settings={settings} />
+      {isInFile && (
+        <p class="warn">
+          <Sentence text={inFile} />
+        </p>
+      )}
+      <div class="lines">
+        <Loaded resource={resource} what={`the ${title.toLowerCase()}`}>
+          {(now) =>
+            isInFile && entriesOf(now, section) === null ? null : <Entries {...{ list, editable }} settings={now} />
+          }
+        </Loaded>
+      </div>
+    </>
+  );
+}
+
+function Entries({
+  list,
+  settings,
+  editable,
+}: Omit<Editable, 'keys'> & { readonly editable: Editable | null }): JSX.Element {
+  const entries = entriesOf(settings, list.section);
+  const seen = new Set<unknown>();
+  const rows = (entries ?? []).map(({ match, ...values }, index): Row => {
+    const isRepeated = seen.has(match);
+    seen.add(match);
+    return { match: String(match), values, index, isRepeated };
+  });
+  const columns: Column<Row>[] = [
+    { key: 'place', title: 'No.', isNumber: true, cell: ({ index }) => index + 1 },
+    { key: 'match', title: 'Destinations', cell: ({ match }) => <code>{match}</code> },
+    { key: 'values', title: 'Keys', isWide: true, cell: ({ values }) => <Values values={values} /> },
+  ];
+  if (editable !== null) {
+    columns.push({
+      key: 'actions',
+      title: 'Actions',
+      isNumber: true,
+      cell: (row) => <RowActions {...{ editable, row }} />,
+    });
+  }
+  return (
+    <>
+      <Table
+        label={list.title}
+        columns={columns}
+        items={rows.filter(({ match, values }) => isFound(match, ...Object.entries(values).flat().map(valueText)))}
+        idOf={({ index }) => String(index)}
+        sort={{ key: 'place', isDescending: false }}
+        none={entries === null ? <Sentence text={list.absent} /> : 'No entry matches.'}
+      />
+      {entries !== null && <p class="quiet">{list.rule}</p>}
+    </>
+  );
+}
+
+function Values({ values }: Pick<Row, 'values'>): JSX.Element {
+  return (
+    <ul>
+      {Object.entries(values).map(([key, value]) => (
+        <li key={key}>
+          <span class="quiet">{key}</span> {valueText(value)}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function RowActions({ editable, row }: { readonly editable: Editable; readonly row: Row }): JSX.Element {
+  if (row.isRepeated) return <span class="warn">never applies</span>;
+  const { list, settings } = editable;
+  const remove = (): void =>
+    openChange({
+      title: `Remove the ${list.noun} ${row.match}`,
+      action: 'Remove',
+      isDangerous: true,
+      revision: settings.revision,
+      bodyOf: () => ({ section: list.section, name: row.match, action: 'remove' }),
+    });
+  return (
+    <div class="actions">
+      <button type="button" aria-label={`Edit… ${row.match}`} onClick={() => openEntry(editable, row)}>
+        Edit…
+      </button>
+      <button type="button" class="danger" aria-label={`Remove… ${row.match}`} onClick={remove}>
+        Remove…
+      </button>
+    </div>
+  );
+}
+
+/** `row`: null for a new entry. */
+function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
+  const count = entriesOf(settings, list.section)?.length ?? 0;
+  const values = row?.values ?? {};
+  const place = row === null ? '' : String(row.index + 1);
+  const isSet = ([key]: readonly [string, KeySchema]): number => Number(key in values);
+  openChange({
+    title: row === null ? `Add a ${list.noun}` : `Edit the ${list.noun} ${row.match}`,
+    action: 'Save',
+    revision: settings.revision,
+    fields: (
+      <>
+        {row === null && (
+          <Field label="Destinations" hint="A name, a pattern such as /queue/orders.>, or > for all.">
+            <input
+              name="match"
+              required
+              defaultValue={count === 0 ? valueText(list.first['match']) : ''}
+              autocomplete="off"
+            />
+          </Field>
+        )}
+        {Object.entries(keys)
+          .toSorted((a, b) => isSet(b) - isSet(a))
+          .map(([key, schema]) => (
+            <KeyField key={key} name={key} schema={schema} value={values[key]} />
+          ))}
+        <Field
+          label="Number in the list"
+          hint="If this is empty, a new entry goes before the first one that covers it."
+        >
+          <input name="place" type="number" min="1" max={count + Number(row === null)} defaultValue={place} />
+        </Field>
+      </>
+    ),
+    bodyOf: (fields) => ({
+      section: list.section,
+      name: row?.match ?? fieldText(fields, 'match'),
+      action: row === null ? 'add' : 'change',
+      values: changedValues(fields, keys, values),
+      ...(['', place].includes(fieldText(fields, 'place')) ? {} : { position: Number(fieldText(fields, 'place')) - 1 }),
+    }),
+  });
+}
