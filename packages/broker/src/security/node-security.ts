@@ -54,6 +54,9 @@ export interface RefusedLogin {
 /** Remedy for `lacksUsers`. */
 export const usersRemedy = 'start it with their `users` and `permissions` (--config FILE)';
 
+export const noUsersYet =
+  'the broker has no users, and this node needs some, because it listens beyond loopback or has permissions: add one with `lockstep users add` at an admin port on loopback, or in `users` of its file';
+
 const noOthers: OtherMembers = { withUsers: [], isKnown: true, ask: () => Promise.resolve() };
 
 /** Users and permissions of a node. They can change while it runs. */
@@ -69,6 +72,7 @@ export class NodeSecurity implements NodeAccess {
   #rules: PermissionRules | null = null;
   #hosts: readonly string[] | null = null;
   #usersDigest: string | null = null;
+  #needsUsers = false;
   #hasUsers = false;
   #generation = 0;
   #directory: DestinationDirectory = noDirectory;
@@ -113,6 +117,11 @@ export class NodeSecurity implements NodeAccess {
   }
 
   get lacksUsers(): string | null {
+    return this.lacksMembersUsers ?? (this.#needsUsers && !this.hasUsers ? noUsersYet : null);
+  }
+
+  /** Like `lacksUsers`, but only because other members have users. */
+  get lacksMembersUsers(): string | null {
     const { withUsers } = this.#members;
     if (this.hasUsers || withUsers.length === 0) return null;
     const others = `node${withUsers.length === 1 ? '' : 's'} ${formatList(withUsers)} ${withUsers.length === 1 ? 'has' : 'have'} some`;
@@ -222,7 +231,8 @@ export class NodeSecurity implements NodeAccess {
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
     this.#hosts = hosts;
-    this.#usersDigest = digestUsers(settings);
+    this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
+    this.#needsUsers = settings.needsUsers === true;
     this.#generation += 1;
   }
 
@@ -397,7 +407,9 @@ class ClientAccess implements Access {
   }
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
-    if (this.#entry === 'freely') return null;
+    // Connections learn of the first users over several turns.
+    if (this.#entry === 'freely' && !this.#security.hasUsers) return null;
+    if (this.#entry === 'freely') return { permission: action === 'write' ? 'write' : 'read', destination };
     const who = { user: this.user, groups: this.#security.groupsOf(this.user), temporaryOwner: temporaryOwner ?? null };
     return this.#security.denies(who, action, destination);
   }

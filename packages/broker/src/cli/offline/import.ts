@@ -3,17 +3,18 @@ import { resolve } from 'node:path';
 
 import { DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
-import { redirectMessage } from '@lockstep/node';
+import { redirectMessage, writeSettingsFile } from '@lockstep/node';
 import { CorruptionError } from '@lockstep/raft-log';
 import { surveyData } from '@lockstep/raft-log/offline';
 
+import type { SettingsDocument } from '../../config/settings-document.ts';
 import { NodeDisk } from '../../ports/node-disk.ts';
 import { readDataOwner, claimDataDirectory } from '../data-directory.ts';
 import type { DataOwner } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { fileErrorText } from '../file-errors.ts';
 import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
-import { checkExport } from './check-export.ts';
+import { checkExport, readExportedSettings } from './check-export.ts';
 import type { CheckExportFlags } from './check-export.ts';
 import { eachExportLine, readItemFilter, readTargetQueue } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
@@ -40,12 +41,13 @@ export async function importMessages(data: string, file: string, flags: ImportFl
   const directory = resolveDataDirectory(data);
   const quiet = flags.json === true;
   const damages = await checkExport(file, flags);
+  const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
   let messages: number;
   try {
     const owner = await ownerOf(directory, flags);
     const lock = await claimDataDirectory(directory, owner);
     try {
-      messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, async (log) => {
+      messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, settings, async (log) => {
         const importing = new ProgressBar('importing', quiet);
         const take = (_line: string, one: ExportedItem): Promise<void> | null => {
           if (one === null || !isWanted(one)) return null;
@@ -66,7 +68,9 @@ export async function importMessages(data: string, file: string, flags: ImportFl
   if (quiet) printText(jsonText({ data: directory, file: resolve(file), messages, damages }));
   else {
     const target = queue === null ? directory : `${queue} of ${directory}`;
-    printText(`${formatCount(messages, 'message')} imported into ${target}`);
+    printText(
+      `${formatCount(messages, 'message')} ${settings === null ? '' : 'and the settings '}imported into ${target}`,
+    );
   }
 }
 
@@ -74,6 +78,7 @@ export async function importMessages(data: string, file: string, flags: ImportFl
 async function storeMessages(
   disk: Disk,
   owner: DataOwner,
+  settings: SettingsDocument | null,
   add: (log: SingleMemberLog) => Promise<void>,
 ): Promise<number> {
   const log = await SingleMemberLog.open(disk, owner);
@@ -81,6 +86,8 @@ async function storeMessages(
     await log.beginImport();
     await add(log);
     await log.endImport();
+    // The node decides by this file whether it may listen beyond loopback.
+    if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
     return log.messages;
   } finally {
     await log.close();

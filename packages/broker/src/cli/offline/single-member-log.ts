@@ -1,5 +1,7 @@
-import { discardCommand, ImportWriter, Replica, storedFormats } from '@lockstep/core';
-import type { ImportedMessage } from '@lockstep/core';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { discardCommand, ImportWriter, Replica, settingsCommand, settingsLevel, storedFormats } from '@lockstep/core';
+import type { ImportedMessage, SettingsRevision } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
 import { entryBytesMax } from '@lockstep/node';
@@ -8,9 +10,11 @@ import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
 import { skipLostEntries } from '@lockstep/raft-log/offline';
 
+import type { SettingsDocument } from '../../config/settings-document.ts';
 import { NodeClock } from '../../ports/node-clock.ts';
 import { NodeNetwork } from '../../ports/node-network.ts';
 import { NodeRandom } from '../../ports/node-random.ts';
+import { findDifferences, summarizeDifferences } from '../../settings/differences.ts';
 import type { DataOwner } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { programVersion } from '../program-files.ts';
@@ -113,6 +117,22 @@ export class SingleMemberLog {
   async endImport(): Promise<void> {
     await this.#propose(this.#writer.end());
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  /** Makes the document the latest revision of the broker's settings, and returns that. */
+  async addSettings(document: SettingsDocument): Promise<SettingsRevision> {
+    const latest = this.#replica.settings.at(-1);
+    const differences = findDifferences(JSON.parse(latest?.document ?? '{}') as SettingsDocument, document);
+    if (latest !== undefined && differences.length === 0) return latest;
+    // The log raises its feature level by itself, and tells nobody.
+    while (this.#log!.level < settingsLevel && this.#failure === null) await sleep(10);
+    const added = {
+      ...{ revision: (latest?.revision ?? 0) + 1, atMs: Math.floor(this.#clock.wallMs()), author: '' },
+      ...{ changes: summarizeDifferences(differences), document: JSON.stringify(document) },
+    };
+    await this.#propose(settingsCommand(added));
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    return added;
   }
 
   /** Removes these messages from their queues. Resolves when the removal is committed and applied. */

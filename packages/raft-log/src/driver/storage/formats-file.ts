@@ -73,11 +73,20 @@ export function refuseUnknownFormats({ formats }: FormatsFile, machine: MachineF
 
 /**
  * Records the formats that this program may write. Resolves when the file is on disk, which must be before the first
- * byte in a format that it did not name before.
+ * byte in a format that it did not name before. A format of a feature level above `level` is left out unless the
+ * file has it already, so that the node can return to an older program.
  */
-export async function writeStoredFormats(disk: Disk, writer: string, machine: MachineFormats | null): Promise<void> {
-  const stored: FormatsFile = { writer, formats: formatsWith(machine) };
+export async function writeStoredFormats(
+  disk: Disk,
+  writer: string,
+  machine: MachineFormats | null,
+  level = 1,
+): Promise<void> {
   const previous = await readStoredFormats(disk);
+  const inUse = Object.entries(formatsWith(machine)).filter(
+    ([name]) => (machine?.levels?.[name] ?? 1) <= level || previous?.formats[name] !== undefined,
+  );
+  const stored: FormatsFile = { writer, formats: Object.fromEntries(inUse) };
   if (previous !== null && checksumOf(previous) === checksumOf(stored)) return;
   const text = JSON.stringify({ crc32: checksumOf(stored), stored }, null, 2);
   await createAtomically(disk, formatsPath, [encodeText(`${text}\n`)]);
