@@ -32,7 +32,7 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   users: { title: 'Security', path: 'docs/operate/security.md' },
   permissions: { title: 'Permissions', path: 'docs/operate/security.md#permissions' },
   policies: { title: 'Policies of destinations', path: 'docs/operate/configuration.md#destinations-list' },
-  revisions: { title: 'Web console', path: 'docs/operate/console.md#change-the-settings' },
+  revisions: { title: 'Settings of the broker', path: 'docs/operate/settings.md' },
   api: { title: 'Admin API', path: 'docs/reference/admin-api.md' },
 };
 

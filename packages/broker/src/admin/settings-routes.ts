@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 
+import { configJsonSchema } from '../config/json-schema.ts';
 import { checkDocument } from '../config/load-config.ts';
 import { nameSecrets, pickDocument, secretVariable } from '../config/settings-document.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
@@ -96,6 +97,11 @@ const history = {
   answers: { 200: z.array(historyItem.meta({ id: 'SettingsRevision' })) },
 };
 
+const keys = {
+  summary: 'The JSON Schema of the settings, for forms and editors',
+  answers: { 200: z.record(z.string(), z.unknown()) },
+};
+
 const replace = {
   summary: 'Replace the settings of the broker',
   description: 'The new revision is in force on all reachable nodes when the answer arrives.',
@@ -164,6 +170,11 @@ export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void
     const { security, localKeys } = host.local();
     const localUsers = security.users.map(({ name }) => name);
     return reply.send({ ...describeRevision(value), document: documentOf(value), confirmed, localUsers, localKeys });
+  });
+
+  server.get('/api/v1/settings/schema', { schema: keys }, () => {
+    const { $schema, properties } = configJsonSchema();
+    return { $schema, type: 'object', properties: pickDocument(properties as SettingsDocument) };
   });
 
   server.get('/api/v1/settings/history', { schema: history }, async ({ node }) =>

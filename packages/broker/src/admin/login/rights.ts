@@ -65,6 +65,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'DELETE /api/v1/jobs/:id': 'administer',
   'GET /api/v1/settings': 'administer',
   'GET /api/v1/settings/history': 'administer',
+  'GET /api/v1/settings/schema': 'administer',
   'POST /api/v1/settings': 'administer',
   'POST /api/v1/settings/entries': 'administer',
   'POST /api/v1/settings/adopt': 'administer',

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import type { SettingsChange, SettingsDifference } from '@lockstep/broker';
+import type { ChangeResult } from '@lockstep/broker';
 
 import { ApiError, ask } from '../../api/ask.ts';
 import { refreshAll } from '../../api/polled-resource.ts';
@@ -27,7 +27,7 @@ export interface ChangeOptions {
 /** The answer to a change that is based on an old revision. */
 interface Conflict {
   readonly revision: number;
-  readonly differences: readonly SettingsDifference[];
+  readonly differences: ChangeResult['differences'];
 }
 
 /** Opens a dialog that shows the effect of a change of the settings, and then makes the change. */
@@ -37,7 +37,7 @@ export function openChange(options: ChangeOptions): void {
 
 function ChangeDialog(options: ChangeOptions): JSX.Element {
   const { title, action, isDangerous = false, fields, path = 'api/v1/settings/entries', bodyOf } = options;
-  const [review, setReview] = useState<{ readonly body: string; readonly result: SettingsChange } | null>(null);
+  const [review, setReview] = useState<{ readonly body: string; readonly result: ChangeResult } | null>(null);
   const [conflict, setConflict] = useState<Conflict | null>(null);
   const baseRevision = useRef(options.revision);
   const inside = useRef<HTMLDivElement>(null);
@@ -48,9 +48,9 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
   }, [review]);
 
   /** Returns null after a conflict. The user's change is then based on the newer revision, and needs a new review. */
-  const send = async (body: object, dryRun: boolean): Promise<SettingsChange | null> => {
+  const send = async (body: object, dryRun: boolean): Promise<ChangeResult | null> => {
     try {
-      return (await ask<SettingsChange>('POST', path, { ...body, baseRevision: baseRevision.current, dryRun })).value;
+      return (await ask<ChangeResult>('POST', path, { ...body, baseRevision: baseRevision.current, dryRun })).value;
     } catch (error) {
       const answer = error instanceof ApiError ? (error.answer as Partial<Conflict> | null) : null;
       if (answer?.revision === undefined || answer.differences === undefined) throw error;
@@ -69,7 +69,7 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
       return describeResult(made);
     }
     setReview(null);
-    let result: SettingsChange | null = null;
+    let result: ChangeResult | null = null;
     while (result === null) result = await send(body, true);
     setReview({ body: JSON.stringify(body), result });
     return null;
@@ -93,7 +93,7 @@ function ChangeDialog(options: ChangeOptions): JSX.Element {
   );
 }
 
-function describeResult({ changed, revision, pending }: SettingsChange): string {
+function describeResult({ changed, revision, pending }: ChangeResult): string {
   if (!changed) return 'Nothing was changed.';
   return `Revision ${revision} is in force${pending.length === 0 ? '' : `, but not yet at ${listText(pending)}`}.`;
 }
@@ -110,7 +110,7 @@ function ConflictNote({ revision, differences }: Conflict): JSX.Element {
   );
 }
 
-function Review({ differences, effect, warnings }: SettingsChange): JSX.Element {
+function Review({ differences, effect, warnings }: ChangeResult): JSX.Element {
   return (
     <div class="review">
       <p class={effect.clients > 0 ? 'warn' : undefined}>
