@@ -69,7 +69,7 @@ export function KeyField({ name, schema, value }: KeyFieldProps): JSX.Element {
   const usual = Array.isArray(schema.default) ? '' : valueText(schema.default);
   const form = schema.type === 'array' ? ' Separate several with commas; [] is none.' : '';
   return (
-    <Field label={name} hint={`${schema.description ?? ''}${form}`}>
+    <Field label={name} hint={`${schema.description ?? ''}${form}`.replaceAll('`', '')}>
       {choices === undefined ? (
         <input
           name={name}
