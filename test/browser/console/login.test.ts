@@ -81,7 +81,8 @@ t.test('a user can log in and out, and sees only the buttons that the permission
 
   await opened.press('Log out');
   await page.getByLabel('Passcode').waitFor();
-  const refused = opened.browserErrors.filter((text) => !/status of 40[13]/.test(text));
+  // The node ends the event stream with the session, which may be before the page has reloaded.
+  const refused = opened.browserErrors.filter((text) => !/status of 40[13]|INCOMPLETE_CHUNKED/.test(text));
   t.same(refused, [], 'the only errors are about refused requests');
 });
 

@@ -73,7 +73,8 @@ function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
   const resource = useSettings();
   const settings = resource.value;
   const schema = useResource<SettingsSchema>('api/v1/settings/schema', 600_000).value;
-  const { match: _match, ...keys } = schema?.properties[section]?.items.properties ?? {};
+  const allKeys = Object.entries(schema?.properties[section]?.items.properties ?? {});
+  const keys = Object.fromEntries(allKeys.filter(([key]) => key !== 'match'));
   const isInFile = settings?.localKeys.includes(section) === true;
   const editable = settings === null || schema === null || isInFile ? null : { list, settings, keys };
   const inFile = `The file of this node sets \`${section}\`, so they cannot be changed here. \`lockstep settings adopt\` copies them into the broker; then delete them from the files.`;
