@@ -1,6 +1,6 @@
-/** Follows the steps of docs/start/from-activemq.md and from-rabbitmq.md with real brokers that contain messages. */
+/** Follows docs/start/from-activemq.md and from-rabbitmq.md with real brokers that have messages and running clients. */
 import { execFile } from 'node:child_process';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -13,7 +13,7 @@ import type { RestartableServer } from '../compatibility/index.ts';
 import { freePorts } from '../harness/free-ports.ts';
 import { Guide } from '../harness/guide.ts';
 import { program, ProgramRun } from '../harness/program-runs.ts';
-import { RawClient } from '../harness/raw-client.ts';
+import type { RawClient } from '../harness/raw-client.ts';
 import { until as untilWithin } from '../harness/until.ts';
 import { Collector, remoteClient } from './bridged-broker.ts';
 
@@ -21,73 +21,78 @@ const run = promisify(execFile);
 /** Allows for a busy machine, on which a node needs minutes to start. */
 const until = async (what: string, ask: () => Promise<boolean> | boolean): Promise<boolean> =>
   untilWithin(what, ask, 600_000);
-const backlog = Array.from({ length: 20 }, (_, i) => `order ${i + 1}`);
+const examples = join(import.meta.dirname, '../../../examples/moving');
+const mover = { login: 'mover', passcode: 'mover-secret' };
+const [orders, audit, sales] = ['/queue/orders.new', '/queue/orders.audit', '/topic/sales.eu'];
 
-/** Runs the commands of a guide with the addresses and the user of the test's brokers. */
+/** Runs the commands of a guide with the addresses of the test's brokers. */
 class GuideRunner {
   readonly #directory: string;
-  readonly #far: RestartableServer;
+  readonly #old: RestartableServer;
   readonly #ports: readonly number[];
-  #node: ProgramRun | null = null;
+  /** The guide's `export`, which lasts as in one shell. */
+  #exports = '';
 
-  constructor(directory: string, far: RestartableServer, ports: readonly number[]) {
+  constructor(directory: string, old: RestartableServer, ports: readonly number[]) {
     this.#directory = directory;
-    this.#far = far;
+    this.#old = old;
     this.#ports = ports;
+    cpSync(examples, directory, { recursive: true });
     mkdirSync(join(directory, 'bin'));
     symlinkSync(program, join(directory, 'bin/lockstep'));
   }
 
-  /** Writes lockstep.yaml, and makes a running node reload it. */
-  configure(yaml: string): void {
-    const { port, login, passcode } = this.#far;
-    const here = yaml
-      .replace(/tcp:\/\/\w+\.example:61613/, `tcp://127.0.0.1:${port}`)
-      .replace('login: lockstep', `login: ${login}`)
-      .replace('passcode: secret', `passcode: ${passcode}`);
-    writeFileSync(join(this.#directory, 'lockstep.yaml'), here);
-    this.#node?.child.kill('SIGHUP');
+  get server(): RestartableServer {
+    return { ...this.#old, port: this.#ports[0]! };
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.#directory, 'shop', name), 'utf8');
+  }
+
+  writeSettings(yaml: string): void {
+    writeFileSync(join(this.#directory, 'shop/broker.yaml'), yaml);
   }
 
   async run(commands: string): Promise<string> {
-    const text = commands.replaceAll('tcp://127.0.0.1:61613', `tcp://127.0.0.1:${this.#ports[0]}`);
+    const text = commands
+      .replaceAll('127.0.0.1:61613', `127.0.0.1:${this.#ports[0]}`)
+      .replace(/\w+\.example:61613/, `127.0.0.1:${this.#old.port}`);
     const env = {
       ...process.env,
       PATH: `${join(this.#directory, 'bin')}:${process.env['PATH']}`,
       NODE_OPTIONS: '',
-      LOCKSTEP_ADMIN_URL: `http://127.0.0.1:${this.#ports[2]}`,
+      LOCKSTEP_ADMIN_URL: `http://127.0.0.1:${this.#ports[1]}`,
     };
-    return (await run('bash', ['-ec', text], { cwd: this.#directory, env })).stdout;
+    const { stdout } = await run('bash', ['-ec', `${this.#exports}\n${text}`], { cwd: this.#directory, env });
+    this.#exports = /^export .*/m.exec(commands)?.[0] ?? this.#exports;
+    return stdout;
   }
 
   /** Runs the `lockstep start` command of the guide on free ports. */
   async start(t: Test, command: string): Promise<void> {
-    t.equal(command.trim(), 'lockstep start --config lockstep.yaml');
-    const [stomp, ws, admin] = this.#ports;
-    const own = ['--data', join(this.#directory, 'data'), '--stomp', `127.0.0.1:${stomp}`, '--ws', `127.0.0.1:${ws}`];
-    const config = ['--config', join(this.#directory, 'lockstep.yaml')];
-    const node = new ProgramRun(['start', ...config, ...own, '--admin', `127.0.0.1:${admin}`]);
+    t.equal(command.trim(), 'lockstep start --config shop/lockstep.yaml');
+    const [stomp, admin] = this.#ports;
+    const config = ['--config', join(this.#directory, 'shop/lockstep.yaml')];
+    const node = new ProgramRun(['start', ...config, '--stomp', `127.0.0.1:${stomp}`, '--admin', `127.0.0.1:${admin}`]);
     t.teardown(() => node.child.kill('SIGKILL'));
-    this.#node = node;
     await until('the node to be ready', async () => (await this.#ask('/readyz')) !== null);
   }
 
-  async client(): Promise<RawClient> {
-    return RawClient.connected(this.#ports[0]!);
-  }
-
-  async depth(queue: string): Promise<number> {
+  async depth(queue: string): Promise<number | null> {
     const queues = (await this.#ask('/api/v1/queues')) as readonly { name: string; depth: number }[] | null;
-    return queues?.find(({ name }) => name === queue)?.depth ?? 0;
+    return queues === null ? null : (queues.find(({ name }) => name === queue)?.depth ?? 0);
   }
 
-  async links(): Promise<readonly LinkView[]> {
-    return ((await this.#ask('/api/v1/links')) as readonly LinkView[] | null) ?? [];
+  async links(): Promise<readonly LinkView[] | null> {
+    return (await this.#ask('/api/v1/links')) as readonly LinkView[] | null;
   }
 
   async #ask(path: string): Promise<unknown> {
+    const headers = { authorization: `Basic ${btoa(`lockstep-admin:${this.read('admin.passcode').trim()}`)}` };
     try {
-      const answer = await fetch(`http://127.0.0.1:${this.#ports[2]}${path}`, { signal: AbortSignal.timeout(5000) });
+      const signal = AbortSignal.timeout(5000);
+      const answer = await fetch(`http://127.0.0.1:${this.#ports[1]}${path}`, { headers, signal });
       return answer.ok ? await answer.json() : null;
     } catch {
       return null;
@@ -95,61 +100,115 @@ class GuideRunner {
   }
 }
 
-async function sendToRemote(far: RestartableServer, queue: string, bodies: readonly string[]): Promise<void> {
-  const client = await remoteClient(far);
-  for (const body of bodies) {
-    client.say(`SEND\ndestination:${queue}\npersistent:true\nreceipt:${body}\n\n${body}\0`);
-    await client.receipt(body);
-  }
-  client.drop();
+/** The users of the examples have such passwords. */
+function clientOf(server: RestartableServer, login: string): Promise<RawClient> {
+  return remoteClient({ ...server, login, passcode: `${login}-secret` });
 }
 
-async function testGuide(t: Test, page: string, queue: string, far: RestartableServer): Promise<void> {
-  t.teardown(far.stop);
-  await sendToRemote(far, queue, backlog);
-  const guide = new Guide(page);
-  const runner = new GuideRunner(t.testdir({}), far, await freePorts(3));
+/** Sends numbered messages to the queue and the topic until it is stopped, and then resolves with their bodies. */
+async function produce(client: RawClient, prefix: string, isStopped: (count: number) => boolean): Promise<string[]> {
+  const bodies: string[] = [];
+  while (!isStopped(bodies.length)) {
+    const body = `${prefix} ${bodies.length}`;
+    const receipts = [orders, sales].map((destination) => {
+      client.say(`SEND\ndestination:${destination}\npersistent:true\nreceipt:${destination} ${body}\n\n${body}\0`);
+      return client.receipt(`${destination} ${body}`);
+    });
+    await Promise.all(receipts);
+    bodies.push(body);
+  }
+  client.drop();
+  return bodies;
+}
 
-  runner.configure(guide.next('drain:'));
+/** Returns what each user may do. Each attempt has a name of its own, so that it needs the right to create it. */
+async function tryAccess(server: RestartableServer): Promise<Record<string, string>> {
+  const names = ['/queue/orders.X', '/queue/orders.X.eu', '/queue/X', '/queue/X.audit', '/topic/X'];
+  const attempts = ['mover', 'web', 'billing'].flatMap((user) =>
+    ['SEND', 'SUBSCRIBE'].flatMap((command) =>
+      names.map(async (name) => {
+        const client = await clientOf(server, user);
+        client.say(`${command}\nid:1\ndestination:${name.replace('X', `${user}-${command}`)}\nreceipt:r\n\n\0`);
+        const answer = await client.frameWhere('an answer', (frame) => /^(?:RECEIPT|ERROR)$/.test(frame.command));
+        client.drop();
+        return [`${user} ${command} ${name}`, answer.command] as const;
+      }),
+    ),
+  );
+  return Object.fromEntries(await Promise.all(attempts));
+}
+
+async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeNews: string): Promise<void> {
+  t.teardown(old.stop);
+  const accessThere = await tryAccess(old);
+  const early = await produce(await clientOf(old, 'web'), 'backlog', (count) => count === 30);
+  let hasMoved = false;
+  const staying = produce(await clientOf(old, 'web'), 'there', (count) => hasMoved && count > 0);
+
+  const runner = new GuideRunner(t.testdir({}), old, await freePorts(2));
+  await runner.run(guide.next('lockstep convert'));
+  t.notMatch(runner.read('report.md'), /## To do|-secret/, 'the example needs no work by hand');
+  const settings = runner.read('broker.yaml').replace('    duplex: true\n', `$&${includeNews}`);
+  runner.writeSettings(settings);
   const [check = '', start = ''] = guide.next('lockstep start').split('\n');
   await runner.run(check);
   await runner.start(t, start);
-  await until('the backlog', async () => (await runner.depth(queue)) === backlog.length);
-  const shown = await runner.run(guide.next('lockstep links'));
-  t.match(shown, `: ${backlog.length} messages so far, the last one`);
+  await t.rejects(clientOf(runner.server, 'stranger'), 'the node is closed before it has the settings');
 
-  t.match(
-    await runner.run(guide.next('lockstep receive')),
-    backlog[0],
-    'a migrated consumer receives the first message',
-  );
-  await sendToRemote(far, queue, ['from a producer that stays']);
-  await until('the message from the old broker', async () => (await runner.depth(queue)) === backlog.length);
+  await runner.run(guide.next('lockstep settings apply'));
+  await until('the backlog', async () => ((await runner.depth(orders)) ?? 0) >= early.length);
+  t.match(await runner.run(guide.next('lockstep links')), / messages so far, the last one/);
+  t.equal(await runner.run(guide.next('lockstep receive')), `${early[0]}\n`, 'the first message comes first');
+  const consumerClient = await clientOf(runner.server, 'billing');
+  const consumer = await Collector.of(consumerClient, orders);
+  const auditor = await Collector.of(await clientOf(runner.server, 'billing'), audit);
+  const moved = await produce(await clientOf(runner.server, 'web'), 'here', (count) => count === 10);
   await runner.run(guide.next('lockstep send'));
-  t.equal(await runner.depth(queue), backlog.length + 1, 'a message from a migrated producer is stored');
+  hasMoved = true;
+  const late = await staying;
+  const all = [...early, ...late, ...moved];
+  await until('all messages', () => consumer.messages.length >= all.length && auditor.messages.length >= all.length);
 
-  const subscriber = await Collector.of(await runner.client(), '/topic/news');
-  await until('a topic message from the old broker', async () => {
-    await sendToRemote(far, '/topic/news', ['news']);
+  const [subscriber, publisher] = [
+    await Collector.of(await remoteClient(runner.server), '/topic/news'),
+    await remoteClient(old),
+  ];
+  await until('a topic message from the old broker', () => {
+    publisher.say('SEND\ndestination:/topic/news\n\nnews\0');
     return subscriber.bodies.includes('news');
   });
+  const apply = guide.next('lockstep settings apply');
+  runner.writeSettings(settings.slice(0, settings.indexOf('links:')));
+  await runner.run(apply);
+  await until('the link to be gone', async () => (await runner.links())?.length === 0);
+  const fetched = (bodies: readonly string[]): readonly string[] => bodies.filter((body) => !/^h/.test(body));
+  t.same(consumer.bodies.toSorted(), [...all.slice(1), 'hello'].sort(), 'the consumer gets each message once');
+  t.same(fetched(consumer.bodies), [...early.slice(1), ...late], "the old broker's messages keep their order");
+  t.same(auditor.bodies.toSorted(), all.toSorted(), 'the bound queue gets each message of its topic once');
+  t.same(await tryAccess(runner.server), accessThere, 'each user may do what the old broker allows');
+  t.same(new Set(Object.values(accessThere)), new Set(['RECEIPT', 'ERROR']));
 
-  runner.configure('broker: shop\n');
-  await until('the link to be gone', async () => (await runner.links()).length === 0);
-
-  runner.configure(guide.next('static:'));
-  await until('all messages to leave', async () => (await runner.depth(queue)) === 0);
-  const there = await Collector.of(await remoteClient(far), queue);
-  const expected = [...backlog.slice(1), 'from a producer that stays', 'hello'];
-  await until('all messages at the old broker', () => there.messages.length >= expected.length);
-  t.same(there.bodies, expected, 'all messages return to the old broker in order');
+  consumerClient.say('DISCONNECT\nreceipt:left\n\n\0');
+  await consumerClient.receipt('left');
+  const returning = await produce(await clientOf(runner.server, 'web'), 'back', (count) => count === 10);
+  runner.writeSettings(settings.replace('drain:', 'static:').replace('    duplex: true\n', ''));
+  await runner.run(apply);
+  await until('all messages to leave', async () => (await runner.depth(orders)) === 0);
+  const there = await Collector.of(await clientOf(old, 'billing'), orders);
+  await until('all messages at the old broker', () => there.messages.length >= returning.length);
+  t.same(there.bodies, returning, 'the messages return to the old broker in order');
   t.same(guide.rest, [], 'every command was run');
 }
 
-t.test('every step of the guide from ActiveMQ works', async (t) =>
-  testGuide(t, 'docs/start/from-activemq.md', '/queue/orders.new', await startActiveMq({ advisories: true })),
-);
+t.test('every step of the guide from ActiveMQ works', async (t) => {
+  const guide = new Guide('docs/start/from-activemq.md');
+  const [elements] = /<destinationInterceptors>.*<\/plugins>/s.exec(guide.next('<broker'))!;
+  await testGuide(t, guide, await startActiveMq({ advisories: true, own: { elements, ...mover } }), '');
+});
 
-t.test('every step of the guide from RabbitMQ works', async (t) =>
-  testGuide(t, 'docs/start/from-rabbitmq.md', '/queue/orders', await startRabbitMq()),
-);
+t.test('every step of the guide from RabbitMQ works', async (t) => {
+  const guide = new Guide('docs/start/from-rabbitmq.md');
+  for (const quoted of ['"users"', 'load_definitions']) guide.next(quoted);
+  const settings = `load_definitions = ${join(examples, 'definitions.json')}\n`;
+  await testGuide(t, guide, await startRabbitMq(null, { settings, user: mover }), '    include: [/topic/news]\n');
+});

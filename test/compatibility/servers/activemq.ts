@@ -8,18 +8,20 @@ import { spawnActiveMq } from './activemq-process.ts';
 import { foreignPatienceMs, installDebian, killChild, stopChild, untilConnects } from './foreign.ts';
 import { keyStores } from './java-keys.ts';
 
+const guestPlugin = `<plugins>
+      <simpleAuthenticationPlugin anonymousAccessAllowed="true">
+        <users><authenticationUser username="guest" password="guest" groups="users"/></users>
+      </simpleAuthenticationPlugin>
+    </plugins>`;
+
 /** Returns the configuration of STOMP connectors and a user. `keys`: the result of `keyStores`, or null without TLS. */
-function elements(port: number, tlsPort: number, keys: string | null): string {
+function elements(port: number, tlsPort: number, keys: string | null, settings: string = guestPlugin): string {
   const connectors = [`<transportConnector name="stomp" uri="stomp://127.0.0.1:${port}"/>`];
   if (keys !== null) {
     const uri = `stomp+ssl://127.0.0.1:${tlsPort}?needClientAuth=true`;
     connectors.push(`<transportConnector name="stomps" uri="${uri}"/>`);
   }
-  return `<plugins>
-      <simpleAuthenticationPlugin anonymousAccessAllowed="true">
-        <users><authenticationUser username="guest" password="guest" groups="users"/></users>
-      </simpleAuthenticationPlugin>
-    </plugins>
+  return `${settings}
     ${keys === null ? '' : `<sslContext><sslContext ${keys}/></sslContext>`}
     <transportConnectors>${connectors.join('')}</transportConnectors>`;
 }
@@ -48,11 +50,15 @@ export interface ActiveMqWishes {
   readonly certificate?: Certificate;
   /** `policyEntry` elements. */
   readonly policies?: string;
+  /** Elements of the broker in place of the user `guest`, and a user that they admit. */
+  readonly own?: { readonly elements: string; readonly login: string; readonly passcode: string };
 }
 
 /** Starts Debian's ActiveMQ with default settings and its scheduler, on loopback and with its own data directory. */
 export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<RestartableServer> {
-  const { advisories = false, syncs = false, certificate, policies } = wishes;
+  const { advisories = false, syncs = false, certificate, policies, own } = wishes;
+  const login = { host: 'localhost', login: own?.login ?? 'guest', passcode: own?.passcode ?? 'guest' };
+  const headers = `host:localhost\nlogin:${login.login}\npasscode:${login.passcode}`;
   const directory = await mkdtemp(join(tmpdir(), 'compatibility-activemq-'));
   const [port, tlsPort] = (await freePorts(2)) as [number, number];
   if (advisories) await addAdvisoryJars(directory);
@@ -64,7 +70,7 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
   const spawn = async (): ReturnType<typeof spawnActiveMq> =>
     spawnActiveMq({
       ...{ name: 'peer', directory, attributes, storeAttributes },
-      elements: policy + elements(port, tlsPort, keys),
+      elements: policy + elements(port, tlsPort, keys, own?.elements),
     });
   let child = await spawn();
   const stop = async (): Promise<void> => {
@@ -74,15 +80,14 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
   const restart = async (): Promise<void> => {
     await killChild(child);
     child = await spawn();
-    await untilConnects(child, port, 'host:localhost', directory);
+    await untilConnects(child, port, headers, directory);
   };
   try {
-    await untilConnects(child, port, 'host:localhost', directory);
+    await untilConnects(child, port, headers, directory);
   } catch (error) {
     await stop();
     throw error;
   }
-  const login = { host: 'localhost', login: 'guest', passcode: 'guest' };
   const ports = { port, tlsPort: keys === null ? null : tlsPort };
   return { name: 'ActiveMQ', ...ports, ...login, patienceMs: foreignPatienceMs, stop, restart };
 }

@@ -19,6 +19,8 @@ export interface RabbitMqWishes {
   readonly queues?: Readonly<Record<string, object>>;
   /** Routing keys of `amq.topic`, each with the queue that is bound to it. */
   readonly bindings?: Readonly<Record<string, string>>;
+  /** A user of the definitions that `settings` loads. Default: `guest`. */
+  readonly user?: { readonly login: string; readonly passcode: string };
 }
 
 export interface RabbitMq extends RestartableServer {
@@ -55,7 +57,7 @@ export async function startRabbitMq(
   certificate: Certificate | null = null,
   wishes: RabbitMqWishes = {},
 ): Promise<RabbitMq> {
-  const { version = 3 } = wishes;
+  const { version = 3, user = { login: 'guest', passcode: 'guest' } } = wishes;
   const controller = rabbitMqProgram('rabbitmqctl', version);
   const directory = await mkdtemp(join(tmpdir(), 'compatibility-rabbitmq-'));
   const [port, distribution, mapper, tls] = (await freePorts(4)) as [number, number, number, number];
@@ -69,7 +71,7 @@ export async function startRabbitMq(
   const portMapper = await spawnPortMapper(mapper, directory);
   let running = await spawnRabbitMq(options);
   const connects = async (): Promise<void> =>
-    untilConnects(running, port, 'host:/\nlogin:guest\npasscode:guest', directory);
+    untilConnects(running, port, `host:/\nlogin:${user.login}\npasscode:${user.passcode}`, directory);
   const stop = async (): Promise<void> => {
     await stopChild(running);
     await stopChild(portMapper);
@@ -83,7 +85,7 @@ export async function startRabbitMq(
   const control = async (...args: readonly string[]): Promise<void> => {
     await promisify(execFile)(controller, args, { env: { ...process.env, ...rabbitMqEnvironment(options) } });
   };
-  const login = { host: '/', login: 'guest', passcode: 'guest' };
+  const login = { host: '/', ...user };
   try {
     await connects();
   } catch (error) {

@@ -14,6 +14,7 @@ import { printError, watchStandardOutput } from './standard-output.ts';
 import type { ExplainFlags } from './explain.ts';
 import type { BenchFlags } from './bench/bench.ts';
 import type { BrowseFlags } from './browse.ts';
+import type { ConvertFlags } from './convert/convert.ts';
 import type { ReceiveFlags } from './receive.ts';
 import type { SendFlags } from './send.ts';
 import type { StartNode } from './start-node.ts';
@@ -105,6 +106,21 @@ function addConfigCommands(program: Command): void {
       const { checkConfig } = await import('./check-config.ts');
       await checkConfig(file, flags);
     });
+  program
+    .command('convert')
+    .description("write a node's configuration and the broker's settings from the files of ActiveMQ or RabbitMQ")
+    .argument(
+      '<file...>',
+      'activemq.xml with its properties files and login.config, or definitions.json and rabbitmq.conf',
+    )
+    .requiredOption('--to <dir>', 'directory for lockstep.yaml, broker.yaml and report.md')
+    .option('--from <uri>', "the old broker's STOMP listener, for the link that fetches its messages: tcp://HOST:PORT")
+    .option('--login <name>', "the link's user at the old broker")
+    .option('--passcode-file <file>', 'file with the passcode of this user')
+    .option('--force', 'replace the files of an earlier conversion')
+    .action(async (files: string[], flags: ConvertFlags) =>
+      (await import('./convert/convert.ts')).convert(files, flags),
+    );
   program
     .command('passwd <user>')
     .description('print the hash of a password for the configuration file')

@@ -7,6 +7,7 @@ import type { ConfigProblem } from './config-error.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
+import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
 import type { ConfigPath, YamlFile } from './yaml-file.ts';
 
@@ -20,6 +21,9 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      // `topics` counts in every entry.
+      const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
+      if (written.includes('topics') && written.every((one) => /^(?:match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
       warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
     }

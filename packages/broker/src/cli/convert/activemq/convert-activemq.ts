@@ -1,0 +1,267 @@
+import { hasWildcard } from '@lockstep/core';
+
+import { formatBytes, MIB, newBroker, toId } from '../converted-broker.ts';
+import type { ConvertedBroker } from '../converted-broker.ts';
+import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
+import type { InputFile, InputFiles } from '../input-files.ts';
+import { HIDDEN } from '../report.ts';
+import type { Report, Verdict } from '../report.ts';
+import { convertAccess } from './access.ts';
+import { readBeans } from './beans.ts';
+import type { Bean } from './beans.ts';
+import { convertDestinations, destinationsIn } from './destinations.ts';
+import { readProperties, splitList } from './logins.ts';
+import type { Sources } from './logins.ts';
+import { convertNetwork, convertTransports } from './transports.ts';
+
+/** Eight segments of the journal. */
+const STORE_BYTES_MIN = 512 * MIB;
+
+/** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */
+const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
+  [
+    /@(?:id|class|(?:init|destroy)-method|depends-on|lazy-init|scope|start\w*|\w*Shutdown\w*|destroyApplication\w+|vmConnectorURI)$|shutdownHooks/,
+    'unneeded',
+    'It concerns only Java and Spring.',
+  ],
+  [
+    /@memoryLimit$/,
+    'todo',
+    'It has no equivalent: ActiveMQ keeps further messages on disk, and so does Lockstep. To limit a queue, set `maxMessages` or `maxBytes` in `destinations`.',
+  ],
+  [
+    /@(?:producerFlowControl|sendFailIfNoSpace)$/,
+    'unneeded',
+    'Producers wait only for a full queue or disk. `whenFull: reject` in `destinations` gives them an ERROR at once.',
+  ],
+  [
+    /@(?:gcInactiveDestinations|gcWithNetworkConsumers|inactiveTime?outBeforeGC|schedulePeriodForDestinationPurge)$/,
+    'unneeded',
+    'Queues that are empty and unused are always removed.',
+  ],
+  [/@offlineDurableSubscriber/, 'todo', 'Set `deleteIdle` for the topics in `destinations`.'],
+  [
+    /@(?:schedulerSupport|prioritizedMessages|advisorySupport|enableStatistics|useVirtualTopics|expireMessagesPeriod)$/,
+    'unneeded',
+    'It is always on.',
+  ],
+  [/@\w*[Pp]refetch\w*$/, 'todo', 'Consumers set their window with `activemq.prefetchSize` on SUBSCRIBE.'],
+  [/@allConsumersExclusiveByDefault$/, 'todo', 'Consumers ask for it with `activemq.exclusive:true` on SUBSCRIBE.'],
+  [/@alwaysRetroactive$/, 'todo', 'Subscribers ask for it with `activemq.retroactive:true` on SUBSCRIBE.'],
+  [/@(?:advisory|sendAdvisory)\w+$/, 'todo', 'See docs/operate/advisories.md for the advisories of Lockstep.'],
+  [/JMSXUserID$/, 'todo', 'Let producers send `user-id`, which Lockstep checks against their login.'],
+  [
+    /@(?:persistent|deleteAllMessagesOnStartup)$|memoryPersistenceAdapter/,
+    'unneeded',
+    'Queue messages are stored, unless their SEND has `persistent:false`.',
+  ],
+  [
+    /@(?:enableJournalDiskSyncs|journalDiskSync\w+)$/,
+    'unneeded',
+    'Lockstep syncs before each receipt, once for all waiting messages. `journal.fsync` changes that.',
+  ],
+  [
+    /jdbcPersistenceAdapter|replicatedLevelDB|[lL]ocker/,
+    'todo',
+    'Each node has its own journal in `data`. For fail-over, run three nodes: see docs/start/production-cluster.md.',
+  ],
+  [
+    /persistence(?:Adapter|Factory)|@\w*[dD]ataDirectory$/,
+    'converted',
+    '`data: ./data`, a new directory for the journal, which needs no tuning. The link `old` fetches the messages.',
+  ],
+  [
+    /[sS]ystemUsage/,
+    'unneeded',
+    'Messages are in the journal, and the limits of memory follow from that of the machine: see docs/operate/sizing.md.',
+  ],
+  [
+    /managementContext|@useJmx$|statisticsBrokerPlugin/,
+    'unneeded',
+    'The admin port has the console, an HTTP API and metrics in place of JMX.',
+  ],
+  [/@(?:update|rebalance)ClusterClients\w*$/, 'unneeded', 'CONNECTED names all nodes in the header `failover`.'],
+  [/@(?:brokerId|useLocalHostBrokerName)$/, 'unneeded', '`broker` is the id.'],
+  [/@(?:transport|network)ConnectorURIs$/, 'todo', 'Write these as `listeners` or `links`.'],
+  [/networkBridgeFilterFactory/, 'unneeded', 'Messages always go back over a link if they are wanted there.'],
+  [/publishedAddressPolicy/, 'todo', 'Set `advertise` of the listener.'],
+  [/@maximum\w+AllowedPerConnection$/, 'todo', '`limits.subscriptions` limits the consumers of a connection.'],
+  [
+    /destinationPathSeparatorBroker/,
+    'todo',
+    'Only dots separate the levels of a name. Change the names that clients use.',
+  ],
+  [/@discoveryUri$|discoveryAgent/, 'todo', 'Lockstep does not announce itself. Give clients its address.'],
+  [
+    /pending(?:Queue|Subscriber|DurableSubscriber)Policy|noSubscriptionRecovery|@(?:optimizedDispatch|\w*[aA]udit\w*|useCache|max\w*PageSize|\w+HighWaterMark|lazyDispatch|reduceMemoryFootprint|useDedicatedTaskRunner|monitorConnectionSplits)$/,
+    'unneeded',
+    "It tunes ActiveMQ's own memory and threads.",
+  ],
+  [
+    /dispatchPolicy/,
+    'unneeded',
+    'All subscribers get the messages of a producer in order, and the consumers of a queue take turns.',
+  ],
+  [
+    /subscriptionRecoveryPolicy/,
+    'todo',
+    'Lockstep retains a number of messages. Set `retain` for the topic in `destinations`.',
+  ],
+  [
+    /slowConsumerStrategy|messageEvictionStrategy/,
+    'todo',
+    'See `slowSubscriber` in `destinations` for topics, and `ack-timeout` on SUBSCRIBE for queues.',
+  ],
+  [/redeliveryPlugin/, 'unneeded', 'The broker always redelivers, and then applies `deadLetter`.'],
+  [/runtimeConfigurationPlugin/, 'unneeded', '`lockstep settings apply` changes a running broker.'],
+  [/loggingBrokerPlugin/, 'unneeded', 'See `log.level`, the audit trail and `lockstep explain`.'],
+  [
+    /mirroredQueue|@useMirroredQueues$/,
+    'todo',
+    'Let producers send to the queue and a topic at once: `/queue/A,/topic/B`.',
+  ],
+  [
+    /jmsBridgeConnectors/,
+    'todo',
+    'Add an entry to `links` if the other broker speaks STOMP: see docs/operate/networks.md.',
+  ],
+];
+
+function explain(bean: Bean, attribute: string | null): Verdict {
+  let path = attribute === null ? '' : `@${attribute}`;
+  for (let above: Bean | null = bean; above !== null; above = above.parent) path = `/${above.name}${path}`;
+  const [, ...verdict] = EXPLANATIONS.find(([pattern]) => pattern.test(path)) ?? [];
+  if (verdict.length === 2) return verdict;
+  if (attribute === null && /s$|Map$|Policy$/.test(bean.name)) return ['unneeded', 'It is empty.'];
+  return ['todo', 'Lockstep has no such setting. Check whether your clients rely on it.'];
+}
+
+/** Reads a size as ActiveMQ does: its units are powers of 1024. */
+function parseSize(text: string | undefined): number | undefined {
+  const [, digits, unit = ''] = /^(\d{1,15})\s*(?:([kmg])i?)?b?$/i.exec(text ?? '') ?? [];
+  const bytes = Number(digits) * 1024 ** (unit === '' ? 0 : 'kmg'.indexOf(unit.toLowerCase()) + 1);
+  return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined;
+}
+
+function convertUsage(source: Bean, broker: ConvertedBroker): void {
+  for (const usage of source.find(/^(?:store|memory)Usage$/)) {
+    const bytes = parseSize(usage.get('limit'));
+    if (bytes === undefined) continue;
+    if (usage.name === 'memoryUsage') {
+      broker.limits['memoryBytes'] = formatBytes(Math.max(1024, bytes));
+      usage.report(
+        [
+          'converted',
+          `\`limits.memoryBytes: ${broker.limits['memoryBytes']}\`, for queue messages with \`persistent:false\`.`,
+        ],
+        'limit',
+      );
+      continue;
+    }
+    broker.journal['hardLimitBytes'] = formatBytes(Math.max(STORE_BYTES_MIN, bytes));
+    const remark =
+      bytes < STORE_BYTES_MIN
+        ? ', the minimum.'
+        : '. Remove it if the disk is smaller: the default is 90 % of the disk.';
+    usage.report(['converted', `\`journal.hardLimitBytes: ${broker.journal['hardLimitBytes']}\`${remark}`], 'limit');
+  }
+  for (const usage of source.find('systemUsage')) {
+    const waitMs = usage.number('sendFailIfNoSpaceAfterTimeout') ?? 0;
+    if (waitMs <= 0) continue;
+    broker.limits['sendWait'] = `${Math.min(86_400, Math.ceil(waitMs / 1000))}s`;
+    usage.report(['converted', `\`limits.sendWait: ${broker.limits['sendWait']}\`.`], 'sendFailIfNoSpaceAfterTimeout');
+  }
+}
+
+function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
+  const broker = newBroker();
+  const name = source.get('brokerName') ?? 'localhost';
+  if (name !== 'localhost' && !isPlaceholder(name)) broker.name = toId(name, broker.name);
+  source.report(['converted', `\`broker: ${broker.name}\`.`], 'brokerName');
+
+  const lists = source.children.filter((bean) => bean.name === 'destinations');
+  const declared = lists.flatMap(destinationsIn).filter((one) => one.startsWith('/queue/') && !hasWildcard(one));
+  for (const list of lists)
+    list.reportAll([
+      'unneeded',
+      'The first SEND or SUBSCRIBE creates a destination. These queues need no `create` permission.',
+    ]);
+
+  broker.access = convertAccess(source, declared, sources);
+  const uri = convertTransports(source, broker);
+  convertDestinations(source, declared, broker);
+  convertUsage(source, broker);
+  convertNetwork(source, broker);
+  // These topics arrive in their queues, and would arrive again as topics.
+  const exclude = [
+    ...new Set(['/topic/VirtualTopic.>', ...[...broker.collectors.values()].flatMap(({ topics }) => topics)]),
+  ];
+  broker.move = { name: 'old', peer: 'activemq', uri, duplex: true, drain: ['/queue/>'], exclude };
+  source.reportRest(explain);
+  return broker;
+}
+
+/** Reads the values of placeholders: from the beans that name them, and from other given properties files. */
+function readPlaceholders(root: Bean, placeholders: Map<string, string>, { xml, files, report }: Sources): void {
+  const read = (file: InputFile): void => {
+    for (const { place, key, value } of readProperties(file)) {
+      placeholders.set(key, value);
+      const isUsed = xml.text.includes(`\${${key}`);
+      report.add(
+        place,
+        `${key}=${HIDDEN}`,
+        isUsed ? ['converted', 'The value of its placeholder.'] : ['unneeded', 'No placeholder uses it.'],
+      );
+    }
+  };
+  for (const bean of root.children.filter((one) => /placeholder/i.test(one.get('class') ?? one.name))) {
+    for (const { attributes } of bean.find('props'))
+      for (const [key, value] of attributes) placeholders.set(key, value);
+    const locations = splitList(bean.attributes.get('locations') ?? bean.attributes.get('location'));
+    const missing = locations.filter((location) => {
+      const file = files.find(location, xml);
+      if (file !== undefined) read(file);
+      return file === undefined;
+    });
+    const remark =
+      missing.length === 0
+        ? ''
+        : ` ${missing.map(lastPartOf).join(', ')} is missing; settings that need it are under "To do".`;
+    bean.reportAll([
+      'converted',
+      `Placeholders are filled in from properties files, not from the environment.${remark}`,
+    ]);
+  }
+  const fillsPlaceholder = (file: InputFile): boolean =>
+    readProperties(file).some(({ key }) => xml.text.includes(`\${${key}}`) || xml.text.includes(`\${${key}:`));
+  for (const file of files.take((one) => one.name.endsWith('.properties') && fillsPlaceholder(one))) read(file);
+}
+
+function explainOutside(bean: Bean): Verdict {
+  if (bean.name !== 'import')
+    return [
+      'unneeded',
+      'This bean is not part of the broker. If it runs code, such as a Camel route, run that as a client.',
+    ];
+  if (/jetty/.test(bean.get('resource') ?? '')) return ['converted', '`admin: 127.0.0.1:8161` serves the console.'];
+  return [
+    'todo',
+    'Imported files are not read. Copy beans to which the broker refers into this file. Run Camel routes as clients.',
+  ];
+}
+
+/** Converts each broker in the file. @throws CommandError */
+export function convertActiveMq(xml: InputFile, files: InputFiles, report: Report): readonly ConvertedBroker[] {
+  const placeholders = new Map<string, string>();
+  const root = readBeans(xml, { report, placeholders });
+  const sources = root.find('broker').filter((bean) => bean.find('broker').length === 0);
+  if (sources.length === 0) refuse(xml.path, "the file has no <broker> element: name ActiveMQ's activemq.xml");
+  readPlaceholders(root, placeholders, { xml, files, report });
+  const brokers = sources.map((source) => convertBroker(source, { xml, files, report }));
+  for (const bean of root.children) {
+    if (sources.includes(bean) || /placeholder/i.test(bean.get('class') ?? bean.name)) continue;
+    if (bean.find('broker').length === 0) bean.reportAll(explainOutside(bean));
+    else bean.reportRest(explainOutside);
+  }
+  return brokers;
+}

@@ -1,0 +1,224 @@
+import { hasWildcard } from '@lockstep/core';
+
+import { collect, isPolicy } from '../converted-broker.ts';
+import type { ConvertedBroker, Policy } from '../converted-broker.ts';
+import { covers, isPattern, toFirstMatch } from '../patterns.ts';
+import { formatKeys } from '../report.ts';
+import type { Verdict } from '../report.ts';
+import type { Bean } from './beans.ts';
+
+export const ALL_DESTINATIONS: readonly string[] = ['/queue/>', '/topic/>'];
+
+/** Returns the patterns of a name in ActiveMQ's notation, which can be a list. Invalid ones are left out. */
+function toPatterns(kind: string, names: string | undefined): readonly string[] {
+  const patterns = (names?.split(',') ?? []).map((written) => {
+    const [, ownKind = kind, name = ''] = /^(?:(queue|topic):\/\/)?([^?]*)/s.exec(written.trim())!;
+    // ActiveMQ ignores the levels after a `>`, except that such a pattern needs one more level.
+    return `/${ownKind}/${name.replace(/(?<=^|\.)>\..*/s, '*.>').replace(/^\*\.>$/, '>')}`;
+  });
+  return patterns.filter(isPattern);
+}
+
+/** Returns the destinations that an entry names, or that a `<queue>` or `<topic>` is. */
+export function patternsOf(bean: Bean): readonly string[] {
+  if (bean.attributes.has('physicalName')) return toPatterns(bean.name, bean.get('physicalName'));
+  const nested = bean.children.filter(({ name }) => name === 'destination').flatMap(destinationsIn);
+  return [...toPatterns('queue', bean.get('queue')), ...toPatterns('topic', bean.get('topic')), ...nested];
+}
+
+export function destinationsIn(bean: Bean): readonly string[] {
+  return bean.find(/^(?:queue|topic)$/).flatMap(patternsOf);
+}
+
+interface PolicyEntry {
+  readonly pattern: string;
+  /** Returns the keys for a queue or a narrower pattern. */
+  readonly policyOf: (pattern: string) => Policy;
+}
+
+/** ActiveMQ uses one entry: the narrowest, and among those that only overlap the first in the alphabet. */
+function choose(entries: readonly PolicyEntry[], pattern: string): Policy {
+  const matching = entries.filter((entry) => covers(entry.pattern, pattern));
+  const narrowest = matching.filter(
+    (one) => !matching.some((other) => other.pattern !== one.pattern && covers(one.pattern, other.pattern)),
+  );
+  return (
+    narrowest.sort((a, b) => Number(a.pattern > b.pattern) - Number(a.pattern < b.pattern))[0]?.policyOf(pattern) ?? {}
+  );
+}
+
+/** Returns the policy after it has reported the bean; nothing if a value is out of range. */
+function checked(bean: Bean, policy: Policy, remark = ''): Policy {
+  const isValid = isPolicy(policy);
+  const text = `${formatKeys(policy)} in \`destinations\``;
+  bean.reportAll(
+    isValid ? ['converted', `${text}.${remark}`] : ['todo', `Lockstep does not accept ${text}. Set other values.`],
+  );
+  return isValid ? policy : {};
+}
+
+function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern: string) => Policy {
+  const [strategy] = entry.find(/^(?:shared|individual|discarding)DeadLetterStrategy$/);
+  if (strategy === undefined) return () => ({});
+  const takesAll = strategy.flag('processNonPersistent') === true ? 'dead-letter' : undefined;
+  const expired = strategy.flag('processExpired') === false ? 'discard' : takesAll;
+  const expiry = strategy.attributes.has('expiration') ? ' Dead letters do not expire: purge their queue.' : '';
+  if (!strategy.name.startsWith('individual')) {
+    const named = toPatterns('queue', strategy.get('deadLetterQueue'));
+    const deadLetterQueue = [...named, ...destinationsIn(strategy)][0];
+    const keys = strategy.name.startsWith('shared')
+      ? { deadLetter: 'shared', deadLetterQueue }
+      : { deadLetter: 'none' };
+    const policy = checked(strategy, { ...keys, expired }, expiry);
+    return () => policy;
+  }
+  const [prefix, suffix] = [strategy.get('queuePrefix') ?? 'ActiveMQ.DLQ.Queue.', strategy.get('queueSuffix') ?? ''];
+  const hasSameNames = prefix === 'DLQ.' && suffix === '';
+  const policyOf = (pattern: string): Policy => {
+    const named = { deadLetterQueue: `/queue/${prefix}${pattern.slice('/queue/'.length)}${suffix}`, expired };
+    const keepsName = !hasSameNames && pattern.startsWith('/queue/') && !hasWildcard(pattern) && isPolicy(named);
+    return keepsName ? named : { deadLetter: 'individual', expired };
+  };
+  const renames = patterns.some((one) => one.startsWith('/topic/') || (!hasSameNames && 'deadLetter' in policyOf(one)));
+  const text = `${[...new Set(patterns.map((pattern) => formatKeys(policyOf(pattern))))].join('; ')} in \`destinations\`.${expiry}`;
+  const remedy = `Dead letters go to /queue/DLQ.NAME, except those of queues that the file names. Change the consumers and permissions of the old dead letter queues, or give each queue its \`deadLetterQueue\`.`;
+  strategy.reportAll(renames ? ['todo', `${text} ${remedy}`] : ['converted', text]);
+  return policyOf;
+}
+
+function convertTopicStrategies(entry: Bean): Policy {
+  let policy: Policy = {};
+  for (const limit of entry.find(/^(?:constant|prefetchRate)PendingMessageLimitStrategy$/)) {
+    const remark =
+      ' The backlog is limited by its size, `limits.topicBacklogBytes`, and not by the number of messages.';
+    if ((limit.number('limit') ?? 0) < 0)
+      limit.report(['unneeded', 'It sets no limit. `limits.topicBacklogBytes` always applies.']);
+    else policy = checked(limit, { slowSubscriber: 'drop-oldest' }, remark);
+  }
+  for (const recovery of entry.find(/^(?:lastImage|fixedCount)SubscriptionRecoveryPolicy$/)) {
+    const retain = recovery.name.startsWith('lastImage') ? 1 : (recovery.number('maximumSize') ?? 100);
+    policy = { ...policy, ...checked(recovery, { retain }) };
+  }
+  return policy;
+}
+
+function convertPolicyEntry(entry: Bean): readonly PolicyEntry[] {
+  const patterns = entry.parent?.name === 'defaultEntry' ? ALL_DESTINATIONS : patternsOf(entry);
+  if (patterns.length === 0) {
+    entry.reportAll(['unneeded', 'It names no queue or topic. Temporary destinations have no policies.']);
+    return [];
+  }
+  const deadLettersOf = convertDeadLetters(entry, patterns);
+  const ofTopics = convertTopicStrategies(entry);
+  entry.report(
+    ['converted', `Its converted settings apply to ${patterns.join(', ')} in \`destinations\`.`],
+    'queue',
+    'topic',
+  );
+  const policyOf = (pattern: string): Policy => ({
+    ...deadLettersOf(pattern),
+    ...(pattern.startsWith('/topic/') ? ofTopics : {}),
+  });
+  return patterns.map((pattern) => ({ pattern, policyOf }));
+}
+
+function convertRedelivery(bean: Bean): readonly PolicyEntry[] {
+  const patterns = bean.parent?.name === 'defaultEntry' ? ALL_DESTINATIONS : patternsOf(bean);
+  const backsOff = bean.flag('useExponentialBackOff') === true;
+  const longest = bean.number('maximumRedeliveryDelay') ?? -1;
+  const policy = checked(bean, {
+    maxDeliveries: Math.max(-1, bean.number('maximumRedeliveries') ?? 6) + 1,
+    redeliveryDelay: bean.number('initialRedeliveryDelay') ?? bean.number('redeliveryDelay') ?? 1000,
+    redeliveryBackoff: backsOff ? (bean.number('backOffMultiplier') ?? 5) : undefined,
+    redeliveryDelayMax: longest > 0 ? longest : undefined,
+  });
+  return patterns.map((pattern) => ({ pattern, policyOf: () => policy }));
+}
+
+/** Returns the keys that plugins set for all destinations. */
+function convertPlugins(broker: Bean): Policy {
+  let policy: Policy = {};
+  for (const plugin of broker.find('timeStampingBrokerPlugin')) {
+    const limits = [plugin.number('ttlCeiling') ?? 0, plugin.number('zeroExpirationOverride') ?? 0];
+    if (limits.every((limit) => limit > 0)) policy = checked(plugin, { timeToLive: Math.max(...limits) });
+    else if (limits.every((limit) => limit <= 0))
+      plugin.report(['unneeded', 'A SEND with `ttl` expires by the clock of the broker.']);
+    else
+      plugin.report([
+        'todo',
+        '`timeToLive` in `destinations` applies to messages with and without an expiry. Set it if both may expire.',
+      ]);
+  }
+  for (const plugin of broker.find('discardingDLQBrokerPlugin')) {
+    if (plugin.flag('dropAll') !== false && !plugin.attributes.has('dropOnly'))
+      policy = { ...policy, ...checked(plugin, { deadLetter: 'none' }) };
+    else plugin.report(['todo', 'Give these destinations `deadLetter: none` in `destinations`.']);
+  }
+  return policy;
+}
+
+function convertVirtualTopic(bean: Bean, queues: readonly string[], broker: ConvertedBroker): Verdict {
+  const [prefix, postfix] = [bean.get('prefix') ?? 'Consumer.*.', bean.get('postfix') ?? ''];
+  const name = bean.get('name') ?? '>';
+  const selectors =
+    bean.flag('selectorAware') === true
+      ? " A queue stores all messages, whatever its consumers' selectors are: give its entry a `selector`."
+      : '';
+  if (prefix === 'Consumer.*.' && postfix === '' && name.startsWith('VirtualTopic.')) {
+    return [selectors === '' ? 'unneeded' : 'todo', `Virtual topics with these names are built in.${selectors}`];
+  }
+  const texts = queues.flatMap((queue) => {
+    const levels = queue.slice('/queue/'.length, queue.length - postfix.length).split('.');
+    const topic = `/topic/${levels.slice(prefix.split('.').length - 1).join('.')}`;
+    const fits =
+      queue.endsWith(postfix) &&
+      covers(`/queue/${prefix}>`, queue) &&
+      isPattern(topic) &&
+      covers(`/topic/${name}`, topic);
+    return fits ? [`${collect(broker, queue, topic)[1]} `] : [];
+  });
+  const topic = name.replace(/[*>]/g, 'X');
+  const example = `{ match: /queue/${prefix.replaceAll('*', 'A')}${topic}${postfix}, topics: [/topic/${topic}] }`;
+  const remedy = `Only /queue/Consumer.NAME.VirtualTopic.X collects its topic by itself. Add an entry to \`destinations\` for each other queue of a consumer, such as \`${example}\`, and the topic to \`exclude\` of the link.`;
+  return ['todo', `${texts.join('')}${remedy}${selectors}`];
+}
+
+function convertComposite(bean: Bean, broker: ConvertedBroker): void {
+  const [source] = toPatterns(bean.name === 'compositeTopic' ? 'topic' : 'queue', bean.get('name'));
+  const targets = bean.find(/^(?:queue|topic|filteredDestination)$/).filter((one) => one.parent?.name === 'forwardTo');
+  const keepsCopy = bean.flag('forwardOnly') === false;
+  if (source?.startsWith('/topic/') !== true) {
+    const list = [...(keepsCopy && source !== undefined ? [source] : []), ...targets.flatMap(patternsOf)].join(',');
+    const remedy = `Let producers send to \`${list}\`, or to a topic that the queues collect with \`topics\` and \`selector\` in \`destinations\`.`;
+    return bean.reportAll(['todo', `A queue does not forward messages. ${remedy}`]);
+  }
+  for (const target of targets) {
+    for (const queue of patternsOf(target)) {
+      const isQueue = queue.startsWith('/queue/') && !hasWildcard(queue);
+      const remedy = `Only single queues collect topics. Let the consumers of ${queue} subscribe to ${source}, too.`;
+      target.reportAll(isQueue ? collect(broker, queue, source, target.get('selector')) : ['todo', remedy]);
+    }
+  }
+  const remark = keepsCopy ? '' : ' Its own subscribers get the messages, too.';
+  bean.report(['converted', `Queues collect ${source} with \`topics\` in \`destinations\`.${remark}`]);
+}
+
+/** Converts policies and virtual destinations. `queues`: the declared ones. */
+export function convertDestinations(source: Bean, queues: readonly string[], broker: ConvertedBroker): void {
+  const [entries, defaults]: [PolicyEntry[], PolicyEntry[]] = [[], []];
+  for (const entry of source.find('policyEntry'))
+    (entry.parent?.name === 'defaultEntry' ? defaults : entries).push(...convertPolicyEntry(entry));
+  const redeliveries = source
+    .find('redeliveryPlugin')
+    .flatMap((plugin) => plugin.find('redeliveryPolicy').flatMap(convertRedelivery));
+  const ofPlugins = convertPlugins(source);
+  for (const bean of source.find('virtualTopic')) bean.report(convertVirtualTopic(bean, queues, broker));
+  for (const bean of source.find(/^composite(?:Topic|Queue)$/)) convertComposite(bean, broker);
+
+  const patterns = [...entries, ...redeliveries].map(({ pattern }) => pattern);
+  broker.destinations = toFirstMatch([...queues, ...patterns, ...ALL_DESTINATIONS], (pattern) => ({
+    ...choose(entries.some((entry) => covers(entry.pattern, pattern)) ? entries : defaults, pattern),
+    ...choose(redeliveries, pattern),
+    ...ofPlugins,
+  }));
+}

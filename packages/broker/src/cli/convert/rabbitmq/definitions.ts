@@ -1,0 +1,146 @@
+import { hasWildcard } from '@lockstep/core';
+
+import { refuse } from '../input-files.ts';
+import type { InputFile } from '../input-files.ts';
+import { isPattern } from '../patterns.ts';
+import { HIDDEN, SECRET_NAME } from '../report.ts';
+import type { Report, Verdict } from '../report.ts';
+
+const SECTIONS = [
+  'users',
+  'vhosts',
+  'permissions',
+  'topic_permissions',
+  'parameters',
+  'global_parameters',
+  'policies',
+  'queues',
+  'exchanges',
+  'bindings',
+] as const;
+type Section = (typeof SECTIONS)[number];
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+/** Returns no fields for other values than maps. RabbitMQ writes an empty map as `[]`. */
+export function fieldsOf(value: unknown): Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
+}
+
+export function textOf(value: unknown): string {
+  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
+}
+
+/** Returns the queue's destination; null if Lockstep allows no such name. */
+export function toQueue(name: string): string | null {
+  const queue = `/queue/${name}`;
+  return isPattern(queue) &&
+    !hasWildcard(queue) &&
+    !name.split('.').includes('#') &&
+    name === name.trim() &&
+    name.length < 250
+    ? queue
+    : null;
+}
+
+/** Whether RabbitMQ has made the queue for one subscriber. Nobody would consume a copy of it. */
+export function isSubscriberQueue(name: string): boolean {
+  return /^(?:amq\.gen-|amq_|(?:stomp|mqtt)-subscription-|spring\.gen-|federation: )/.test(name);
+}
+
+function quote(value: unknown, depth = 0): string {
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value);
+  if (depth > 8) return '…';
+  if (Array.isArray(value)) return `[${value.map((item) => quote(item, depth + 1)).join(', ')}]`;
+  const fields = Object.entries(value).map(
+    ([key, inner]) => `${key}: ${SECRET_NAME.test(key) ? HIDDEN : quote(inner, depth + 1)}`,
+  );
+  return depth === 0 ? fields.join(', ') : `{${fields.join(', ')}}`;
+}
+
+/** An item of a list in `definitions.json`. */
+export class Definition {
+  readonly fields: Fields;
+  readonly #place: string;
+  readonly #report: Report;
+  isReported = false;
+
+  constructor(fields: Fields, place: string, report: Report) {
+    this.fields = fields;
+    this.#place = place;
+    this.#report = report;
+  }
+
+  /** The export of a single virtual host does not name it. */
+  get vhost(): string {
+    return this.text('vhost') || '/';
+  }
+
+  get name(): string {
+    return this.text('name');
+  }
+
+  text(key: string): string {
+    return textOf(this.fields[key]);
+  }
+
+  /** Reports the item as one setting. The most urgent outcome counts. */
+  report(...verdicts: readonly Verdict[]): void {
+    this.isReported = true;
+    const outcome =
+      (['todo', 'converted'] as const).find((wanted) => verdicts.some(([one]) => one === wanted)) ?? 'unneeded';
+    this.#report.add(this.#place, quote(this.fields), [
+      outcome,
+      [...new Set(verdicts.map(([, text]) => text))].join(' '),
+    ]);
+  }
+}
+
+export type Definitions = Readonly<Record<Section, readonly Definition[]>>;
+
+function parseJson({ path, text }: InputFile): Fields {
+  try {
+    return fieldsOf(JSON.parse(text));
+  } catch (error) {
+    // The message itself can quote a password.
+    const position = /at position (\d+)/.exec((error as Error).message)?.[1];
+    const line = position === undefined ? '' : `:${text.slice(0, Number(position)).split('\n').length}`;
+    return refuse(
+      path + line,
+      'not valid JSON: fill in templates, remove comments, or run `rabbitmqctl export_definitions FILE`',
+    );
+  }
+}
+
+/** Reads the files as if they were one. @throws CommandError */
+export function readDefinitions(files: readonly InputFile[], report: Report): Definitions {
+  const definitions = Object.fromEntries(SECTIONS.map((section) => [section, [] as Definition[]]));
+  for (const file of files) {
+    const values = parseJson(file);
+    if (!Object.keys(values).some((key) => Object.hasOwn(definitions, key) || /^rabbit(?:mq)?_version$/.test(key))) {
+      refuse(
+        file.path,
+        "the file has none of RabbitMQ's definitions, such as `users` or `queues`: run `rabbitmqctl export_definitions FILE`",
+      );
+    }
+    for (const [key, value] of Object.entries(values)) {
+      const list = Object.hasOwn(definitions, key) ? definitions[key] : undefined;
+      if (list === undefined) report.add(file.name, quote({ [key]: value }), ['unneeded', 'It describes the export.']);
+      else if (!Array.isArray(value) && value !== null) refuse(file.path, `\`${key}\` must be a list`);
+      else
+        for (const [i, item] of (value ?? []).entries())
+          list.push(new Definition(fieldsOf(item), `${file.name} ${key}[${i}]`, report));
+    }
+  }
+  return definitions as Record<Section, Definition[]>;
+}
+
+/** Returns the definitions of one virtual host, with those that belong to none. */
+export function ofVhost(all: Definitions, vhost: string): Definitions {
+  const isShared = (section: Section): boolean => ['users', 'vhosts', 'global_parameters'].includes(section);
+  const lists = SECTIONS.map((section) => [
+    section,
+    all[section].filter((one) => isShared(section) || one.vhost === vhost),
+  ]);
+  return Object.fromEntries(lists) as Definitions;
+}

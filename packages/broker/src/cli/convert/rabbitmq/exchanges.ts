@@ -1,0 +1,222 @@
+import { collect, freeName } from '../converted-broker.ts';
+import type { ConvertedBroker } from '../converted-broker.ts';
+import { covers, intersect, isPattern } from '../patterns.ts';
+import type { Verdict } from '../report.ts';
+import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
+import type { Definition, Definitions } from './definitions.ts';
+
+const BUILT_IN = {
+  'amq.topic': 'topic',
+  'amq.direct': 'direct',
+  'amq.fanout': 'fanout',
+  'amq.headers': 'headers',
+  'amq.match': 'headers',
+};
+/** Bindings between exchanges can multiply. */
+const ROUTES_MAX = 10_000;
+
+/** An exchange is the topics that begin with its name. */
+export interface Exchange {
+  readonly name: string;
+  readonly type: string;
+  /** The topics are this text and the routing key. */
+  readonly prefix: string;
+  /** Whether clients cannot publish to it. */
+  readonly isInternal: boolean;
+}
+
+/** A way from an exchange to a queue. */
+interface Route {
+  readonly queue: string;
+  /** The routing keys, as a pattern that begins with `/topic/`. */
+  readonly keys: string;
+  readonly selectors: readonly string[];
+}
+
+const ANY_KEY = '/topic/>';
+/** Stands for the empty routing key, which is no level. */
+const EMPTY_KEY = '/topic/ ';
+
+/** Returns the topic of a routing key that has no wildcards. */
+function literalKey(key: string): string {
+  return key === '' ? EMPTY_KEY : `/topic/${key.replace(/(?<=^|\.)(_*[*#>])(?=\.|$)/g, '_$1')}`;
+}
+
+function toSelector(binding: Definition): string | null {
+  const all = Object.entries(fieldsOf(binding.fields['arguments']));
+  const mode = textOf(fieldsOf(binding.fields['arguments'])['x-match']);
+  const tests = all
+    .filter(([name]) => name !== 'x-match' && (mode.endsWith('-with-x') || !name.startsWith('x-')))
+    .map(([name, value]) => {
+      return `"${name.replaceAll('"', '""')}" ${value === null ? 'IS NOT NULL' : `= '${textOf(value).replaceAll("'", "''")}'`}`;
+    });
+  if (mode.startsWith('any')) return tests.join(' OR ') || 'FALSE';
+  return tests.join(' AND ') || null;
+}
+
+/** The exchanges and bindings of a virtual host. */
+export class Exchanges {
+  readonly #exchanges = new Map<string, Exchange>();
+  readonly #bindings = new Map<string, Definition[]>();
+  readonly #definitions: Definitions;
+  readonly #autoDeleted: ReadonlySet<string>;
+
+  constructor(definitions: Definitions) {
+    this.#definitions = definitions;
+    this.#autoDeleted = new Set(
+      definitions.queues.filter(({ fields }) => fields['auto_delete'] === true).map(({ name }) => name),
+    );
+    for (const binding of definitions.bindings) {
+      const list = this.#bindings.get(binding.text('source')) ?? [];
+      list.push(binding);
+      this.#bindings.set(binding.text('source'), list);
+    }
+    for (const [name, type] of Object.entries(BUILT_IN)) {
+      this.#exchanges.set(name, {
+        name,
+        type,
+        prefix: name === 'amq.topic' ? '/topic/' : `/topic/${name}.`,
+        isInternal: false,
+      });
+    }
+    // One exchange must not get the messages of another, so no prefix begins another one or a bound key of amq.topic.
+    const bound = (this.#bindings.get('amq.topic') ?? []).map(
+      (binding) => `/topic/${binding.text('routing_key').split('.')[0]}.`,
+    );
+    const taken = ['/topic/amq.', '/topic/ActiveMQ.', '/topic/VirtualTopic.', ...bound];
+    const isTaken = (name: string): boolean =>
+      taken.some((one) => one.startsWith(`/topic/${name}.`) || `/topic/${name}.`.startsWith(one));
+    for (const { name, fields } of definitions.exchanges.toSorted((a, b) => a.name.length - b.name.length)) {
+      if (name === '' || this.#exchanges.has(name)) continue;
+      const plain = name.replace(/[\s,*>#\p{Cc}]|^\.|\.(?=\.|$)/gu, '_');
+      const prefix = `/topic/${isTaken(plain) ? freeName(plain.replaceAll('.', '-'), isTaken) : plain}.`;
+      taken.push(prefix);
+      const type = textOf(
+        fields['type'] === 'x-delayed-message' ? fieldsOf(fields['arguments'])['x-delayed-type'] : fields['type'],
+      );
+      this.#exchanges.set(name, { name, type: type || 'direct', prefix, isInternal: fields['internal'] === true });
+    }
+  }
+
+  get all(): readonly Exchange[] {
+    return [...this.#exchanges.values()];
+  }
+
+  /** Returns the exchange to which a topic or a narrower pattern than its own belongs. */
+  ofTopic(pattern: string): Exchange {
+    const own = this.all.find(({ name, prefix }) => name !== 'amq.topic' && covers(`${prefix}>`, pattern));
+    return own ?? this.#exchanges.get('amq.topic')!;
+  }
+
+  /** Returns the names of the queues that get a message. `key`: null for the keys with which `from` gets messages. */
+  queuesFor(exchange: string, key: string | null, from: string): readonly string[] {
+    if (exchange === '' || exchange === 'amq.default') return [key ?? from];
+    const own = this.#definitions.bindings
+      .filter((binding) => binding.text('destination') === from)
+      .map((one) => this.#keysOf(one));
+    const keys = key === null ? [literalKey(from), ...own] : [literalKey(key)];
+    const routes = (this.#bindings.get(exchange) ?? []).flatMap((binding) => this.#routes(binding, [exchange]));
+    const fitting = routes.filter((route) => keys.some((one) => one !== null && intersect(one, route.keys) !== null));
+    return [...new Set(fitting.map(({ queue }) => queue))];
+  }
+
+  /** Lets the queues collect the topics of their bindings, and reports exchanges and bindings. */
+  convert(broker: ConvertedBroker): void {
+    for (const definition of this.#definitions.exchanges) definition.report(...this.#describe(definition));
+    for (const binding of this.#definitions.bindings) binding.report(...this.#convertBinding(binding, broker));
+  }
+
+  #describe({ name, fields }: Definition): readonly Verdict[] {
+    const exchange = this.#exchanges.get(name);
+    if (exchange === undefined || /^amq\.(?:topic|direct|fanout)$/.test(name)) return [['unneeded', 'It is built in.']];
+    const change = `Producers send to ${exchange.prefix}KEY in place of /exchange/${name}/KEY, and without a key to ${exchange.prefix.slice(0, -1)}.`;
+    const verdicts: Verdict[] = [
+      exchange.isInternal
+        ? ['converted', 'Its bindings count for the exchanges that lead to it.']
+        : ['todo', `It becomes the topics ${exchange.prefix}>. ${change}`],
+    ];
+    if (fields['type'] === 'x-delayed-message')
+      verdicts.push(['todo', 'They delay a message with `AMQ_SCHEDULED_DELAY` in place of `x-delay`.']);
+    if ('alternate-exchange' in fieldsOf(fields['arguments']))
+      verdicts.push(['todo', 'There is no alternate exchange: a message that no queue collects is dropped.']);
+    return verdicts;
+  }
+
+  #convertBinding(binding: Definition, broker: ConvertedBroker): readonly Verdict[] {
+    const source = this.#exchanges.get(binding.text('source'));
+    if (binding.text('source') === '') return [['unneeded', 'Producers send to a queue by its name.']];
+    if (source === undefined)
+      return [['todo', 'Its exchange is not in the definitions. Give the queue `topics` in `destinations`.']];
+    if (this.#keysOf(binding) === null) {
+      const cause =
+        source.type === 'topic' || source.type === 'direct'
+          ? 'A pattern has no empty levels or commas, and `#` only at its end'
+          : `Lockstep has no exchange of the type ${source.type}`;
+      return [['todo', `${cause}. Give the queue \`topics\` below ${source.prefix}> in \`destinations\`.`]];
+    }
+    if (source.isInternal) return [['converted', 'It counts for the exchanges that lead to this one.']];
+    const verdicts = this.#routes(binding, [source.name]).map(({ queue: name, keys, selectors }): Verdict => {
+      if (isSubscriberQueue(name))
+        return ['unneeded', 'It belongs to a subscriber, who subscribes to the topic again.'];
+      const queue = toQueue(name);
+      if (queue === null) return ['todo', `Lockstep allows no queue with the name ${name}.`];
+      const topic = keys === EMPTY_KEY ? source.prefix.slice(0, -1) : source.prefix + keys.slice('/topic/'.length);
+      if (this.#autoDeleted.has(name)) {
+        return [
+          'todo',
+          `It ends with the consumers of ${queue}, and \`topics\` would not. Let them subscribe to ${topic} with \`x-queue-name\`.`,
+        ];
+      }
+      const others = this.all.filter(
+        (one) =>
+          source.name === 'amq.topic' &&
+          one !== source &&
+          this.#bindings.has(one.name) &&
+          intersect(`${one.prefix}>`, topic) !== null,
+      );
+      if (others.length > 0) {
+        return [
+          'todo',
+          `${topic} also matches the topics of ${others.map((one) => one.name).join(', ')}. Give ${queue} narrower \`topics\` in \`destinations\`, or this one if its consumers may read those.`,
+        ];
+      }
+      return collect(
+        broker,
+        queue,
+        topic,
+        selectors.length > 1 ? selectors.map((one) => `(${one})`).join(' AND ') : selectors[0],
+      );
+    });
+    return verdicts.length > 0 ? verdicts : [['unneeded', 'It leads to no queue.']];
+  }
+
+  /** Returns the keys that pass a binding; null if no pattern describes them. */
+  #keysOf(binding: Definition): string | null {
+    const type = this.#exchanges.get(binding.text('source'))?.type;
+    const key = binding.text('routing_key');
+    if (type === 'fanout' || type === 'headers') return ANY_KEY;
+    if (type !== 'direct' && type !== 'topic') return null;
+    const pattern =
+      type === 'direct' || key === ''
+        ? literalKey(key)
+        : `/topic/${key.replace(/(?<=^|\.)>(?=\.|$)/g, '').replace(/(?<=^|\.)#(?=\.|$)/g, '>')}`;
+    return isPattern(pattern) ? pattern : null;
+  }
+
+  /** `passed`: the exchanges on the way here. A message passes each one once. */
+  #routes(binding: Definition, passed: readonly string[], budget = { left: ROUTES_MAX }): readonly Route[] {
+    const [keys, target] = [this.#keysOf(binding), binding.text('destination')];
+    if (keys === null || budget.left-- < 0 || passed.length > 100) return [];
+    const selector = this.#exchanges.get(binding.text('source'))?.type === 'headers' ? toSelector(binding) : null;
+    const selectors = selector === null ? [] : [selector];
+    if (binding.text('destination_type') !== 'exchange') return [{ queue: target, keys, selectors }];
+    if (passed.includes(target)) return [];
+    const further = (this.#bindings.get(target) ?? []).flatMap((next) =>
+      this.#routes(next, [...passed, target], budget),
+    );
+    return further.flatMap((route) => {
+      const both = intersect(keys, route.keys);
+      return both === null ? [] : [{ queue: route.queue, keys: both, selectors: [...selectors, ...route.selectors] }];
+    });
+  }
+}

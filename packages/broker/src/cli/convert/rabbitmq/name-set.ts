@@ -1,0 +1,154 @@
+import { hasWildcard } from '@lockstep/core';
+
+import { covers, isPattern } from '../patterns.ts';
+
+/** Marks in an expanded expression. No name has these characters. */
+const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
+const MARKS: readonly string[] = [START, END, ANY, SOME, LEVEL];
+const ALTERNATIVES_MAX = 500;
+const EXPRESSION_LENGTH_MAX = 8192;
+
+const TOKEN = /\[\^\\?\.\][+*]|\.[*+]|\(\?(?:[:=!]|<[=!]|P?<\w+>)|\[(?:\\.|[^\]])*\]|\{[\d,]+\}|\\?./gs;
+
+/** Expands a regular expression to a list of texts with marks. It leaves out what it cannot expand. */
+class Expansion {
+  isExact = true;
+  readonly texts: readonly string[];
+  readonly #tokens: string[];
+
+  constructor(expression: string) {
+    this.#tokens = [...expression.matchAll(TOKEN)].map(([token]) => token).reverse();
+    this.texts = this.#alternatives();
+  }
+
+  #alternatives(): readonly string[] {
+    const all: string[] = [];
+    let texts: readonly string[] = [''];
+    for (let token = this.#tokens.pop(); token !== undefined && token !== ')'; token = this.#tokens.pop()) {
+      if (token === '|') {
+        all.push(...texts);
+        texts = [''];
+        continue;
+      }
+      const endings = this.#repeated(this.#atom(token));
+      const fits = texts.length * endings.length <= ALTERNATIVES_MAX;
+      texts = fits ? texts.flatMap((text) => endings.map((ending) => text + ending)) : this.#only([]);
+    }
+    return [...all, ...texts];
+  }
+
+  #atom(token: string): readonly string[] {
+    if (token === '(' || token.startsWith('(?')) {
+      const inner = this.#alternatives();
+      return /[=!]$/.test(token) ? this.#only([]) : inner;
+    }
+    if (/^\[\^\\?\.\][+*]$/.test(token)) return [LEVEL];
+    const mark = { '^': START, $: END, '.*': ANY, '.+': SOME, '[.]': '.' }[token];
+    if (mark !== undefined) return [mark];
+    if (token === '.') return this.#only(['.']);
+    if (/^\[|^\\\w/.test(token)) return this.#only([]);
+    return [token.replace(/^\\/, '')];
+  }
+
+  #repeated(texts: readonly string[]): readonly string[] {
+    const quantifier = this.#tokens.at(-1) ?? '';
+    if (!/^(?:[?*+]|\{[\d,]+\})$/.test(quantifier)) return texts;
+    this.#tokens.pop();
+    if (quantifier === '?') return texts.length === 1 && texts[0] === SOME ? texts : ['', ...texts];
+    return this.#only(quantifier === '*' ? ['', ...texts] : quantifier === '+' ? texts : []);
+  }
+
+  #only<T>(part: T): T {
+    this.isExact = false;
+    return part;
+  }
+}
+
+/** Returns the levels of a pattern that matches only what the text matches, and whether it matches all of that. */
+function toLevels(text: string): { readonly levels: string | null; readonly isExact: boolean } {
+  const whole = `${text.startsWith(START) ? '' : ANY}${text}${text.endsWith(END) ? '' : ANY}`;
+  const bare = whole
+    .replace(new RegExp(`^${START}+|${END}+$`, 'g'), '')
+    .replace(new RegExp(`${ANY}*([${ANY}${SOME}])${ANY}*`, 'g'), '$1');
+  if (bare === '') return { levels: null, isExact: true };
+  if (bare === ANY || bare === SOME) return { levels: '>', isExact: true };
+  let isExact = true;
+  const levels = bare.split('.').map((level, i, all) => {
+    const isLast = i === all.length - 1;
+    if (level === LEVEL) return '*';
+    if (isLast && (level === ANY || level === SOME)) return '*.>';
+    if (MARKS.some((mark) => level.includes(mark))) isExact = false;
+    if (level === ANY || level === SOME) return '*';
+    const isOpen = isLast && (level.endsWith(ANY) || level.endsWith(SOME));
+    const name = (isOpen ? level.slice(0, -1) : level).replaceAll(ANY, '');
+    if (name === '*' || name === '>') return '';
+    return `${name === LEVEL ? '*' : name}${!isOpen ? '' : level.endsWith(ANY) ? '.>' : '.*.>'}`;
+  });
+  return { levels: levels.join('.'), isExact };
+}
+
+/** Returns null if JavaScript would read the expression differently than RabbitMQ, or not at all. */
+function compile(expression: string): RegExp | null {
+  if (expression.length > EXPRESSION_LENGTH_MAX || expression.includes('[:') || expression.split('(').length > 200)
+    return null;
+  const source = expression.replace(/^\(\?i\)/, '').replace(/\\(.)/gs, (whole, character: string) => {
+    return /[a-z0-9]/i.test(character) ? whole : `\\u{${character.codePointAt(0)!.toString(16)}}`;
+  });
+  try {
+    return new RegExp(source, expression.startsWith('(?i)') ? 'iu' : 'u');
+  } catch {
+    return null;
+  }
+}
+
+function toPatterns(
+  expression: string,
+  prefix: string,
+): { readonly patterns: readonly string[]; readonly isExact: boolean } {
+  const expansion = new Expansion(expression.replace(/^\(\?i\)/, ''));
+  const found = expansion.texts.map(toLevels);
+  const patterns = found.flatMap(({ levels }) => (levels === null ? [] : [prefix + levels]));
+  const isExact = expansion.isExact && found.every((one) => one.isExact) && patterns.every(isPattern);
+  return { patterns: patterns.filter(isPattern), isExact: isExact && !expression.startsWith('(?i)') };
+}
+
+/**
+ * The names that one of RabbitMQ's regular expressions matches, as destinations that begin with a prefix. Patterns have
+ * only whole levels as wildcards, so they can be narrower than the expression. They are never wider.
+ */
+export class NameSet {
+  /** The patterns at whose borders `covers` changes. */
+  readonly patterns: readonly string[];
+  /** Whether the patterns describe all names of the set. */
+  readonly isExact: boolean;
+  readonly #prefix: string;
+  readonly #expression: RegExp | null;
+  readonly #included: readonly string[] = [];
+  readonly #excluded: readonly string[] = [];
+
+  constructor(expression: string, prefix: string) {
+    this.#prefix = prefix;
+    this.#expression = compile(expression);
+    this.isExact = false;
+    if (this.#expression !== null) {
+      // `^(?!amq\.).*`: all names except some.
+      const [, except, rest] = /^\^\(\?!((?:\\.|[^()\\]|\([^()]*\))*)\)(\.[*+]\$?)?$/.exec(expression) ?? [];
+      const included = toPatterns(except === undefined ? expression : `^${rest ?? ''}`, prefix);
+      const excluded = except === undefined ? { patterns: [], isExact: true } : toPatterns(`^(?:${except})`, prefix);
+      if (excluded.isExact)
+        [this.#included, this.#excluded, this.isExact] = [included.patterns, excluded.patterns, included.isExact];
+    }
+    this.patterns = [...this.#included, ...this.#excluded];
+  }
+
+  has(name: string): boolean {
+    return this.#expression?.test(name) === true;
+  }
+
+  /** Whether the set has the destination, or the destinations of the pattern that no narrower one of `patterns` matches. */
+  covers(pattern: string): boolean {
+    if (!hasWildcard(pattern)) return this.has(pattern.slice(this.#prefix.length));
+    const isIn = (patterns: readonly string[]): boolean => patterns.some((one) => covers(one, pattern));
+    return isIn(this.#included) && !isIn(this.#excluded);
+  }
+}

@@ -1,0 +1,221 @@
+import { hasWildcard } from '@lockstep/core';
+
+import { isPolicy } from '../converted-broker.ts';
+import type { ConvertedBroker, Policy } from '../converted-broker.ts';
+import { toFirstMatch } from '../patterns.ts';
+import { formatKeys } from '../report.ts';
+import type { Verdict } from '../report.ts';
+import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
+import type { Definition, Definitions, Fields } from './definitions.ts';
+import type { Exchanges } from './exchanges.ts';
+import { NameSet } from './name-set.ts';
+
+/** RabbitMQ's limits and their keys. If an argument and a policy both have one, the lower value applies. */
+const LIMITS = {
+  'message-ttl': 'timeToLive',
+  'max-length': 'maxMessages',
+  'max-length-bytes': 'maxBytes',
+  'delivery-limit': 'maxDeliveries',
+} as const;
+
+/** Verdicts on the other arguments and keys of policies, without `x-`. */
+const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
+  [
+    /^(?:ha-|queue-(?:type|master-locator|leader-locator)$|.*-(?:group|cluster)-size$)/,
+    'unneeded',
+    'Every node has every queue.',
+  ],
+  [
+    /^(?:queue-(?:mode|version)$|max-in-memory-|dead-letter-strategy$)/,
+    'unneeded',
+    'All queues are stored in the same way.',
+  ],
+  [/^max-priority$/, 'unneeded', 'Every queue has the priorities 0 to 9.'],
+  [
+    /^expires$/,
+    'todo',
+    'An unused queue is removed when it is empty. Consumers send `x-expires` to have it removed with its messages.',
+  ],
+  [/^single-active-consumer$/, 'todo', 'Consumers ask to be the only one with `activemq.exclusive:true`.'],
+  [/^consumer-timeout$/, 'todo', 'Consumers set their time limit with `ack-timeout`.'],
+  [/^federation-upstream/, 'todo', 'A link takes the place of federation: see its upstream.'],
+  [/^alternate-exchange$/, 'todo', 'There is no alternate exchange: a message that no queue collects is dropped.'],
+];
+
+/** Without a dead letter exchange, RabbitMQ drops rejected and expired messages. It does not count deliveries. */
+const DEFAULTS: Policy = { maxDeliveries: 0, deadLetter: 'none', expired: 'discard' };
+
+function argumentsOf(queue: Definition | undefined): Fields {
+  return Object.fromEntries(
+    Object.entries(fieldsOf(queue?.fields['arguments'])).map(([key, value]) => [key.replace(/^x-/, ''), value]),
+  );
+}
+
+function typeOf(queue: Definition | undefined): string {
+  return textOf(argumentsOf(queue)['queue-type']) || (queue?.text('type') ?? '') || 'classic';
+}
+
+/** `sources`: the arguments, and then the policies. */
+function merge(sources: readonly Fields[]): Fields {
+  const merged = Object.fromEntries(sources.toReversed().flatMap((source) => Object.entries(source)));
+  for (const key of Object.keys(LIMITS)) {
+    const values = sources.flatMap((source) => (/^\d+$/.test(textOf(source[key])) ? [Number(source[key])] : []));
+    if (values.length > 0) merged[key] = Math.min(...values);
+  }
+  return merged;
+}
+
+interface Translation {
+  readonly policy: Policy;
+  readonly remarks: readonly Verdict[];
+}
+
+/** `queue`: its name, or null for the queues of a pattern. */
+function translateDeadLetters(settings: Fields, queue: string | null, exchanges: Exchanges): Translation {
+  if (settings['dead-letter-exchange'] === undefined) return { policy: {}, remarks: [] };
+  const key = settings['dead-letter-routing-key'] === undefined ? null : textOf(settings['dead-letter-routing-key']);
+  const targets = exchanges.queuesFor(textOf(settings['dead-letter-exchange']), key, queue ?? '*');
+  const [deadLetterQueue] = targets
+    .flatMap((name) => toQueue(name) ?? [])
+    .filter((one) => one !== `/queue/${queue}` && isPolicy({ deadLetterQueue: one }));
+  if (deadLetterQueue === undefined) {
+    const text =
+      'No binding in the definitions leads from the dead letter exchange to another queue, so dead letters go to /queue/DLQ.NAME. Check its permissions, or set `deadLetterQueue`.';
+    return { policy: { deadLetter: 'individual', expired: 'dead-letter' }, remarks: [['todo', text]] };
+  }
+  const remarks: Verdict[] =
+    targets.length > 1
+      ? [['todo', `Dead letters go to one queue, not to all of ${targets.join(', ')}. Check the choice.`]]
+      : [];
+  return { policy: { deadLetter: 'shared', deadLetterQueue, expired: 'dead-letter' }, remarks };
+}
+
+function translate(settings: Fields, queue: string | null, exchanges: Exchanges): Translation {
+  const deadLetters = translateDeadLetters(settings, queue, exchanges);
+  const policy = { ...deadLetters.policy };
+  const remarks = [...deadLetters.remarks];
+  for (const [key, value] of Object.entries(settings)) {
+    const target = Object.entries(LIMITS).find(([name]) => name === key)?.[1];
+    if (target === undefined) {
+      const [, ...verdict] = EXPLANATIONS.find(([pattern]) => pattern.test(key)) ?? [];
+      if (/^(?:overflow|dead-letter-(?:exchange|routing-key))$/.test(key)) continue;
+      remarks.push(verdict.length === 2 ? verdict : ['todo', `Lockstep has no equivalent of ${key}.`]);
+      continue;
+    }
+    // RabbitMQ counts the deliveries after the first one. -1 is no limit.
+    const limit = Number(textOf(value) || NaN) + (key === 'delivery-limit' ? 1 : 0);
+    if ((limit > 0 || key === 'delivery-limit') && isPolicy({ [target]: limit })) policy[target] = limit;
+    else remarks.push(['todo', `\`${target}\` cannot express ${key} ${textOf(value)}. Choose another value.`]);
+  }
+  if ('maxMessages' in policy || 'maxBytes' in policy || 'overflow' in settings) {
+    const dropped = 'deadLetter' in policy ? 'dead-letter' : 'drop-oldest';
+    policy['whenFull'] = textOf(settings['overflow']).startsWith('reject') ? 'reject' : dropped;
+  }
+  return { policy, remarks };
+}
+
+interface Rule {
+  readonly names: NameSet;
+  readonly appliesTo: string;
+  readonly priority: number;
+  readonly settings: Fields;
+}
+
+function readRule(fields: Fields): Rule {
+  return {
+    names: new NameSet(textOf(fields['pattern']), '/queue/'),
+    appliesTo: textOf(fields['apply-to']) || 'all',
+    priority: Number(fields['priority']) || 0,
+    settings: fieldsOf(fields['definition']),
+  };
+}
+
+function describeRule({ names, appliesTo, settings }: Rule, exchanges: Exchanges): readonly Verdict[] {
+  const { policy, remarks } = translate(settings, null, exchanges);
+  if (Object.keys(policy).length === 0 || appliesTo === 'exchanges')
+    return remarks.length > 0 ? remarks : [['unneeded', 'It sets nothing for queues.']];
+  const text = `${formatKeys(policy)} in \`destinations\`, for the queues in the definitions that it matches`;
+  if (names.isExact) return [['converted', `${text}, and for others by pattern.`], ...remarks];
+  return [
+    ['todo', `${text}. Patterns have only whole levels as wildcards: add entries for queues that clients create.`],
+    ...remarks,
+  ];
+}
+
+/** Converts queues and policies. Returns the queues whose messages a link can fetch. */
+export function convertQueues(
+  definitions: Definitions,
+  exchanges: Exchanges,
+  broker: ConvertedBroker,
+): readonly string[] {
+  const ofOperators = definitions.parameters.filter((one) => one.text('component') === 'operator_policy');
+  const [rules, operatorRules] = [definitions.policies, ofOperators].map((list) => {
+    const read = list.map((definition) => {
+      const rule = readRule({ ...definition.fields, ...fieldsOf(definition.fields['value']) });
+      definition.report(...describeRule(rule, exchanges));
+      return rule;
+    });
+    return read.sort((a, b) => b.priority - a.priority);
+  }) as [Rule[], Rule[]];
+  const declared = new Map(definitions.queues.map((queue) => [`/queue/${queue.name}`, queue]));
+  const translations = new Map<string, Translation>();
+  const translationOf = (pattern: string): Translation => {
+    const queue = declared.get(pattern);
+    const applies = ({ appliesTo, names }: Rule): boolean =>
+      ['all', 'queues', `${typeOf(queue)}_queues`].includes(appliesTo) && names.covers(pattern);
+    const sources = [argumentsOf(queue), ...[operatorRules, rules].map((list) => list.find(applies)?.settings ?? {})];
+    const translation =
+      translations.get(pattern) ??
+      translate(merge(sources), hasWildcard(pattern) ? null : pattern.slice('/queue/'.length), exchanges);
+    translations.set(pattern, translation);
+    return translation;
+  };
+
+  const queues = definitions.queues.flatMap((queue) =>
+    typeOf(queue) === 'stream' || isSubscriberQueue(queue.name) ? [] : (toQueue(queue.name) ?? []),
+  );
+  const patterns = [...queues, ...[...rules, ...operatorRules].flatMap(({ names }) => names.patterns), '/queue/>'];
+  broker.destinations = toFirstMatch(patterns, (pattern) => ({ ...DEFAULTS, ...translationOf(pattern).policy }));
+  const deadLetterQueues = new Set([...translations.values()].map(({ policy }) => policy['deadLetterQueue']));
+  for (const definition of definitions.queues) {
+    const queue = toQueue(definition.name);
+    if (isSubscriberQueue(definition.name))
+      definition.report([
+        'unneeded',
+        'It belongs to a subscriber, who receives these messages at RabbitMQ and subscribes again here.',
+      ]);
+    else if (queue === null)
+      definition.report([
+        'todo',
+        'A name has no commas, empty levels or wildcards. Move the messages to a queue with another name first.',
+      ]);
+    else if (typeOf(definition) === 'stream')
+      definition.report([
+        'todo',
+        'There are no streams, and the link cannot fetch one. Use a topic with durable subscriptions.',
+      ]);
+    else {
+      const { policy, remarks } = translationOf(queue);
+      const keys = Object.keys(policy).length === 0 ? '' : ` It has ${formatKeys(policy)} in \`destinations\`.`;
+      const movesOn = deadLetterQueues.has(queue) && 'deadLetter' in policy;
+      const limits: Verdict[] =
+        deadLetterQueues.has(queue) && 'timeToLive' in policy
+          ? [['todo', 'Dead letters do not expire: consume or purge them.']]
+          : [];
+      const loop: Verdict[] = movesOn
+        ? [
+            [
+              'todo',
+              'This queue gets dead letters and has its own, but a dead letter is never moved again. For retries, use `redeliveryDelay` and `maxDeliveries` at the first queue.',
+            ],
+          ]
+        : [];
+      const removal: Verdict[] =
+        definition.fields['auto_delete'] === true
+          ? [['todo', 'Consumers send `auto-delete:true` to have it deleted.']]
+          : [];
+      definition.report(['converted', `The link fetches ${queue}.${keys}`], ...remarks, ...limits, ...loop, ...removal);
+    }
+  }
+  return [...new Set(queues)];
+}
