@@ -13,6 +13,7 @@ export type AdminNode = Pick<
   | 'imports'
   | 'clocks'
   | 'jobs'
+  | 'settings'
   | 'links'
   | 'backlogs'
   | 'publisher'

@@ -4,12 +4,13 @@ import { ExportRewriter } from '@lockstep/node';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags, AdminUrl } from './admin-client.ts';
-import { checkExport } from './offline/check-export.ts';
+import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
 import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
+import { printChange, requestChange } from './settings.ts';
 import { jsonText, printText } from './standard-output.ts';
 
 export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
@@ -31,6 +32,9 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   const url = adminUrlOf(flags);
   const quiet = flags.json === true;
   const damages = await checkExport(file, flags);
+  const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
+  // They are checked first and applied last, because they may remove the user who imports.
+  if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
 
   const blocks = new BlockSender(url);
   // The first block starts the import and is empty: see `ImportBlock.number`.
@@ -50,8 +54,10 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
   const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   importing.end();
-  if (quiet) printText(jsonText({ file, messages, damages }));
-  else printText(`${formatCount(messages, 'message')} imported into ${queue ?? 'the broker'}`);
+  if (!quiet) printText(`${formatCount(messages, 'message')} imported into ${queue ?? 'the broker'}`);
+  const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
+  if (quiet) printText(jsonText({ file, messages, damages, settings: change }));
+  else if (change !== undefined) printChange(change, flags);
 }
 
 class BlockSender {

@@ -3,12 +3,14 @@ import type { Address } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
+import { hasLogins } from '../security/security-settings.ts';
 import type { ConfigProblem } from './config-error.ts';
 import { quoteValue } from './config-error.ts';
 import { idAllowed, idPattern } from './leaves.ts';
 import { listenerKinds } from './access-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues } from './access-schema.ts';
 import type { LinkValues } from './link-schema.ts';
+import { checkLdap } from './login-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import type { ConfigPath } from './yaml-file.ts';
 
@@ -28,7 +30,7 @@ const OPEN_ADMIN_HINT =
 
 function beyondLoopback(values: ConfigValues): Finding[] {
   const findings: Finding[] = [];
-  const listeners = (values.users ?? []).length > 0 ? [] : (values.listeners ?? []);
+  const listeners = hasLogins(values) ? [] : (values.listeners ?? []);
   for (const [index, listener] of listeners.entries()) {
     for (const { kind, address } of addressesOf(listener)) {
       if (isLoopback(address.host) || listener.anonymous) continue;
@@ -36,8 +38,7 @@ function beyondLoopback(values: ConfigValues): Finding[] {
     }
   }
   const { admin } = values;
-  const hasUsers = (values.users ?? []).length > 0;
-  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasUsers) {
+  if (admin !== undefined && !isLoopback(admin.listen.host) && !admin.anonymous && !hasLogins(values)) {
     findings.push({ path: ['admin', 'listen'], given: formatAddress(admin.listen), allowed: OPEN_ADMIN_HINT });
   }
   return findings;
@@ -102,7 +103,7 @@ function listeners(values: ConfigValues): Finding[] {
   return findings;
 }
 
-function access({ users, permissions }: ConfigValues): Finding[] {
+function access({ users }: ConfigValues): Finding[] {
   const findings: Finding[] = [];
   const seen = new Set<string>();
   for (const [index, { name }] of (users ?? []).entries()) {
@@ -115,14 +116,13 @@ function access({ users, permissions }: ConfigValues): Finding[] {
     }
     seen.add(name);
   }
-  if (permissions !== undefined && (users ?? []).length === 0) {
-    findings.push({
-      path: ['permissions'],
-      given: '',
-      allowed: 'needs users: without them, every login is accepted and can do everything',
-    });
-  }
   return findings;
+}
+
+function permissionsWithoutUsers(values: ConfigValues): Finding[] {
+  if (values.permissions === undefined || hasLogins(values)) return [];
+  const allowed = 'needs users: without them, every login is accepted and can do everything';
+  return [{ path: ['permissions'], given: '', allowed }];
 }
 
 /** Drained queues are emptied completely, so they can't overlap with `static` (the other direction) or `exclude`. */
@@ -286,13 +286,13 @@ function diskLimits({ journal }: ConfigValues): Finding[] {
   return findings;
 }
 
-/** Checks the rules between keys. */
+/** Checks the rules between keys, except those of `findUnprotected`. */
 export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => string): ConfigProblem[] {
   const rules = [
-    beyondLoopback,
     adminTls,
     listeners,
     access,
+    checkLdap,
     collectedTopics,
     links,
     membership,
@@ -302,7 +302,18 @@ export function checkRules(values: ConfigValues, origin: (path: ConfigPath) => s
     carried,
     diskLimits,
   ];
-  const findings = rules.flatMap((rule) => rule(values));
+  return placeFindings(
+    rules.flatMap((rule) => rule(values)),
+    origin,
+  );
+}
+
+/** Finds the keys that would be unprotected, because the configuration has no users. */
+export function findUnprotected(values: ConfigValues, origin: (path: ConfigPath) => string): ConfigProblem[] {
+  return placeFindings([...beyondLoopback(values), ...permissionsWithoutUsers(values)], origin);
+}
+
+function placeFindings(findings: readonly Finding[], origin: (path: ConfigPath) => string): ConfigProblem[] {
   return findings.map(({ path, given, allowed }) => ({
     where: origin(path),
     key: path.join('.'),

@@ -25,6 +25,7 @@ import { RetainedRecords } from './records/retained-records.ts';
 import type { Storage } from './storage-types.ts';
 import type { HistoryFile } from './storage/history-file.ts';
 import { entryPayload } from './storage/index.ts';
+import { writeStoredFormats } from './storage/formats-file.ts';
 import { TickTimer } from './loop/tick-timer.ts';
 
 /**
@@ -53,6 +54,7 @@ export class ReplicatedLog {
   /** Missing records are fetched when this entry is applied; null: that has begun. */
   #fetchesAfter: number | null = null;
   #failure: Error | null = null;
+  #formats = { level: 1, written: Promise.resolve() };
   #closed = false;
 
   private constructor(options: ReplicatedLogOptions, settings: ReplicatedLogSettings, directory: DataDirectory) {
@@ -280,6 +282,7 @@ export class ReplicatedLog {
     this.#cluster.members.changes.stop();
     await this.#cluster.close();
     await this.#history.close();
+    await this.#formats.written;
     if (this.#failure !== null) return;
     await this.#diskMaintenance.stop();
     await this.#storage.close();
@@ -290,6 +293,18 @@ export class ReplicatedLog {
     this.#tick();
     this.#cluster.bootstrap.takeNextStep();
     this.#diskMaintenance.limits.start();
+    this.#recordFormats();
+  }
+
+  /** Adds the formats of a new feature level to `formats.json`. Until then, the level in the log keeps older programs out. */
+  #recordFormats(): void {
+    const { disk, program = null, machine } = this.#options;
+    const { level } = this;
+    if (program === null || this.#closed || level <= this.#formats.level) return;
+    const written = this.#formats.written
+      .then(() => writeStoredFormats(disk, program, machine.formats ?? null, level))
+      .catch((error: Error) => this.#log.warn('formats.json was not updated', { why: error.message }));
+    this.#formats = { level, written };
   }
 
   #makeRecords(): RetainedRecords {
@@ -335,7 +350,10 @@ export class ReplicatedLog {
         committed: (entries, count) => {
           if (this.#history.record(entries, count, node)) this.#cluster.announceHistory();
         },
-        configured: (configuration) => this.#cluster.applyConfiguration(configuration),
+        configured: (configuration) => {
+          this.#cluster.applyConfiguration(configuration);
+          this.#recordFormats();
+        },
         isWitness: isStateless(this.#options, this.#storage),
         levelLogger: this.#cluster.members.levelLogger,
         isReachable: (peer) => this.#cluster.isUp(peer),

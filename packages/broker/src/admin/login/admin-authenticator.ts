@@ -1,19 +1,37 @@
 import type { Address, Clock, Random } from '@lockstep/kernel';
+import { unknownSettings } from '@lockstep/node';
 import { explainDenial, fullAccess } from '@lockstep/stomp-server';
 import type { Access, Action, Admission } from '@lockstep/stomp-server';
 
+import { noUsersYet } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
 import type { UserView } from '../../security/permission-rules.ts';
+import { isToken } from '../../security/refusals.ts';
 import { LoginSessions } from './login-sessions.ts';
 import type { Right } from './rights.ts';
+
+/**
+ * What a node knows of the broker's settings. `none`: nothing, and it has no master either. `loading`: it is about to
+ * learn them. `stored`: the last revision that it has applied, and no master. `updating`: the same, and it is catching
+ * up. `current`: it has caught up.
+ */
+export type SettingsKnowledge = 'none' | 'loading' | 'stored' | 'updating' | 'current';
+
+/** How long a request waits for a node that is about to learn the broker's settings. */
+const settingsWaitMs = 2000;
+const settingsPollMs = 10;
 
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'hasUsers' | 'lacksUsers' | 'settled' | 'failedLogins' | 'users'
+    'forListener' | 'hasUsers' | 'lacksMembersUsers' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens'
   >;
   /** No login is required. */
   readonly isOpen: boolean;
+  /** Whether the port is beyond loopback; absent: no. */
+  readonly isExposed?: boolean;
+  /** Absent: the broker has no settings. */
+  readonly knowledge?: () => SettingsKnowledge;
   /**
    * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
    */
@@ -35,6 +53,9 @@ export interface AdminClient {
   readonly onClosed: (callback: () => void) => () => void;
 }
 
+/** The directory is not asked during a session, so a user whom it has removed must not keep one for ever. */
+const directorySessionMs = 12 * 3_600_000;
+
 /** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
 export class AdminAuthenticator {
   readonly #options: AdminAuthenticatorOptions;
@@ -47,17 +68,47 @@ export class AdminAuthenticator {
 
   get isOpen(): boolean {
     const { isOpen, security } = this.#options;
-    return isOpen || (!security.hasUsers && security.lacksUsers === null);
+    return isOpen || (!security.hasUsers && this.lacksUsers === null);
   }
 
   /** Returns why the node refuses all logins; null if it accepts users. */
   get lacksUsers(): string | null {
-    return this.#options.isOpen ? null : this.#options.security.lacksUsers;
+    const { isOpen, isExposed, security } = this.#options;
+    if (isOpen || security.hasUsers) return null;
+    return security.lacksMembersUsers ?? (isExposed === true ? noUsersYet : null);
   }
 
-  /** Resolves when `isOpen` is reliable: a node may first have to ask the other members. */
-  async settled(): Promise<void> {
-    if (!this.#options.isOpen) await this.#options.security.settled();
+  /**
+   * Returns why a new node refuses the request, or null. It shows how it catches up, on loopback or to its local users.
+   * Without a master, these users can do more, because the node has nothing of the broker yet.
+   */
+  explainUnknownSettings(isLook: boolean): string | null {
+    const { isOpen, isExposed, security } = this.#options;
+    const knowledge = this.#knowledge;
+    if (isOpen || (knowledge !== 'none' && knowledge !== 'loading')) return null;
+    const isAllowed = security.hasUsers ? isLook || knowledge === 'none' : isLook && isExposed !== true;
+    return isAllowed ? null : unknownSettings;
+  }
+
+  get #knowledge(): SettingsKnowledge {
+    return this.#options.knowledge?.() ?? 'current';
+  }
+
+  /**
+   * Resolves when `isOpen` is reliable: a node may first have to catch up, or to ask the other members. `isLook`: the
+   * request only watches the broker, so it waits less.
+   */
+  async settled(isLook: boolean): Promise<void> {
+    const { isOpen, security, clock } = this.#options;
+    if (isOpen) return;
+    const awaited = isLook ? ['loading'] : ['loading', 'updating', ...(security.hasUsers ? [] : ['none'])];
+    for (
+      let leftMs = isLook ? settingsWaitMs / 4 : settingsWaitMs;
+      leftMs > 0 && awaited.includes(this.#knowledge);
+      leftMs -= settingsPollMs
+    )
+      await new Promise<void>((resolve) => void clock.setTimer(settingsPollMs, resolve));
+    await security.settled();
   }
 
   /** Name of the cookie that holds the session of a page. */
@@ -67,6 +118,11 @@ export class AdminAuthenticator {
 
   get users(): readonly UserView[] {
     return this.#options.security.users;
+  }
+
+  /** Whether the passcode can be a token of an issuer. */
+  get acceptsTokens(): boolean {
+    return this.#options.security.acceptsTokens;
   }
 
   get failedLogins(): number {
@@ -81,15 +137,21 @@ export class AdminAuthenticator {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
       return this.#authenticate(login, passcode, from);
     }
+    if (scheme.toLowerCase() === 'bearer' && this.acceptsTokens && isToken(value))
+      return this.#authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
     return this.#sessions.accessOf(token) ?? 'the session has expired: log in again';
   }
 
   /** Resolves with a text if the login is refused: the reason. */
-  async logIn(login: string, passcode: string, from: AdminClient): Promise<{ readonly token: string } | string> {
+  async logIn(
+    login: string,
+    passcode: string,
+    from: AdminClient,
+  ): Promise<{ readonly user: string | null; readonly token: string } | string> {
     const access = await this.#authenticate(login, passcode, from);
-    return typeof access === 'string' ? access : { token: this.#sessions.open(access) };
+    return typeof access === 'string' ? access : { user: access.user, token: this.#sessions.open(access) };
   }
 
   logOut({ authorization, cookie }: Credentials): void {
@@ -125,9 +187,9 @@ export class AdminAuthenticator {
   /** Checks a passcode. The check is cancelled when the client disconnects. */
   #authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
     const { security } = this.#options;
-    const policy = security.forListener({ anonymous: false, listener: 'admin' });
+    const policy = security.forListener({ anonymous: false, listener: 'admin', directorySessionMs });
     return new Promise((resolve) => {
-      const claim = { login, passcode, host: undefined };
+      const claim = { login: login || undefined, passcode, host: undefined };
       let cancel = (): void => {};
       const stopWatching = onClosed(() => {
         cancel();

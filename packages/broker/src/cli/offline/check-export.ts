@@ -1,5 +1,10 @@
+import { createReadStream } from 'node:fs';
+
+import { readLines } from '@lockstep/node';
 import type { ExportFileError } from '@lockstep/node';
 
+import { checkDocument } from '../../config/load-config.ts';
+import type { SettingsDocument } from '../../config/settings-document.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { printText } from '../standard-output.ts';
 import { eachExportLine, readItemFilter } from './export-lines.ts';
@@ -15,6 +20,8 @@ export interface CheckExportFlags {
   readonly queue?: string;
   /** Imports only the messages of this queue. */
   readonly only?: string;
+  /** Imports the settings of the broker, too. */
+  readonly settings?: boolean;
 }
 
 /** Damage to an export. `line`: null if lines are missing at its end. */
@@ -55,4 +62,20 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
     if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
   }
   return damages.map(({ line, detail }) => ({ line, detail }));
+}
+
+/** Returns the broker's settings in an export that has been checked. @throws CommandError, ConfigError */
+export async function readExportedSettings(file: string, damages: readonly ExportDamage[]): Promise<SettingsDocument> {
+  const refuse = (why: string): CommandError =>
+    new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
+  // Only the checksum of the whole file shows that they are unchanged.
+  if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
+  for await (const line of readLines(createReadStream(file))) {
+    if (line === '') continue;
+    const { settings } = JSON.parse(line) as { readonly settings?: SettingsDocument | null };
+    if (typeof settings !== 'object' || settings === null) break;
+    checkDocument(settings);
+    return settings;
+  }
+  throw refuse('has no settings');
 }

@@ -1,0 +1,112 @@
+import { readFile, writeFile } from 'node:fs/promises';
+
+import type { SettingsView } from '@lockstep/broker';
+import t from 'tap';
+
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import type { ProcessNode } from '../harness/process-cluster.ts';
+import { lockstep } from '../harness/program-runs.ts';
+import type { Ended } from '../harness/program-runs.ts';
+import { underLoad } from '../harness/under-load.ts';
+import { until } from '../harness/until.ts';
+
+const hash = (await lockstep('passwd', 'root', '--password', 'secret')).stdout.trim();
+
+function run({ adminPort }: ProcessNode, ...args: string[]): Promise<Ended> {
+  return lockstep(...args, '--admin', `http://root:secret@127.0.0.1:${adminPort}`);
+}
+
+async function statusOf({ adminPort }: ProcessNode, login: string, path = 'users'): Promise<number | null> {
+  const headers = login === '' ? {} : { authorization: `Basic ${btoa(login)}` };
+  return (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`, { headers }).catch(() => null))?.status ?? null;
+}
+
+t.test('users and policies change under load and through a fail-over, and all nodes end the same', async (t) => {
+  const faults = async (cluster: ProcessCluster, progress: (more: number) => Promise<void>): Promise<void> => {
+    const master = await cluster.settled();
+    const slave = cluster.nodes.find((node) => node !== master)!;
+    const edit = async (section: string, name: string, values: object): Promise<number> => {
+      const body = { section, name, action: 'set', values };
+      return (await cluster.ask(slave, '/api/v1/settings/entries', { method: 'POST', body })).status;
+    };
+    t.equal(await edit('users', 'root', { password: hash }), 200);
+    const changes = [1, 2, 3].map((i) => edit('destinations', `/queue/q${i}`, { maxMessages: i }));
+    await cluster.kill(master);
+    t.same(await Promise.all([...changes, edit('users', 'bob', { password: hash })]), [200, 200, 200, 200]);
+    await progress(200);
+    cluster.revive(master);
+    await cluster.settled();
+    const stored = async ({ data }: ProcessNode): Promise<string> => readFile(`${data}/settings.json`, 'utf8');
+    await until('the old master to store the settings', async () => (await stored(master)) === (await stored(slave)));
+    const view = (await (await cluster.ask(master, '/api/v1/settings')).json()) as SettingsView;
+    t.equal(view.revision, 5, 'each change is one revision');
+    for (const node of cluster.nodes) t.match(await (await cluster.ask(node, '/api/v1/users')).text(), 'bob');
+    t.match(await readFile(`${slave.data}/formats.json`, 'utf8'), '"settings": 1');
+  };
+  // The load has no login, so its listeners stay open.
+  await underLoad(t, faults, { flags: ['--anonymous'] });
+});
+
+t.test('a file is adopted, and no node is open after a restart, as a new member or after an import', async (t) => {
+  const link = "links: [{ name: lyon, uri: 'tcp://127.0.0.1:PORT', login: l, passcode: hidden-word }]";
+  const cluster = await ProcessCluster.prepare({ config: '', login: 'root:secret' });
+  t.teardown(async () => cluster.stop(!t.passing()));
+  const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  const [config, file, backup] = ['lockstep.yaml', 'broker.yaml', 'backup'].map(
+    (name) => `${cluster.directory}/${name}`,
+  );
+  const policy = 'destinations: [{ match: /queue/a, maxMessages: 1 }]';
+  await writeFile(config!, `${policy}\n${link.replace('PORT', String(a.stompPort))}`);
+  for (const node of cluster.nodes) cluster.revive(node);
+  await cluster.settled();
+
+  t.match(
+    (await run(a, 'policies', 'set', '/queue/b', 'maxMessages=2')).stderr,
+    /node b: its file still sets `destinations`/,
+  );
+  t.match(
+    (await run(a, 'settings', 'adopt', '--yes')).stdout,
+    /secrets: \{ lyon: … \}.*delete `destinations` and `links`/s,
+  );
+  t.notMatch((await run(b, 'settings', 'show')).stdout, 'hidden-word');
+  await writeFile(config!, 'secrets: { lyon: hidden-word }');
+  for (const node of cluster.nodes)
+    t.equal((await cluster.ask(node, '/api/v1/reload', { method: 'POST' })).status, 200);
+
+  const users = `users: [{ name: root, password: '${hash}', groups: [ops] }, { name: bob, password: '${hash}', groups: [ops] }]`;
+  await writeFile(file!, `${users}\npermissions: [{ match: '>', read: [ops] }]`);
+  t.match((await run(a, 'settings', 'apply', file!, '--yes')).stderr, /nobody could administer/);
+  await writeFile(file!, `${users}\npermissions: [{ match: '>', admin: [ops] }, { match: /queue/x, read: [ops] }]`);
+  t.match(await run(a, 'settings', 'apply', file!), { code: 1, stderr: /never applies.*add --yes/s });
+  t.match((await run(a, 'settings', 'apply', file!, '--yes')).stdout, 'revision 2 is in force on all nodes');
+  t.match((await run(c, 'settings', 'apply', file!, '--yes')).stdout, 'no differences');
+  t.equal((await run(a, 'backup', backup!)).code, 0);
+  t.equal((await run(b, 'users', 'remove', 'bob')).code, 0);
+  t.match(
+    (await run(b, 'policies', 'set', '>', 'retain=1', '--base-revision', '2')).stderr,
+    /latest is 3.*- users bob/s,
+  );
+  t.equal((await run(a, 'import', backup!)).code, 0);
+  t.equal(await statusOf(c, 'bob:secret'), 401, 'an import alone brings back no user');
+
+  const d = await cluster.join('d');
+  await until('node d to refuse requests', async () => (await statusOf(d, '')) === 503);
+  const body = { id: 'd', address: `127.0.0.1:${d.peerPort}` };
+  t.equal((await cluster.ask(a, '/api/v1/members', { method: 'POST', body })).status, 200);
+  await until('node d to know the users', async () => (await statusOf(d, 'root:secret')) === 200);
+  t.equal(await statusOf(d, ''), 401);
+
+  await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
+  cluster.revive(a);
+  await until('node a to know the users without a majority', async () => (await statusOf(a, 'root:secret')) === 200);
+  t.same([await statusOf(a, ''), await statusOf(a, 'bob:secret')], [401, 401]);
+  for (const node of [b, c, d]) cluster.revive(node);
+  await cluster.settled();
+  t.match((await run(a, 'import', backup!, '--settings')).stdout, /\+ users bob.*revision 4 is in force/s);
+
+  const single = `${cluster.directory}/single`;
+  await writeFile(config!, `data: ${single}\nlisteners: [{ stomp: '0.0.0.0:0' }]`);
+  t.match((await lockstep('check-config', config!)).stderr, 'is beyond loopback');
+  t.equal((await lockstep('import', single, backup!, '--settings')).code, 0);
+  t.equal((await lockstep('check-config', config!)).code, 0, "the broker's users count");
+});
