@@ -1,0 +1,99 @@
+import t from 'tap';
+
+import { convertTexts } from './converted.ts';
+
+const xml = (inner: string, beans = ''): string =>
+  `<beans xmlns:amq="http://activemq.apache.org/schema/core">${beans}<!-- <plugins/> -->\n<amq:broker>${inner}</amq:broker></beans>`;
+const connector = (uri: string): string =>
+  `<transportConnectors><transportConnector uri="${uri}"/></transportConnectors>`;
+const ann = (password: string): string =>
+  `<simpleAuthenticationPlugin><users><authenticationUser username="ann" password="${password}" groups="ops"/></users></simpleAuthenticationPlugin>`;
+
+t.test('limits, policies and virtual destinations are converted, with a BOM and CRLF', async (t) => {
+  const text = xml(`${connector('stomp+nio://0.0.0.0:${port:61700}?wireFormat.maxFrameSize=104857600')}
+    <systemUsage><systemUsage><storeUsage><storeUsage limit="8 gb"/></storeUsage></systemUsage></systemUsage>
+    <policyEntry queue=">" memoryLimit="1mb" madeUp="7"><individualDeadLetterStrategy queuePrefix="DLQ."/></policyEntry>
+    <policyEntry queue="a"><individualDeadLetterStrategy processExpired="false"/></policyEntry>
+    <policyEntry queue="plain.>"/>
+    <policyEntry topic=">"><constantPendingMessageLimitStrategy limit="1000"/></policyEntry>
+    <compositeTopic name="t"><forwardTo><filteredDestination queue="a" selector="n > 1"/></forwardTo></compositeTopic>
+    <networkConnector name="far" uri="static:(tcp://far.example:61616)" password="hunter2"/>`);
+  const { node, document, report } = await convertTexts(t, {
+    'activemq.xml': `\ufeff${text.replaceAll('\n', '\r\n')}`,
+  });
+  t.match(node, {
+    listeners: [{ stomp: '0.0.0.0:61700', anonymous: true }],
+    limits: { bodyBytes: '100MiB' },
+    journal: { hardLimitBytes: '8GiB' },
+  });
+  t.same(document['destinations'], [
+    {
+      match: '/queue/a',
+      deadLetterQueue: '/queue/ActiveMQ.DLQ.Queue.a',
+      expired: 'discard',
+      topics: ['/topic/t'],
+      selector: 'n > 1',
+    },
+    { match: '/queue/plain.>' },
+    { match: '/queue/>', deadLetter: 'individual' },
+    { match: '/topic/>', slowSubscriber: 'drop-oldest' },
+  ]);
+  t.match(document['links'], { length: 1, 0: { drain: ['/queue/>'], exclude: ['/topic/VirtualTopic.>', '/topic/t'] } });
+  for (const part of [/activemq\.xml:4 .*memoryLimit="1mb"`\n.*no equivalent/, /madeUp="7"/, /as a comment: far/])
+    t.match(report, part);
+  t.notMatch(report, 'hunter2');
+});
+
+t.test('JAAS users keep their groups, and guests get only the rights of their group', async (t) => {
+  const entries =
+    '<authorizationEntry queue="a.>" read="ops" admin="*"/><authorizationEntry queue="*.b" read="guests" write="anonymous" admin="*"/>';
+  const { may, report } = await convertTexts(t, {
+    'activemq.xml': xml(
+      `<plugins><jaasAuthenticationPlugin configuration="mq"/><authorizationPlugin><map><authorizationMap>${entries}</authorizationMap></map></authorizationPlugin></plugins>`,
+    ),
+    'login.config': `/* { */ mq { org.apache.activemq.jaas.PropertiesLoginModule sufficient org.apache.activemq.jaas.properties.user="u.properties";
+      org.apache.activemq.jaas.GuestLoginModule sufficient; };`,
+    'u.properties': '# users\nann = hunter2\n',
+    'groups.properties': 'ops=bob, ann\n',
+  });
+  t.same([may('ann', 'read', '/queue/a.b'), may('', 'read', '/queue/a.b')], [true, true]);
+  t.same(
+    [may('ann', 'read', '/queue/c.b'), may('', 'read', '/queue/a.c'), may('', 'write', '/queue/a.b')],
+    [false, false, false],
+  );
+  t.notMatch(report, 'hunter2');
+});
+
+t.test('what cannot be converted stays closed', async (t) => {
+  const convert = async (inner: string): ReturnType<typeof convertTexts> =>
+    convertTexts(t, { 'activemq.xml': xml(inner) });
+  for (const password of ['${secret:admin}', 'ENC(abc)']) {
+    t.match(
+      (await convert(`<plugins>${ann(password)}</plugins>`)).settings.security.users[1],
+      { name: 'ann', password: null },
+      password,
+    );
+  }
+  t.ok((await convert(`<plugins>${ann('a')}</plugins>`)).may('ann', 'read', '/queue/a'));
+  for (const plugin of [
+    '<authorizationPlugin><map><cachedLDAPAuthorizationMap/></map></authorizationPlugin>',
+    '<bean class="org.example.AclPlugin"/>',
+  ]) {
+    t.notOk((await convert(`<plugins>${ann('a')}${plugin}</plugins>`)).may('ann', 'read', '/queue/a'), plugin);
+  }
+  const { node, report } = await convert(
+    `${connector('stomp+ssl://0.0.0.0:61612?needClientAuth=true')}<sslContext keyStore="file:b.ks"/>`,
+  );
+  t.same(node['listeners'], [{ stomp: '127.0.0.1:61613' }]);
+  t.match(report, 'keytool -importkeystore -srckeystore b.ks');
+});
+
+t.test('bad input gets a refusal, and nothing is written', async (t) => {
+  const refused = (text: string, reason: RegExp): Promise<unknown> =>
+    t.rejects(convertTexts(t, { 'activemq.xml': text }), { message: reason });
+  await refused(`<!DOCTYPE beans [<!ENTITY a "b">]>${xml('')}`, /^exit 2: .*declares an entity/);
+  await refused(xml('<a>'), /^exit 2: .*activemq\.xml:2: not valid XML/);
+  await refused(xml('<a>'.repeat(100) + '</a>'.repeat(100)), /^exit 2: .*nested too deeply/);
+  await refused(xml(' '.repeat(16 * 1024 * 1024)), /^exit 2: .*larger than 16 MiB/);
+  await refused('<beans/>', /^exit 2: .*no <broker> element/);
+});

@@ -1,0 +1,98 @@
+import t from 'tap';
+
+import { convertTexts } from './converted.ts';
+
+const hash = 'kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR';
+const all = { configure: '.*', write: '.*', read: '.*' };
+const users = ['ann', 'guest'].map((name) => ({ name, password_hash: hash, tags: '' }));
+const binding = (source: string, key: string, destination: string): object => ({
+  source,
+  routing_key: key,
+  destination,
+});
+
+t.test('bindings, arguments and policies become entries of destinations', async (t) => {
+  const { document, report } = await convertTexts(t, {
+    'definitions.json': JSON.stringify({
+      exchanges: [
+        { name: 'events', type: 'topic' },
+        { name: 'dlx', type: 'fanout' },
+      ],
+      queues: [
+        { name: 'work', arguments: { 'x-message-ttl': 9000, 'x-dead-letter-exchange': 'dlx' } },
+        { name: 'dead' },
+        { name: 'amq.gen-1' },
+      ],
+      bindings: [
+        binding('events', 'order.#', 'work'),
+        binding('dlx', '', 'dead'),
+        binding('amq.topic', 'a', 'amq.gen-1'),
+      ],
+      policies: [{ pattern: '^wo', definition: { 'message-ttl': 5000, 'max-length': 7 } }],
+      parameters: [
+        { component: 'shovel', name: 's', value: { 'src-uri': 'amqp://u:hunter2@far.example', 'src-queue': 'work' } },
+      ],
+    }),
+  });
+  const entries = (document['destinations'] as readonly { readonly match: string }[]).filter(
+    ({ match }) => !match.includes('wo.'),
+  );
+  const deadLetters = {
+    deadLetter: 'shared',
+    deadLetterQueue: '/queue/dead',
+    expired: 'dead-letter',
+    whenFull: 'dead-letter',
+  };
+  t.same(entries, [
+    {
+      match: '/queue/work',
+      maxDeliveries: 0,
+      timeToLive: 5000,
+      maxMessages: 7,
+      ...deadLetters,
+      topics: ['/topic/events.order.>'],
+    },
+    { match: '/queue/>', maxDeliveries: 0, deadLetter: 'none', expired: 'discard' },
+    { match: '/queue/dead', topics: ['/topic/dlx.>'] },
+  ]);
+  t.same(
+    (document['links'] as readonly { readonly drain: unknown }[]).map(({ drain }) => drain),
+    [['/queue/work', '/queue/dead']],
+  );
+  t.match(report, 'The link s in broker.yaml');
+  t.notMatch(report, 'hunter2');
+});
+
+t.test('each virtual host is a broker with its own users, and guest stays local', async (t) => {
+  const files = {
+    'definitions.json': JSON.stringify({
+      users,
+      permissions: [
+        { user: 'guest', vhost: '/', ...all },
+        { user: 'ann', vhost: 'shop', ...all, read: '^a\\.' },
+      ],
+    }),
+    'rabbitmq.conf': '# STOMP\nstomp.listeners.tcp.1 = 61613 # everywhere\n',
+  };
+  t.match(
+    (await convertTexts(t, files)).settings.security,
+    { users: { length: 1 }, hosts: ['/'] },
+    'only the administrator',
+  );
+  const shop = await convertTexts(t, files, 'shop');
+  t.match(shop.settings.security.users[1], { name: 'ann', password: `rabbit_password_hashing_sha256$${hash}` });
+  t.same(
+    ['/queue/a.b', '/queue/a', '/topic/a.b'].map((name) => shop.may('ann', 'read', name)),
+    [true, false, false],
+  );
+  t.notMatch(shop.report, hash);
+  const terms = '% old format\n[{rabbit, [{loopback_users, []}]}].';
+  t.ok((await convertTexts(t, { ...files, 'advanced.config': terms })).may('guest', 'read', '/queue/a'));
+  t.notOk(
+    (await convertTexts(t, { ...files, 'rabbitmq.conf': 'auth_backends.1 = ldap' }, 'shop')).may(
+      'ann',
+      'read',
+      '/queue/a.b',
+    ),
+  );
+});
