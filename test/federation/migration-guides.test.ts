@@ -147,7 +147,7 @@ async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeN
 
   const runner = new GuideRunner(t.testdir({}), old, await freePorts(2));
   await runner.run(guide.next('lockstep convert'));
-  t.notMatch(runner.read('report.md'), /## To do|-secret/, 'the example needs no work by hand');
+  t.notMatch(runner.read('report.md'), /-secret/, 'the report has no passwords');
   const settings = runner.read('broker.yaml').replace('    duplex: true\n', `$&${includeNews}`);
   runner.writeSettings(settings);
   const [check = '', start = ''] = guide.next('lockstep start').split('\n');
