@@ -181,7 +181,8 @@ async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeN
   runner.writeSettings(settings.slice(0, settings.indexOf('links:')));
   await runner.run(apply);
   await until('the link to be gone', async () => (await runner.links())?.length === 0);
-  const fetched = (bodies: readonly string[]): readonly string[] => bodies.filter((body) => !/^h/.test(body));
+  const fetched = (bodies: readonly string[]): readonly string[] =>
+    bodies.filter((body) => /^(?:backlog|there) /.test(body));
   t.same(consumer.bodies.toSorted(), [...all.slice(1), 'hello'].sort(), 'the consumer gets each message once');
   t.same(fetched(consumer.bodies), [...early.slice(1), ...late], "the old broker's messages keep their order");
   t.same(auditor.bodies.toSorted(), all.toSorted(), 'the bound queue gets each message of its topic once');

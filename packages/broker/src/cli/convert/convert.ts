@@ -34,7 +34,9 @@ async function convertFiles(files: InputFiles, report: Report): Promise<readonly
   const json = files.take(({ name, text }) => /^\s*\{/.test(text) || /\.json$/i.test(name));
   const confs = files.take(
     ({ name, text }) =>
-      /\.conf(?:ig)?\b|^enabled_plugins$/i.test(name) && !/^rabbitmq-env/.test(name) && !text.includes('LoginModule'),
+      /\.conf(?:ig)?\b|^enabled_plugins$/i.test(name) &&
+      !name.startsWith('rabbitmq-env') &&
+      !text.includes('LoginModule'),
   );
   const [rabbit] = [...json, ...confs];
   if (xml.length === 0 && rabbit === undefined) {

@@ -142,6 +142,40 @@ function describeRule({ names, appliesTo, settings }: Rule, exchanges: Exchanges
   ];
 }
 
+function describeQueue(
+  definition: Definition,
+  { policy, remarks }: Translation,
+  getsDeadLetters: boolean,
+): readonly Verdict[] {
+  const queue = toQueue(definition.name);
+  if (isSubscriberQueue(definition.name))
+    return [
+      ['unneeded', 'It belongs to a subscriber, who receives these messages at RabbitMQ and subscribes again here.'],
+    ];
+  if (queue === null)
+    return [
+      [
+        'todo',
+        'A name has no commas, empty levels or wildcards. Move the messages to a queue with another name first.',
+      ],
+    ];
+  if (typeOf(definition) === 'stream')
+    return [['todo', 'There are no streams, and the link cannot fetch one. Use a topic with durable subscriptions.']];
+  const keys = Object.keys(policy).length === 0 ? '' : ` It has ${formatKeys(policy)} in \`destinations\`.`;
+  const verdicts: Verdict[] = [['converted', `The link fetches ${queue}.${keys}`], ...remarks];
+  if (getsDeadLetters && 'timeToLive' in policy)
+    verdicts.push(['todo', 'Dead letters do not expire: consume or purge them.']);
+  if (getsDeadLetters && 'deadLetter' in policy) {
+    verdicts.push([
+      'todo',
+      'This queue gets dead letters and has its own, but a dead letter is never moved again. For retries, use `redeliveryDelay` and `maxDeliveries` at the first queue.',
+    ]);
+  }
+  if (definition.fields['auto_delete'] === true)
+    verdicts.push(['todo', 'Consumers send `auto-delete:true` to have it deleted.']);
+  return verdicts;
+}
+
 /** Converts queues and policies. Returns the queues whose messages a link can fetch. */
 export function convertQueues(
   definitions: Definitions,
@@ -178,44 +212,8 @@ export function convertQueues(
   broker.destinations = toFirstMatch(patterns, (pattern) => ({ ...DEFAULTS, ...translationOf(pattern).policy }));
   const deadLetterQueues = new Set([...translations.values()].map(({ policy }) => policy['deadLetterQueue']));
   for (const definition of definitions.queues) {
-    const queue = toQueue(definition.name);
-    if (isSubscriberQueue(definition.name))
-      definition.report([
-        'unneeded',
-        'It belongs to a subscriber, who receives these messages at RabbitMQ and subscribes again here.',
-      ]);
-    else if (queue === null)
-      definition.report([
-        'todo',
-        'A name has no commas, empty levels or wildcards. Move the messages to a queue with another name first.',
-      ]);
-    else if (typeOf(definition) === 'stream')
-      definition.report([
-        'todo',
-        'There are no streams, and the link cannot fetch one. Use a topic with durable subscriptions.',
-      ]);
-    else {
-      const { policy, remarks } = translationOf(queue);
-      const keys = Object.keys(policy).length === 0 ? '' : ` It has ${formatKeys(policy)} in \`destinations\`.`;
-      const movesOn = deadLetterQueues.has(queue) && 'deadLetter' in policy;
-      const limits: Verdict[] =
-        deadLetterQueues.has(queue) && 'timeToLive' in policy
-          ? [['todo', 'Dead letters do not expire: consume or purge them.']]
-          : [];
-      const loop: Verdict[] = movesOn
-        ? [
-            [
-              'todo',
-              'This queue gets dead letters and has its own, but a dead letter is never moved again. For retries, use `redeliveryDelay` and `maxDeliveries` at the first queue.',
-            ],
-          ]
-        : [];
-      const removal: Verdict[] =
-        definition.fields['auto_delete'] === true
-          ? [['todo', 'Consumers send `auto-delete:true` to have it deleted.']]
-          : [];
-      definition.report(['converted', `The link fetches ${queue}.${keys}`], ...remarks, ...limits, ...loop, ...removal);
-    }
+    const queue = `/queue/${definition.name}`;
+    definition.report(...describeQueue(definition, translationOf(queue), deadLetterQueues.has(queue)));
   }
   return [...new Set(queues)];
 }
