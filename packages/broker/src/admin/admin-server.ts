@@ -36,6 +36,8 @@ import { addRabbitMqRoutes } from './rabbitmq-routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { requireNode, stillStarting } from './require-node.ts';
 import type { AdminNode } from './require-node.ts';
+import { addSettingsRoutes } from './settings-routes.ts';
+import type { SettingsHost } from '../settings/change-settings.ts';
 import { addUserRoute } from './user-route.ts';
 import { addReloadRoute } from './reload-route.ts';
 import type { ReloadOutcome } from './reload-route.ts';
@@ -68,6 +70,8 @@ export interface AdminOptions {
   readonly serverFactory?: NonNullable<FastifyServerOptions['serverFactory']>;
   /** Reloads the configuration; absent: the node has none. */
   readonly reload?: () => Promise<ReloadOutcome>;
+  /** Absent: the routes for the broker's settings do not exist. */
+  readonly settings?: SettingsHost;
   /** Diagnostic data of the process; absent: the diagnosis routes do not exist. */
   readonly program?: ProgramDetails;
   /** If absent, the metrics omit these times. */
@@ -176,6 +180,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addImportRoute(nodeServer);
     addClockRoutes(nodeServer);
     addJobRoutes(nodeServer);
+    if (options.settings !== undefined) addSettingsRoutes(nodeServer, options.settings);
     addLinkRoutes(nodeServer);
     addBacklogRoutes(nodeServer);
     addPublishRoutes(nodeServer);

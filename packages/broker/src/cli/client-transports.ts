@@ -7,10 +7,10 @@ import { ClientNetwork } from '../ports/clients/client-network.ts';
 import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '../ports/clients/client-network.ts';
 import { ClientThreads } from '../ports/clients/threads/client-threads.ts';
 import { canSharePorts, countClientThreads } from '../ports/clients/threads/machine.ts';
-import { NodeNetwork } from '../ports/node-network.ts';
+import { createHostLookups, NodeNetwork } from '../ports/node-network.ts';
 import { ScryptHasher } from '../ports/scrypt-hasher.ts';
+import type { LoginServices } from '../security/external-logins.ts';
 import { NodeSecurity } from '../security/node-security.ts';
-import type { SecuritySettings } from '../security/security-settings.ts';
 
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
 const MORE_MESSAGE_BYTES = 64 * 1024;
@@ -32,7 +32,7 @@ export class ClientTransports {
     log: Logger,
     clock: Clock,
   ) {
-    this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock);
+    this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock, loginServices(log, clock));
     this.#state = { tls, hasUsers: this.security.hasUsers };
     this.security.onChange(() => this.#update(this.#state.tls));
     const { clientThreads, keepAliveMs } = settings;
@@ -57,9 +57,8 @@ export class ClientTransports {
   }
 
   /** Applies to new connections. */
-  reload(security: SecuritySettings, tls: ClientTls | null): void {
-    this.security.reload(security);
-    this.#update(tls ?? this.#state.tls);
+  renewTls(tls: ClientTls): void {
+    this.#update(tls);
   }
 
   #update(tls: ClientTls | null): void {
@@ -85,6 +84,20 @@ export class ClientTransports {
     this.#networks.push(network);
     return network;
   }
+}
+
+/** The libraries are loaded on demand, so that other nodes start faster. */
+function loginServices(log: Logger, clock: Clock): LoginServices {
+  return {
+    async ldap(settings) {
+      const { LdapDirectory } = await import('../ports/logins/ldap-directory.ts');
+      return new LdapDirectory(settings, createHostLookups(), log);
+    },
+    async oidc(settings) {
+      const { TokenIssuer } = await import('../ports/logins/token-issuer.ts');
+      return new TokenIssuer(settings, createHostLookups(), log, clock);
+    },
+  };
 }
 
 function layersOf(

@@ -7,6 +7,7 @@ import type { ConfigProblem } from './config-error.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
+import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
 import type { ConfigPath, YamlFile } from './yaml-file.ts';
 
@@ -20,6 +21,9 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      // `topics` counts in every entry.
+      const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
+      if (written.includes('topics') && written.every((one) => /^(?:match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
       warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
     }
@@ -30,6 +34,10 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   for (const { path } of wronglyEncoded(file?.scalars ?? [])) {
     const allowed = 'contains characters that are not UTF-8 and cannot be read: save the file as UTF-8';
     warnings.push({ where: merged.origin(path), key: path.join('.'), given: null, allowed });
+  }
+  for (const key of (['ldap', 'oidc'] as const).filter((one) => values[one] !== undefined)) {
+    const allowed = 'without `permissions`, each of its users can do everything, also administer the broker';
+    if (values.permissions === undefined) warnings.push({ where: merged.origin([key]), key, given: null, allowed });
   }
   // `/dev/null` is the usual way to name no file.
   if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {

@@ -26,6 +26,8 @@ import {
 } from './leaves.ts';
 import { link, linkTls } from './link-schema.ts';
 import type { LinkValues } from './link-schema.ts';
+import { ldap, oidc } from './login-schema.ts';
+import type { LoginValues } from './login-schema.ts';
 import { listKey, sectionKey } from './section-key.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
@@ -34,7 +36,7 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
  * A configuration in which each value is valid by itself. Rules between keys are checked later. Keys without a fixed
  * default can be absent.
  */
-export interface ConfigValues {
+export interface ConfigValues extends LoginValues {
   readonly broker: string;
   readonly node: string;
   readonly data: string;
@@ -47,6 +49,7 @@ export interface ConfigValues {
   readonly destinations?: readonly DestinationRule[] | undefined;
   readonly duplicates: DuplicateValues;
   readonly links?: readonly LinkValues[] | undefined;
+  readonly secrets?: Readonly<Record<string, string>> | undefined;
   readonly cluster: ClusterValues;
   readonly slaveClients: 'serve' | 'refuse';
   readonly clientThreads: number | 'auto';
@@ -314,12 +317,14 @@ const top = sectionKey('', {
   users: listKey(
     user,
     '[{ name: ann, password: "scrypt$…" }]',
-    'Users that can log in. Without `users`, any login is accepted. SIGHUP reloads them. They are not replicated: give all nodes the same entries.',
+    "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and win by name: see docs/operate/settings.md.",
   ).optional(),
+  ldap: ldap.optional(),
+  oidc: oidc.optional(),
   permissions: listKey(
     permission,
     '[{ match: /queue/orders.>, read: [ops], write: [ops, shop] }]',
-    'Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. SIGHUP reloads them. They are not replicated: give all nodes the same entries.',
+    'Permissions of user groups. The first entry that matches a destination applies; a destination without a matching entry is closed to everybody. Without `permissions`, every user can do everything. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
@@ -329,14 +334,24 @@ const top = sectionKey('', {
   destinations: listKey(
     destinationKey,
     '[{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }]',
-    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. The policies of the master apply: give all nodes the same entries. SIGHUP reloads them.',
+    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   duplicates: duplicatesKey.prefault({}),
   links: listKey(
     link,
     '[{ name: lyon, uri: "failover:(tcp://lyon-a:61613,tcp://lyon-b:61613)", duplex: true }]',
-    'Links to other logical brokers: see docs/operate/networks.md. The master opens them: give all nodes the same entries. SIGHUP reloads them.',
+    'Links to other logical brokers: see docs/operate/networks.md. The master opens them. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
+  secrets: z
+    .record(z.string(), textKey('text, in quotes if it looks like a number'), {
+      error: 'must be a map of names to secrets, such as { lyon: "…" }',
+    })
+    .meta({
+      description:
+        'Values of the secrets that the settings of the broker name with `{ secret: NAME }`, such as the passcodes of links. The environment variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.',
+      allowed: 'a map of names to text',
+    })
+    .optional(),
   cluster: cluster.prefault({}),
   slaveClients: choiceKey(
     ['serve', 'refuse'],
@@ -367,6 +382,8 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   'cluster.tls': Object.keys(clusterTls.shape),
   tls: Object.keys(tls.shape),
   users: Object.keys(user.shape),
+  ldap: Object.keys(ldap.shape),
+  oidc: Object.keys(oidc.shape),
   permissions: Object.keys(permission.shape),
   destinations: Object.keys(destinationKey.shape),
   duplicates: Object.keys(duplicatesKey.shape),

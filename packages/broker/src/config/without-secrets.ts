@@ -3,13 +3,14 @@ import { withoutCredentials } from '@lockstep/kernel';
 import { quoteValue } from './config-error.ts';
 import type { ConfigPath } from './yaml-file.ts';
 
-const secretKeys: ReadonlySet<string> = new Set(['password', 'passcode', 'secret']);
+const secretKeys: ReadonlySet<string> = new Set(['password', 'passcode', 'secret', 'secrets']);
 /** Keys that name a file. Users sometimes write the secret itself there. */
 const secretFileKeys: ReadonlySet<string> = new Set(['secretFile', 'key']);
 /** Sections that contain secrets, with the path length of their keys. */
 const secretSections: ReadonlyMap<unknown, number> = new Map([
   ['users', 3],
   ['links', 3],
+  ['ldap', 2],
   ['tls', 2],
   ['cluster', 2],
 ]);

@@ -24,6 +24,8 @@ const knownInStream: ReadonlySet<number> = new Set([
 export interface StoredFormats {
   /** The newest versions that this program reads, by format name. */
   readonly versions: Readonly<Record<string, number>>;
+  /** The formats that are written only from a feature level on, with that level. */
+  readonly levels: Readonly<Record<string, number>>;
   /**
    * Describes what this program does not know in the command, as the object of "holds"; null: it can apply the command.
    * The command is in `bytes` from `from` up to `end`, by default all of them.
@@ -34,7 +36,8 @@ export interface StoredFormats {
 }
 
 export const storedFormats: StoredFormats = {
-  versions: { command: commandVersion, state: stateSnapshotVersion },
+  versions: { command: commandVersion, state: stateSnapshotVersion, settings: 1 },
+  levels: { settings: 4 },
 
   unknownInCommand(bytes, from = 0, end = bytes.length) {
     const version = from < end ? bytes[from] : undefined;

@@ -30,6 +30,9 @@ export type AlarmCode =
   | 'certificate-ends'
   | 'certificate-untrusted'
   | 'reload-refused'
+  | 'settings-incomplete'
+  | 'directory-down'
+  | 'issuer-down'
   | 'users-missing'
   | 'users-differ';
 

@@ -50,8 +50,10 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
   return (topic) => names.includes(topic) || patterns.some((pattern) => pattern?.covers(topic) === true);
 }
 
-export function headLine(broker: string): string {
-  return JSON.stringify({ lockstep: 'export', version: exportVersion, broker });
+/** `settings`: the document of the broker's settings as JSON. It is in this line, where earlier versions ignore it. */
+export function headLine(broker: string, settings?: string): string {
+  const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
+  return JSON.stringify({ lockstep: 'export', version: exportVersion, broker, ...more });
 }
 
 /** JSON writes control characters with six characters each, and the length of a string is limited. */

@@ -19,6 +19,7 @@ import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings, ReplicatedLogStatus } from './replicated-log-options.ts';
 import { CorruptionError } from './storage-types.ts';
+import { writeStoredFormats } from './storage/formats-file.ts';
 
 /** State of the disk, for the users of the log. */
 export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'onChange'>> {
@@ -58,6 +59,7 @@ export class ReplicatedLog {
   readonly #slowDisk: SlowDiskMonitor;
   readonly #failureListeners: ((error: Error) => void)[] = [];
   #failure: Error | null = null;
+  #formats = { level: 1, written: Promise.resolve() };
   #closed = false;
 
   private constructor(options: ReplicatedLogOptions, settings: ReplicatedLogSettings, directory: DataDirectory) {
@@ -253,12 +255,14 @@ export class ReplicatedLog {
   /** Stops, flushes queued writes and closes the files. To avoid an election, a leader transfers leadership first. */
   async close(): Promise<void> {
     if (this.#closed) return;
+    if (this.#failure === null) this.#recordFormats();
     this.#closed = true;
     const context = this.#context;
     context.isStopped = true;
     const diskWork = this.#stopDiskWork();
     await this.#cluster.close();
     await context.history.close();
+    await this.#formats.written;
     if (this.#failure !== null) return;
     await diskWork;
     await context.storage.close();
@@ -269,6 +273,17 @@ export class ReplicatedLog {
     this.#tick();
     this.#cluster.bootstrap.takeNextStep();
     this.#context.diskLimits.start();
+  }
+
+  /** Adds the formats of a new feature level to `formats.json`. Until then, the level in the log keeps older programs out. */
+  #recordFormats(): void {
+    const { disk, program = null, machine } = this.#context.options;
+    const { level } = this;
+    if (program === null || this.#closed || level <= this.#formats.level) return;
+    const written = this.#formats.written
+      .then(() => writeStoredFormats(disk, program, machine.formats ?? null, level))
+      .catch((error: Error) => this.#context.log.warn('formats.json was not updated', { why: error.message }));
+    this.#formats = { level, written };
   }
 
   #tick(): void {
@@ -282,6 +297,7 @@ export class ReplicatedLog {
     const raft = this.#loop?.raft;
     if (raft !== undefined) this.#slowDisk.tick(raft.status, now);
     this.#cluster.tick();
+    this.#recordFormats();
     const leads = raft?.role === 'leader';
     if (leads && members.peers.size === 0 && raft.persistedIndex === raft.lastIndex) this.#ticks.schedule('idle');
     else if (raft?.isInContact === true) this.#ticks.schedule(leads ? 'leading' : 'following');

@@ -5,6 +5,7 @@ import { fullAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 
 import { done } from '../answers/outcomes.ts';
+import { textWhere } from '../inputs.ts';
 import { inputOf } from '../openapi/check-input.ts';
 import type { TypedServer } from '../openapi/typed-server.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
@@ -29,6 +30,7 @@ const sessionSchema = {
   answers: {
     200: z.object({
       needed: z.boolean().meta({ description: 'Whether a login is required' }),
+      tokens: z.boolean().meta({ description: 'Whether the passcode can be a token of the issuer in `oidc`' }),
       user,
       administers: z.boolean().meta({ description: 'Whether the user has all rights' }),
     }),
@@ -39,7 +41,10 @@ const logInSchema = {
   summary: 'Log in',
   description: 'With the same names and passcodes as for STOMP.',
   body: inputOf({
-    login: z.string({ error: 'must be a string' }),
+    login: z
+      .string({ error: 'must be a string' })
+      .default('')
+      .meta({ description: 'Not needed if the passcode is a token' }),
     passcode: z.string({ error: 'must be a string' }),
     bearer: z
       .boolean({ error: 'must be true or false' })
@@ -47,6 +52,22 @@ const logInSchema = {
       .meta({ description: 'Return a token for programs instead of setting a cookie' }),
   }),
   answers: { 200: z.object({ user, token: z.string().exactOptional() }) },
+};
+
+const actions = ['read', 'write', 'manage', 'end'] as const;
+
+const actionsSchema = {
+  summary: 'What the user may do with a destination',
+  querystring: inputOf({
+    destination: textWhere(
+      (given) => parseDestination(given) !== null,
+      'a queue or a topic',
+      'Such as `/queue/orders`',
+    ),
+  }),
+  answers: {
+    200: z.array(z.enum(actions)).meta({ description: '`manage`: purge, pause, move and retry. `end`: delete.' }),
+  },
 };
 
 const logOutSchema = { summary: 'Log out', answers: { 200: done } };
@@ -59,9 +80,11 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     request.access = fullAccess;
     const { url } = request.routeOptions;
     const right = url === undefined ? 'open' : rightFor(request.method, url);
-    if (right !== 'open') await gate?.settled();
+    if (right !== 'open') await gate?.settled(right === 'look');
     request.isGuarded = gate !== null && !gate.isOpen;
     if (gate === null || right === 'open') return undefined;
+    const unknown = gate.explainUnknownSettings(right === 'look');
+    if (unknown !== null) return reply.code(503).send({ reason: unknown });
     // Not 401, because no login would succeed.
     if (gate.lacksUsers !== null) return reply.code(403).send({ reason: gate.lacksUsers });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
@@ -88,15 +111,23 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     `${name}=${value}; Path=/; HttpOnly; SameSite=Strict${protocol === 'https' ? '; Secure' : ''}`;
 
   server.get('/api/v1/session', { schema: sessionSchema }, async (request, reply) => {
-    if (gate === null || gate.isOpen) return reply.send({ needed: false, user: null, administers: true });
+    await gate?.settled(true);
+    if (gate === null || gate.isOpen)
+      return reply.send({ needed: false, tokens: false, user: null, administers: true });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
-    if (typeof access === 'string') return reply.send({ needed: true, user: null, administers: false });
+    const tokens = gate.acceptsTokens;
+    if (typeof access === 'string') return reply.send({ needed: true, tokens, user: null, administers: false });
     return reply.send({
       needed: true,
+      tokens,
       user: access.user,
       administers: gate.explainMissingRight(access, 'administer', null) === null,
     });
   });
+
+  server.get('/api/v1/session/actions', { schema: actionsSchema }, ({ access, query }) =>
+    actions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
+  );
 
   const options = { preValidation: [refuseCrossOriginRequests, requireJson], schema: logInSchema };
   server.post('/api/v1/session', options, async (request, reply) => {
@@ -104,8 +135,8 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     if (gate === null || gate.isOpen) return reply.send({ user: null });
     const session = await gate.logIn(login, passcode, clientOf(request));
     if (typeof session === 'string') return reply.code(401).send({ reason: session });
-    if (bearer) return reply.send({ user: login, token: session.token });
-    return reply.header('set-cookie', cookie(session.token, request)).send({ user: login });
+    if (bearer) return reply.send(session);
+    return reply.header('set-cookie', cookie(session.token, request)).send({ user: session.user });
   });
 
   server.delete(
@@ -126,6 +157,10 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
 function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): string {
   const isBrowser = headers['user-agent']?.startsWith('Mozilla/') === true;
   return isRabbitMqRoute(url) && !isBrowser ? 'Basic realm="RabbitMQ Management"' : 'Bearer realm="lockstep"';
+}
+
+function parseDestination(name: string): string | null {
+  return name.startsWith('/topic/') ? parseTopicName(name) : parseQueueName(name);
 }
 
 function credentialsOf({ headers: { authorization, cookie } }: FastifyRequest): Credentials {

@@ -19,6 +19,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/session': 'open',
   'POST /api/v1/session': 'open',
   'DELETE /api/v1/session': 'open',
+  'GET /api/v1/session/actions': 'look',
   'GET /metrics': 'look',
   'GET /api/v1/status': 'look',
   'GET /api/v1/members': 'look',
@@ -62,6 +63,12 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/transfer': 'administer',
   'POST /api/v1/clocks': 'administer',
   'DELETE /api/v1/jobs/:id': 'administer',
+  'GET /api/v1/settings': 'administer',
+  'GET /api/v1/settings/history': 'administer',
+  'GET /api/v1/settings/schema': 'administer',
+  'POST /api/v1/settings': 'administer',
+  'POST /api/v1/settings/entries': 'administer',
+  'POST /api/v1/settings/adopt': 'administer',
   'POST /api/v1/reload': 'administer',
 };
 
