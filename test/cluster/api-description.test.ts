@@ -58,6 +58,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['GET /api/v1/backup'],
   ['GET /api/v1/diagnosis'],
   ['GET /api/v1/profile', '/api/v1/profile?seconds=1'],
+  ['GET /api/v1/policy', '/api/v1/policy?destination=orders'],
   ['GET /api/v1/explain', '/api/v1/explain?subject=orders'],
   ['GET /api/v1/backup'],
   ['GET /api/v1/diagnosis'],

@@ -22,6 +22,7 @@ export type { Explanation, Reason } from '@lockstep/node';
 export type { Page } from '@lockstep/node';
 export type { QueueAdminResult, MessagesPage, MessageView, QueueAdminView } from '@lockstep/node';
 export type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
+export type { PolicyInForce } from './admin/policy-in-force.ts';
 export type { UserView } from './security/permission-rules.ts';
 export type { LinkView, RemoteBacklogView } from '@lockstep/node';
 export type { FiguresEvent, FiguresSample, QueueSample } from '@lockstep/node';

@@ -68,10 +68,19 @@ export class DestinationPolicies {
     return this.#rules.some(([, rule]) => rule.deadLetter === 'shared' && rule.deadLetterQueue === queue);
   }
 
+  get rules(): readonly DestinationRule[] {
+    return this.#rules.map(([, rule]) => rule);
+  }
+
+  /** The first rule that matches. */
+  ruleOf(destination: string): DestinationRule | undefined {
+    return this.#rules.find(([pattern]) => pattern.covers(destination))?.[1];
+  }
+
   policyOf(destination: string): DestinationPolicy {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;
-    const rule = this.#rules.find(([pattern]) => pattern.covers(destination))?.[1];
+    const rule = this.ruleOf(destination);
     const policy = rule === undefined ? defaultPolicy : createPolicy(rule, destination);
     if (this.#cache.size >= cachedMax) this.#cache.clear();
     this.#cache.set(destination, policy);

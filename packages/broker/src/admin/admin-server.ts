@@ -1,5 +1,6 @@
 import { fastify } from 'fastify';
 import type { FastifyServerOptions } from 'fastify';
+import { DestinationPolicies } from '@lockstep/node';
 import { z } from 'zod';
 
 import type { AuditEvent } from '../logging/audit-trail.ts';
@@ -55,6 +56,8 @@ export interface AdminOptions {
    * says so.
    */
   readonly page: ReadonlyMap<string, ConsoleFile>;
+  /** If absent, all destinations have the default policy. */
+  readonly policies?: DestinationPolicies;
   /** If absent, every client may do everything. */
   readonly gate?: AdminAuthenticator;
   /** Addresses and ranges of proxies whose `X-Forwarded-For` is trusted; absent: none. */
@@ -165,7 +168,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     requireNode(nodeServer, subject);
     addExplainRoute(nodeServer);
     addMemberRoutes(nodeServer);
-    addQueueRoutes(nodeServer);
+    addQueueRoutes(nodeServer, options.policies ?? new DestinationPolicies([]));
     addQueueAdminRoutes(nodeServer);
     addClientRoutes(nodeServer);
     addBackupRoute(nodeServer);

@@ -1,11 +1,16 @@
+import { isTopicBacklog } from '@lockstep/core';
+import { parseDestination } from '@lockstep/node';
+import type { DestinationPolicies } from '@lockstep/node';
+
 import { messagesPage, queueStatus, queueView } from './answers/queues.ts';
 import { listAnswer, streamList } from './answers/lists.ts';
-import { numberFrom, queueName } from './inputs.ts';
+import { numberFrom, queueName, textWhere } from './inputs.ts';
 import { listQuery } from './list-query.ts';
 import { inputOf } from './openapi/check-input.ts';
 import type { TypedServer } from './openapi/typed-server.ts';
 import { refuseCrossOriginRequests } from './page-guard.ts';
-import { visibleQueues, visibleQueuesPage } from './visible.ts';
+import { describePolicy, policySchema } from './policy-in-force.ts';
+import { sees, visibleQueues, visibleQueuesPage } from './visible.ts';
 
 const NO_MASTER = { reason: 'no master answers, and only the master can show messages: try again later' };
 const limitMax = 1000;
@@ -23,6 +28,15 @@ const listSchema = {
 
 const queueSchema = { summary: 'A queue', params, answers: { 200: queueView } };
 
+const policy = {
+  summary: 'The policy in force for a destination',
+  description: 'Key by key, with the entry of `destinations` that sets each value. The destination need not exist.',
+  querystring: inputOf({
+    destination: textWhere((given) => parseDestination(given) !== null, 'a queue or topic', 'A queue or topic'),
+  }),
+  answers: { 200: policySchema },
+};
+
 const messages = {
   summary: 'Messages of a queue',
   description: 'In the order in which the messages were sent.',
@@ -36,7 +50,7 @@ const messages = {
 };
 
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
-export function addQueueRoutes(server: TypedServer): void {
+export function addQueueRoutes(server: TypedServer, policies: DestinationPolicies): void {
   server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
     if (listRequest !== null) return reply.send(await visibleQueuesPage(node.queueAdmin, access, listRequest));
     return reply.type('application/json').send(streamList(visibleQueues(node.queueAdmin, access)));
@@ -44,7 +58,15 @@ export function addQueueRoutes(server: TypedServer): void {
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {
     const view = await node.queueAdmin.queue(name);
-    return view === null ? reply.code(404).send({ reason: `there is no queue ${name}` }) : reply.send(view);
+    if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
+    return reply.send({ ...view, policy: describePolicy(policies, name, view.topic) });
+  });
+
+  server.get('/api/v1/policy', { schema: policy }, async ({ query, access, node }, reply) => {
+    const { name } = parseDestination(query.destination)!;
+    if (!sees(access, name)) return reply.code(403).send({ reason: `${name}: the user has no permission for it` });
+    const topic = isTopicBacklog(name) ? ((await node.queueAdmin.queue(name))?.topic ?? null) : null;
+    return reply.send(describePolicy(policies, name, topic));
   });
 
   const options = { preValidation: refuseCrossOriginRequests, schema: messages };

@@ -152,6 +152,7 @@ export class NodeHost {
       { clock, keepAlive, slots: slots.admin },
       {
         gate: new AdminAuthenticator({ ...gateOptions(settings), security: clientTransports.security, clock, random }),
+        policies: destinations,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
@@ -184,7 +185,7 @@ export class NodeHost {
 
   async #openAdmin(
     sockets: Parameters<typeof openAdmin>[1],
-    options: Pick<AdminPortOptions, 'gate' | 'times' | 'refused' | 'createServer'>,
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'createServer'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;

@@ -3,6 +3,7 @@ import type { QueueStatus } from '@lockstep/core';
 
 import type { NodeStatus, Page, QueueAdminResult } from '@lockstep/node';
 import { formatByteCount, parseDestination } from '@lockstep/node';
+import type { PolicyInForce } from '../admin/policy-in-force.ts';
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags, AdminUrl } from './admin-client.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
@@ -63,9 +64,27 @@ async function allQueues(url: AdminUrl): Promise<readonly QueueStatus[]> {
   return found;
 }
 
-export async function queues(flags: StatusFlags): Promise<void> {
+/** Formats a queue with its policy. A queue that does not exist yet has a policy, too. */
+async function showQueue(url: AdminUrl, name: string, isJson: boolean): Promise<string> {
+  const query = encodeURIComponent(name);
+  const policy = (await askAdmin(url, 'GET', `/api/v1/policy?destination=${query}`)) as PolicyInForce;
+  const { items } = (await askAdmin(url, 'GET', `/api/v1/queues?limit=1000&search=${query}`)) as Page<QueueStatus>;
+  const queue = items.find((one) => one.name === name);
+  if (isJson) return jsonText({ name, ...queue, policy });
+  const status = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  const rows = policy.keys.map(({ key, text, entry }) => [
+    key,
+    text,
+    entry === null ? 'default' : `entry ${entry.number}: ${entry.match}`,
+  ]);
+  const head = queue === undefined ? `${name} has no messages and no consumers` : showQueues([queue], status);
+  return `${head}\n\n${textTable(['policy', 'value', 'from'], rows)}`;
+}
+
+export async function queues(only: string | undefined, flags: StatusFlags): Promise<void> {
   const url = adminUrlOf(flags);
   await showOrWatch(flags, async () => {
+    if (only !== undefined) return showQueue(url, parseQueue(only), flags.json === true);
     const answer = await allQueues(url);
     if (flags.json === true) return jsonText(answer);
     return showQueues(answer, (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus);

@@ -70,8 +70,11 @@ function addLinkCommands(program: Command): void {
 /** Adds commands that show queues, clients and links, and operate on them. */
 export function addQueueCommands(program: Command): void {
   withAdminAndJson(program.command('queues').description('show the queues and the number of their messages'))
+    .argument('[queue]', 'show only this queue, with its policy')
     .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./queue-admin.ts')).queues(flags));
+    .action(async (queue: string | undefined, flags: StatusFlags) =>
+      (await import('./queue-admin.ts')).queues(queue, flags),
+    );
   addClientCommands(program);
   addLinkCommands(program);
   withAdminAndJson(program.command('purge').description('delete the messages of a queue, except unacknowledged ones'))

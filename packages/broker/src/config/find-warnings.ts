@@ -20,6 +20,8 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      // The key `topics` applies in every entry.
+      if (key === 'destinations' && values.destinations?.[index]?.topics !== undefined) continue;
       const path = [key, index, 'match'];
       warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
     }

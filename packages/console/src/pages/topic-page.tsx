@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import { Explain } from '../parts/explain.tsx';
+import { Policy } from '../parts/policy.tsx';
 import { publish } from '../parts/publish.tsx';
 import { shortName } from './queue-cells.tsx';
 import { Subscribers } from './subscribers.tsx';
@@ -20,6 +21,7 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
       </div>
       <Explain subject={topic} />
       <Subscribers destination={topic} />
+      <Policy destination={topic} />
     </>
   );
 }

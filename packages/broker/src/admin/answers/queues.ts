@@ -2,6 +2,8 @@ import type { QueueStatus } from '@lockstep/core';
 import { z } from 'zod';
 
 import type { MessagesPage, QueueAdminView } from '@lockstep/node';
+import { policySchema } from '../policy-in-force.ts';
+import type { PolicyInForce } from '../policy-in-force.ts';
 import { countSchema, nodeIdSchema } from './parts.ts';
 
 const status = {
@@ -22,10 +24,11 @@ export const queueStatus: z.ZodType<QueueStatus> = z
   .object(status)
   .meta({ id: 'Queue', description: 'Summary of a queue' });
 
-export const queueView: z.ZodType<QueueAdminView> = z
+export const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
   .object({
     ...status,
     ready: countSchema('Messages that are ready for delivery'),
+    policy: policySchema,
     by: nodeIdSchema('Node that answered'),
     confirmed: z.boolean().meta({
       description:

@@ -26,6 +26,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/queues': 'look',
   'GET /api/v1/queues/:name': 'see',
   'GET /api/v1/queues/:name/history': 'see',
+  'GET /api/v1/policy': 'look',
   'GET /api/v1/topics': 'look',
   'GET /api/v1/subscriptions': 'look',
   'GET /api/v1/connections': 'look',

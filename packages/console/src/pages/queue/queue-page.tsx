@@ -8,6 +8,7 @@ import { Explain } from '../../parts/explain.tsx';
 import { Figures } from '../../parts/facts.tsx';
 import { HistoryCharts } from '../../parts/history-charts.tsx';
 import { Loaded } from '../../parts/loaded.tsx';
+import { Policy } from '../../parts/policy.tsx';
 import { publish } from '../../parts/publish.tsx';
 import { destinationHref } from '../../route.ts';
 import { shortName } from '../queue-cells.tsx';
@@ -60,6 +61,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
           <Messages queue={queue} />
         </>
       )}
+      <Policy destination={queue} />
     </>
   );
 }
@@ -114,7 +116,14 @@ function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Elemen
       />
       {topic !== null && (
         <p>
-          Receives the messages of <a href={destinationHref(topic)}>{topic}</a>.
+          Receives the messages of{' '}
+          {topic.split(',').map((one, i) => (
+            <span key={one}>
+              {i > 0 && ', '}
+              <a href={destinationHref(one)}>{one}</a>
+            </span>
+          ))}
+          .
         </p>
       )}
     </>

@@ -1,0 +1,42 @@
+import type { JSX } from 'preact';
+
+import type { PolicyInForce } from '@lockstep/broker';
+
+import { useResource } from '../api/polled-resource.ts';
+import { Loaded } from './loaded.tsx';
+import { Table } from './table.tsx';
+import type { Column } from './table.tsx';
+
+const columns: readonly Column<PolicyInForce['keys'][number]>[] = [
+  { key: 'key', title: 'Key', cell: ({ key }) => key },
+  { key: 'value', title: 'Value', cell: ({ text, entry }) => (entry === null ? text : <strong>{text}</strong>) },
+  {
+    key: 'from',
+    title: 'From',
+    isWide: true,
+    cell: ({ entry }) =>
+      entry === null ? <span class="quiet">default</span> : `entry ${entry.number}: ${entry.match}`,
+  },
+];
+
+/** The policy in force for a queue or topic, key by key. */
+export function Policy({ destination }: { readonly destination: string }): JSX.Element {
+  const resource = useResource<PolicyInForce>(`api/v1/policy?destination=${encodeURIComponent(destination)}`, 5000);
+  return (
+    <section>
+      <h2>Policy</h2>
+      <Loaded resource={resource} what="the policy">
+        {({ keys }) => (
+          <Table
+            label="Policy"
+            columns={columns}
+            items={keys}
+            idOf={(_, index) => String(index)}
+            sort={{ key: '', isDescending: false }}
+            none=""
+          />
+        )}
+      </Loaded>
+    </section>
+  );
+}
