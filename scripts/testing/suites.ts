@@ -33,9 +33,7 @@ export interface Suite {
 }
 
 /** Tests that put bugs into the code and show that a simulation finds them. */
-const mutants = [
-  'packages/federation/build/test/network/mutants.test.js',
-];
+const mutants = ['packages/federation/build/test/network/mutants.test.js'];
 
 const broker = 'packages/broker/build/test';
 

@@ -175,6 +175,7 @@ export class NodeHost {
           clock,
           random,
         }),
+        policies: destinations,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
@@ -211,7 +212,7 @@ export class NodeHost {
 
   async #openAdmin(
     sockets: Parameters<typeof openAdmin>[1],
-    options: Pick<AdminPortOptions, 'gate' | 'times' | 'refused' | 'createServer'>,
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'createServer'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;

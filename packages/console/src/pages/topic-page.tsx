@@ -2,6 +2,7 @@ import type { JSX } from 'preact';
 
 import { useActions } from '../console-session.ts';
 import { Explain } from '../parts/explain.tsx';
+import { Policy } from '../parts/policy.tsx';
 import { publish } from '../parts/publish.tsx';
 import { shortName } from './queue-cells.tsx';
 import { Subscribers } from './subscribers.tsx';
@@ -22,6 +23,7 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
       </div>
       <Explain subject={topic} />
       <Subscribers destination={topic} />
+      <Policy destination={topic} />
     </>
   );
 }
