@@ -78,7 +78,7 @@ export async function writeSettingsFile(disk: Disk, revision: SettingsRevision):
  */
 export class AppliedSettings {
   readonly #options: Pick<BrokerNodeOptions, 'node' | 'clock' | 'disk' | 'log' | 'cluster'>;
-  readonly #broker: Pick<Broker, 'replica' | 'master'>;
+  readonly #broker: Pick<Broker, 'replica' | 'master' | 'mastershipNumber'>;
   readonly #run: string;
   #level: () => number = () => 1;
   #follower: SettingsFollower | null = null;
@@ -95,7 +95,11 @@ export class AppliedSettings {
   #isClosed = false;
 
   /** `run` identifies this process. */
-  constructor(options: BrokerNodeOptions, broker: Pick<Broker, 'replica' | 'master'>, run: string) {
+  constructor(
+    options: BrokerNodeOptions,
+    broker: Pick<Broker, 'replica' | 'master' | 'mastershipNumber'>,
+    run: string,
+  ) {
     this.#options = options;
     this.#broker = broker;
     this.#run = run;
@@ -180,12 +184,12 @@ export class AppliedSettings {
 
   /** A repair can remove committed entries. Without its settings, the broker would be open on all other nodes. */
   #restoreLost(): void {
-    const { queueAdmin, mastershipNumber } = this.#broker.master;
-    if (queueAdmin === null || mastershipNumber === this.#restoredIn || this.#level() < settingsLevel) return;
+    const { master, mastershipNumber } = this.#broker;
+    if (!master?.queueAdmin || mastershipNumber === this.#restoredIn || this.#level() < settingsLevel) return;
     this.#restoredIn = mastershipNumber;
     // The log is still applying entries.
     this.#options.clock.atNextTurn(() => {
-      if ((this.#broker.master.queueAdmin?.addSettings(this.#current) ?? null) === null) this.#restoredIn = 0;
+      if ((this.#broker.master?.queueAdmin?.addSettings(this.#current) ?? null) === null) this.#restoredIn = 0;
     });
   }
 

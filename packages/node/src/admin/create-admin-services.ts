@@ -90,7 +90,8 @@ export function createAdminServices({
     sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
   });
   const settings = new SettingsService({
-    ...{ node, questions, clock, work, applied: appliedSettings, replica: broker.replica, master: broker.master },
+    ...{ node, questions, clock, work, applied: appliedSettings, replica: broker.replica },
+    isMaster: () => broker.isMaster,
     members: () => records.status.members,
     level: () => records.level,
   });

@@ -1,5 +1,5 @@
 import { settingsLevel } from '@lockstep/core';
-import type { Master, Replica, SettingsRevision } from '@lockstep/core';
+import type { Replica, SettingsRevision } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
@@ -27,7 +27,7 @@ export interface SettingsServicePorts extends AskingNode {
   readonly clock: Clock;
   readonly applied: AppliedSettings;
   readonly replica: Pick<Replica, 'settings'>;
-  readonly master: Pick<Master, 'isActive'>;
+  readonly isMaster: () => boolean;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
   /** The feature level in use. */
   readonly level: () => number;
@@ -125,7 +125,7 @@ export class SettingsService {
   async #answer(question: SettingsQuestion, asLeader: boolean): Promise<unknown> {
     if ('check' in question) return this.#check(question.check);
     if ('confirm' in question) return this.#confirm(question.confirm);
-    if (!asLeader || !this.#ports.master.isActive || !this.#ports.applied.isKnown) return null;
+    if (!asLeader || !this.#ports.isMaster() || !this.#ports.applied.isKnown) return null;
     if ('read' in question) return this.#find(question.read);
     return 'history' in question ? this.#history() : this.#add(question.add);
   }
