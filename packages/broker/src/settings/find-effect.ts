@@ -35,7 +35,7 @@ export async function findEffect(
     const loss = new AccessLoss(before.security, after.security);
     clients = isClosing
       ? connections.items.length
-      : await runInTurns(clock, loss.count(connections.items, subscriptions.items, withOtherPermissions));
+      : await runInTurns(clock, loss.count(connections.items, subscriptions.items, names, withOtherPermissions));
   }
   const text = `${formatQuantity(queues, 'queue')} ${queues === 1 ? 'changes' : 'change'}, ${formatQuantity(clients, 'connected client')} ${clients === 1 ? 'loses' : 'lose'} access`;
   return { queues, clients, text };
@@ -92,6 +92,7 @@ class AccessLoss {
     connections: readonly ConnectionView[],
     subscriptions: readonly SubscriptionView[],
     queues: readonly string[],
+    withOtherPermissions: readonly string[],
   ): Steps<number> {
     const known = connections.filter(({ user }) => user === null || this.#before.users.has(user));
     const userOf = new Map(known.map(({ id, user }) => [id, user]));
@@ -103,8 +104,13 @@ class AccessLoss {
     }
     const byGroups = new Map<string, boolean>();
     for (const { id, user } of known) {
-      const groups = JSON.stringify([this.#before.groupsOf(user), this.#after.groupsOf(user)]);
-      if (!byGroups.has(groups)) byGroups.set(groups, yield* this.#losesAny(user, queues));
+      const [old, fresh] = [this.#before.groupsOf(user), this.#after.groupsOf(user)];
+      const groups = JSON.stringify([old, fresh]);
+      if (!byGroups.has(groups))
+        byGroups.set(
+          groups,
+          yield* this.#losesAny(user, isDeepStrictEqual(old, fresh) ? withOtherPermissions : queues),
+        );
       if (byGroups.get(groups) === true || this.#isDisconnected(user)) losing.add(id);
       yield 10;
     }
