@@ -109,3 +109,37 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   t.equal((await lockstep('import', single, backup!, '--settings')).code, 0);
   t.equal((await lockstep('check-config', config!)).code, 0, "the broker's users count");
 });
+
+t.test(
+  'a node that missed the removal of a user passes no change to the master, and neither does a witness',
+  async (t) => {
+    const cluster = await ProcessCluster.start({ config: '', login: 'root:secret' });
+    t.teardown(async () => cluster.stop(!t.passing()));
+    const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+    const edit = async ({ adminPort }: ProcessNode, login: string, name: string, action = 'set'): Promise<number> => {
+      const headers = { 'content-type': 'application/json', authorization: `Basic ${btoa(login)}` };
+      const body = JSON.stringify({ section: 'users', name, action, values: { password: hash } });
+      return (await fetch(`http://127.0.0.1:${adminPort}/api/v1/settings/entries`, { method: 'POST', headers, body }))
+        .status;
+    };
+    t.same([await edit(a, 'root:secret', 'root'), await edit(c, 'root:secret', 'bob')], [200, 200]);
+    await cluster.kill(c);
+    t.equal(await edit(a, 'root:secret', 'bob', 'remove'), 200);
+    for (const node of [a, b]) cluster.signal(node, 'SIGSTOP');
+    cluster.revive(c);
+    await until('node c to accept the removed user', async () => (await statusOf(c, 'bob:secret', 'status')) === 200);
+    const ofRemoved = edit(c, 'bob:secret', 'eve');
+    await statusOf(c, 'bob:secret');
+    for (const node of [a, b]) cluster.signal(node, 'SIGCONT');
+    t.ok([401, 503].includes(await ofRemoved));
+
+    await cluster.settled();
+    const w = await cluster.join('w', ['--witness']);
+    await until('the witness to start', async () => (await statusOf(w, '', 'status')) === 200);
+    const ofNobody = edit(w, ':', 'eve');
+    const body = { id: 'w', address: `127.0.0.1:${w.peerPort}`, witness: true };
+    t.equal((await cluster.ask(a, '/api/v1/members', { method: 'POST', body })).status, 200);
+    t.ok([403, 503].includes(await ofNobody));
+    t.notMatch(await (await cluster.ask(a, '/api/v1/users')).text(), '"eve"');
+  },
+);

@@ -59,6 +59,10 @@ export class MemberUsers {
     return this.#isKnown;
   }
 
+  get hasAnswers(): boolean {
+    return this.#answers.size > 0;
+  }
+
   /** Repeats the questions until `stop`. */
   start(): void {
     const { clock } = this.#ports;

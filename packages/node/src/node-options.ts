@@ -121,6 +121,8 @@ export interface OtherMembers {
   readonly withUsers: readonly string[];
   /** Whether the other members have been asked. */
   readonly isKnown: boolean;
+  /** Whether any of them has answered; absent: no. */
+  readonly hasAnswers?: boolean;
   /** Asks them now. Never rejects. */
   ask(): Promise<void>;
 }

@@ -170,7 +170,7 @@ export class NodeHost {
       {
         gate: new AdminAuthenticator({
           ...gateOptions(settings),
-          knowledge: () => knowledgeOf(this.#node, stored !== null),
+          knowledge: () => knowledgeOf(this.#node, stored !== null, settings.cluster.witness === true),
           security: clientTransports.security,
           clock,
           random,
@@ -240,9 +240,10 @@ function withStored(settings: NodeSettings, stored: SettingsDocument | null): No
 }
 
 /** `node` is null until it has started. */
-function knowledgeOf(node: RunningNode | null, hasStored: boolean): SettingsKnowledge {
-  if (node?.appliedSettings.isCaughtUp === true) return 'current';
+function knowledgeOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): SettingsKnowledge {
+  if (node?.appliedSettings.isCaughtUp === true && !isWitness) return 'current';
   const hasMaster = (node?.status().master ?? null) !== null;
+  if (isWitness && hasMaster) return 'current';
   if (node?.appliedSettings.isKnown ?? hasStored) return hasMaster ? 'updating' : 'stored';
   return hasMaster ? 'loading' : 'none';
 }
@@ -257,9 +258,11 @@ function gateOptions({
   node,
   admin,
   adminIsOpen,
-}: NodeSettings): Pick<AdminAuthenticatorOptions, 'isOpen' | 'isExposed' | 'cookie'> {
+  cluster,
+}: NodeSettings): Pick<AdminAuthenticatorOptions, 'isOpen' | 'isExposed' | 'isWitness' | 'cookie'> {
   const isExposed = admin !== null && !isLoopback(admin.host);
-  return { isOpen: adminIsOpen, isExposed, cookie: `lockstep-session-${broker}-${node}-${admin?.port ?? 0}` };
+  const cookie = `lockstep-session-${broker}-${node}-${admin?.port ?? 0}`;
+  return { isOpen: adminIsOpen, isExposed, isWitness: cluster.witness === true, cookie };
 }
 
 function logStart(log: ProgramLog, settings: NodeSettings, version: string): void {

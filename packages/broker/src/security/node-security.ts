@@ -128,9 +128,14 @@ export class NodeSecurity implements NodeAccess {
     return `this node has no users, and ${others}: ${usersRemedy}`;
   }
 
+  /** Whether this node has users, or another member has said whether it has some. */
+  get knowsOfUsers(): boolean {
+    return this.hasUsers || this.#members.hasAnswers === true;
+  }
+
   /** Resolves when the node knows whether other members have users, as far as they are reachable. */
-  async settled(): Promise<void> {
-    if (!this.hasUsers && !this.#members.isKnown) await this.#members.ask();
+  async settled(asksAgain = false): Promise<void> {
+    if (!this.hasUsers && (asksAgain || !this.#members.isKnown)) await this.#members.ask();
   }
 
   onChange(listener: () => void): void {

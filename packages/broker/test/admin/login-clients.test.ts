@@ -15,7 +15,13 @@ const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
 
 /** Security settings with this access control for every listener. */
 function security(access: AccessControl): ConstructorParameters<typeof AdminAuthenticator>[0]['security'] {
-  const known = { hasUsers: true, lacksMembersUsers: null, hosts: null, settled: () => Promise.resolve() };
+  const known = {
+    hasUsers: true,
+    knowsOfUsers: true,
+    lacksMembersUsers: null,
+    hosts: null,
+    settled: () => Promise.resolve(),
+  };
   return { forListener: () => access, ...known, failedLogins: 0, acceptsTokens: false, users: [] };
 }
 

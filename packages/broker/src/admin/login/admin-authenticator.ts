@@ -20,16 +20,31 @@ export type SettingsKnowledge = 'none' | 'loading' | 'stored' | 'updating' | 'cu
 /** How long a request waits for a node that is about to learn the broker's settings. */
 const settingsWaitMs = 2000;
 const settingsPollMs = 10;
+/** A change waits as long as it would wait for a master, so that it outlasts an election. */
+const changeWaitMs = 6000;
+
+const notCaughtUp =
+  'there is no master, or this node has not caught up with it since its start: check the broker with `lockstep status`';
 
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'hasUsers' | 'lacksMembersUsers' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens' | 'hosts'
+    | 'forListener'
+    | 'hasUsers'
+    | 'knowsOfUsers'
+    | 'lacksMembersUsers'
+    | 'settled'
+    | 'failedLogins'
+    | 'users'
+    | 'acceptsTokens'
+    | 'hosts'
   >;
   /** No login is required. */
   readonly isOpen: boolean;
   /** Whether the port is beyond loopback; absent: no. */
   readonly isExposed?: boolean;
+  /** A witness does not learn the broker's users, only whether other members have some. */
+  readonly isWitness?: boolean;
   /** Absent: the broker has no settings. */
   readonly knowledge?: () => SettingsKnowledge;
   /**
@@ -91,7 +106,10 @@ export class AdminAuthenticator {
   }
 
   get #knowledge(): SettingsKnowledge {
-    return this.#options.knowledge?.() ?? 'current';
+    const { knowledge, isWitness, security } = this.#options;
+    const own = knowledge?.() ?? 'current';
+    if (isWitness !== true || security.knowsOfUsers) return own;
+    return own === 'current' ? 'loading' : 'none';
   }
 
   /**
@@ -99,16 +117,30 @@ export class AdminAuthenticator {
    * request only watches the broker, so it waits less.
    */
   async settled(isLook: boolean): Promise<void> {
-    const { isOpen, security, clock } = this.#options;
+    const { isOpen, security, isWitness } = this.#options;
     if (isOpen) return;
     const awaited = isLook ? ['loading'] : ['loading', 'updating', ...(security.hasUsers ? [] : ['none'])];
-    for (
-      let leftMs = isLook ? settingsWaitMs / 4 : settingsWaitMs;
-      leftMs > 0 && awaited.includes(this.#knowledge);
-      leftMs -= settingsPollMs
-    )
+    await this.#waitWhile(isLook ? settingsWaitMs / 4 : settingsWaitMs, () => awaited.includes(this.#knowledge));
+    await security.settled(isWitness === true && !isLook);
+  }
+
+  /**
+   * Call it before a request is authorized that the node would pass to a master as soon as it finds one. That master
+   * may have removed the user while this node was down. Returns why the node refuses the request, or null.
+   */
+  async waitUntilCurrent(): Promise<string | null> {
+    if (this.#options.isOpen) return null;
+    await this.#waitWhile(changeWaitMs, () => this.#knowledge !== 'current');
+    return this.#knowledge === 'current' ? null : notCaughtUp;
+  }
+
+  async #waitWhile(forMs: number, isWaiting: () => boolean): Promise<void> {
+    const { clock, isWitness, security } = this.#options;
+    const endMs = clock.monotonicMs() + forMs;
+    while (isWaiting() && clock.monotonicMs() < endMs) {
+      if (isWitness === true) await security.settled(true);
       await new Promise<void>((resolve) => void clock.setTimer(settingsPollMs, resolve));
-    await security.settled();
+    }
   }
 
   /** Name of the cookie that holds the session of a page. */

@@ -12,7 +12,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import { refuseCrossOriginRequests, requireJson } from '../page-guard.ts';
 import type { AdminAuthenticator, Credentials } from './admin-authenticator.ts';
 import { clientOf } from './request-client.ts';
-import { isRabbitMqRoute, rightFor } from './rights.ts';
+import { isRabbitMqRoute, needsMaster, rightFor } from './rights.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -80,6 +80,10 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     request.access = fullAccess;
     const { url } = request.routeOptions;
     const right = url === undefined ? 'open' : rightFor(request.method, url);
+    if (gate !== null && right !== 'open' && needsMaster(request.method, url!)) {
+      const reason = await gate.waitUntilCurrent();
+      if (reason !== null) return reply.code(503).send({ done: false, why: 'no-leader', reason });
+    }
     if (right !== 'open') await gate?.settled(right === 'look');
     request.isGuarded = gate !== null && !gate.isOpen;
     if (gate === null || right === 'open') return undefined;

@@ -78,6 +78,12 @@ export function isRabbitMqRoute(route: string): boolean {
   return /^\/api\/(?:queues|overview|vhosts|nodes|aliveness-test|healthchecks|health)(?:\/|$)/.test(route);
 }
 
+/** Whether the request makes the master do something: all changes but those of this node, and a backup. */
+export function needsMaster(method: string, route: string): boolean {
+  if (route === '/api/v1/backup') return true;
+  return method !== 'GET' && method !== 'HEAD' && route !== '/api/v1/reload' && route !== '/api/v1/connections/:id';
+}
+
 /** An API route that is missing above requires full rights. */
 export function rightFor(method: string, route: string): Right {
   if (isRabbitMqRoute(route) && (method === 'GET' || method === 'HEAD')) return 'look';
