@@ -10,7 +10,7 @@ import type { ConnectionProblem } from './standing.ts';
 import { setTheme, theme } from './theme.ts';
 import type { Theme } from './theme.ts';
 
-interface Entry {
+interface ShownEntry {
   readonly page: string;
   readonly title: string;
   readonly icon: IconName;
@@ -19,7 +19,7 @@ interface Entry {
   readonly isForAdministrators?: boolean;
 }
 
-const entries: readonly Entry[] = [
+const entries: readonly ShownEntry[] = [
   { page: '', title: 'Overview', icon: 'overview' },
   { page: 'nodes', title: 'Nodes', icon: 'nodes' },
   { page: 'queues', title: 'Queues', icon: 'queues', single: 'queue' },

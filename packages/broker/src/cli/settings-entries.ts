@@ -8,7 +8,7 @@ import type { EntryEdit } from '../settings/edit-document.ts';
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { readPassword } from './passwd.ts';
-import { printChange, readNumber, readSettings, requestChange } from './settings.ts';
+import { printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
 import type { SettingsFlags } from './settings.ts';
 import { jsonText, printText } from './standard-output.ts';
 import { textTable } from './text-table.ts';
@@ -76,7 +76,7 @@ export async function setEntry(
       throw new CommandError(exitCodes.usage, `'${pair}' must be KEY=VALUE; put a pattern with > or * in quotes`);
     return [key, parseValue(text, getIn(keys, [key, 'type']))];
   });
-  const position = flags.position === undefined ? undefined : readNumber('--position', flags.position, 1) - 1;
+  const position = flags.position === undefined ? undefined : readNumberFlag('--position', flags.position, 1) - 1;
   await edit({ section, name, action: 'set', values: Object.fromEntries(values), position }, flags);
 }
 

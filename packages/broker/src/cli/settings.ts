@@ -33,13 +33,13 @@ const changeMs = 40_000;
 const pipedAnswerMs = 10_000;
 
 /** @throws CommandError */
-export function readNumber(flag: string, text: string, least = 0): number {
+export function readNumberFlag(flag: string, text: string, least = 0): number {
   if (/^\d{1,15}$/.test(text) && Number(text) >= least) return Number(text);
   throw new CommandError(exitCodes.usage, `${flag}: '${text}' must be a whole number of at least ${least}`);
 }
 
 export async function readSettings(flags: SettingsFlags): Promise<SettingsView> {
-  const query = flags.revision === undefined ? '' : `?revision=${readNumber('--revision', flags.revision)}`;
+  const query = flags.revision === undefined ? '' : `?revision=${readNumberFlag('--revision', flags.revision)}`;
   const view = (await askAdmin(adminUrlOf(flags), 'GET', `/api/v1/settings${query}`)) as SettingsView;
   if (!view.confirmed) printError('warning: no master has answered, so these are the settings that this node has');
   return view;
@@ -104,7 +104,7 @@ export async function requestChange(
   overrides: object = {},
 ): Promise<ChangeResult> {
   const { dryRun = false, allowOpen = false, baseRevision } = flags;
-  const base = baseRevision === undefined ? {} : { baseRevision: readNumber('--base-revision', baseRevision) };
+  const base = baseRevision === undefined ? {} : { baseRevision: readNumberFlag('--base-revision', baseRevision) };
   const request = { ...body, dryRun, allowOpen, ...base, ...overrides };
   return (await askAdmin(adminUrlOf(flags), 'POST', path, request, changeMs)) as ChangeResult;
 }

@@ -4,7 +4,7 @@ import type { Access, Action, Denial, RenewableToken } from '@lockstep/stomp-ser
 import type { Requester } from './decide-access.ts';
 
 /** A user that the directory or a token vouches for. */
-export interface Identity {
+export interface ExternalIdentity {
   readonly name: string;
   readonly groups: readonly string[];
   /** End of the session by the wall clock, milliseconds since the epoch; Infinity: none. */
@@ -26,7 +26,7 @@ export interface ExternalAccessParts {
   /** Returns why the current settings no longer admit the user; null if they do. */
   readonly findObjection: () => string | null;
   /** Checks a further token; a text is the reason to refuse it. Null: the user has logged in with a password. */
-  readonly checkToken: ((token: string) => Promise<Identity | string>) | null;
+  readonly checkToken: ((token: string) => Promise<ExternalIdentity | string>) | null;
 }
 
 /** The wall clock may be set, so a timer does not rely on it for longer. */
@@ -39,13 +39,13 @@ export class ExternalAccess implements Access {
   readonly mayLink = false;
   readonly token?: RenewableToken;
   readonly #parts: ExternalAccessParts;
-  #identity: Identity;
+  #identity: ExternalIdentity;
   /** Renewals take effect in the order of their frames. A refusal ends the session, so none follows it. */
   #lastRenewal: Promise<string | null> = Promise.resolve(null);
   #onExpired: (() => void) | null = null;
   #timer: Timer | null = null;
 
-  constructor(identity: Identity, parts: ExternalAccessParts) {
+  constructor(identity: ExternalIdentity, parts: ExternalAccessParts) {
     this.user = identity.name;
     this.owner = identity.name;
     this.#identity = identity;
@@ -95,7 +95,7 @@ export class ExternalAccess implements Access {
     this.#timer = this.#parts.clock.setTimer(delayMs, () => (this.#leftMs > 0 ? this.#watch(onExpired) : onExpired()));
   }
 
-  #renew(next: Identity | string): string | null {
+  #renew(next: ExternalIdentity | string): string | null {
     if (typeof next === 'string') return next;
     if (next.name !== this.user) return `the token is for user ${next.name}, and this connection for ${this.user}`;
     const [before, after] = [this.#identity, next].map(({ groups }) => JSON.stringify(groups.toSorted()));

@@ -3,7 +3,7 @@ import type { AlarmCondition } from '@lockstep/node';
 import type { Admission, ConnectionOrigin } from '@lockstep/stomp-server';
 
 import { ExternalAccess } from './external-access.ts';
-import type { GroupPermissions, Identity } from './external-access.ts';
+import type { GroupPermissions, ExternalIdentity } from './external-access.ts';
 import { forgetOldest } from './login-cache.ts';
 import { defaultPasswordQueueLimits, PasswordQueue } from './password-queue.ts';
 import type { PasswordHasher } from './password-queue.ts';
@@ -12,12 +12,12 @@ import { isUserName, realmsOf } from './security-settings.ts';
 import type { LdapSettings, OidcSettings, SecuritySettings } from './security-settings.ts';
 
 /** The result of a check. `unavailable`: no server could decide, and `LoginService.failures` has the reasons. */
-export type Verdict = Identity | { readonly refusal: string } | 'unavailable';
+export type LoginVerdict = ExternalIdentity | { readonly refusal: string } | 'unavailable';
 
 /** A directory or an issuer of tokens. Its promises never reject. */
 export interface LoginService {
   /** `login` is empty for a token. */
-  check(login: string, passcode: string): Promise<Verdict>;
+  check(login: string, passcode: string): Promise<LoginVerdict>;
   /** Contacts all servers, and updates `failures`. */
   probe(): Promise<void>;
   /** The reasons why servers do not work, by their URLs. */
@@ -57,7 +57,7 @@ class Source<Settings> {
     this.#loading = create(settings).then((service) => (this.#service = service));
   }
 
-  async check(login: string, passcode: string): Promise<Verdict> {
+  async check(login: string, passcode: string): Promise<LoginVerdict> {
     return (await this.#loading).check(login, passcode);
   }
 
@@ -85,7 +85,7 @@ export class ExternalLogins {
   /** Apart from the queue of configured users, who never wait for the directory. */
   readonly #queue: PasswordQueue;
   /** Correct passwords of the directory, by fingerprint. */
-  readonly #cache = new Map<string, { readonly identity: Identity; readonly untilMs: number }>();
+  readonly #cache = new Map<string, { readonly identity: ExternalIdentity; readonly untilMs: number }>();
   #ldap: Source<LdapSettings> | null = null;
   #oidc: Source<OidcSettings> | null = null;
   #realms: Readonly<Record<Kind, string | null>> = { ldap: null, oidc: null };
@@ -164,7 +164,7 @@ export class ExternalLogins {
     from: ConnectionOrigin,
     answer: (admission: Admission) => void,
   ): (() => void) | null {
-    const decide = (verdict: Verdict): void => {
+    const decide = (verdict: LoginVerdict): void => {
       if (verdict === 'unavailable') return answer(refused('the directory cannot check logins now: try again later'));
       if ('refusal' in verdict || this.#findFault(verdict) !== null) return answer(wrongLogin(login));
       answer(this.#enter('ldap', { ...verdict, expiresAtMs: this.#clock.wallMs() + sessionMs }));
@@ -201,7 +201,7 @@ export class ExternalLogins {
   }
 
   /** Asks again if the settings have changed during the check. */
-  async #ask(current: () => Source<unknown> | null, login: string, passcode: string): Promise<Verdict> {
+  async #ask(current: () => Source<unknown> | null, login: string, passcode: string): Promise<LoginVerdict> {
     for (;;) {
       const source = current();
       if (source === null) return { refusal: 'this broker no longer accepts such logins' };
@@ -210,12 +210,12 @@ export class ExternalLogins {
     }
   }
 
-  #remember(fingerprint: string, identity: Identity): void {
+  #remember(fingerprint: string, identity: ExternalIdentity): void {
     forgetOldest(this.#cache);
     this.#cache.set(fingerprint, { identity, untilMs: this.#clock.monotonicMs() + (this.#ldap?.settings.cache ?? 0) });
   }
 
-  async #checkToken(token: string): Promise<Identity | string> {
+  async #checkToken(token: string): Promise<ExternalIdentity | string> {
     const verdict = await this.#ask(() => this.#oidc, '', token);
     if (verdict === 'unavailable') return 'the keys of the issuer cannot be fetched now: try again later';
     const result = 'refusal' in verdict ? verdict.refusal : (this.#findFault(verdict) ?? verdict);
@@ -224,12 +224,12 @@ export class ExternalLogins {
     return `the token is refused: ${result}`;
   }
 
-  #findFault({ name }: Pick<Identity, 'name'>): string | null {
+  #findFault({ name }: Pick<ExternalIdentity, 'name'>): string | null {
     if (!isUserName(name)) return 'the name of its user must have 1 to 255 characters, without control characters';
     return this.#reservedNames.has(foldName(name)) ? `${name} is the name of a configured user` : null;
   }
 
-  #enter(kind: Kind, identity: Identity): Admission {
+  #enter(kind: Kind, identity: ExternalIdentity): Admission {
     const realm = this.#realms[kind];
     const findObjection = (): string | null => {
       if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;

@@ -9,10 +9,10 @@ import type { Difference } from './answers.ts';
 /** The sections that are lists of entries, with the key that identifies an entry. */
 export const entryKeys = { users: 'name', permissions: 'match', destinations: 'match', links: 'name' } as const;
 export type EntrySection = keyof typeof entryKeys;
-export type Entry = Readonly<Record<string, unknown>>;
+export type SettingsEntry = Readonly<Record<string, unknown>>;
 
-export function entriesOf(document: SettingsDocument, section: EntrySection): readonly Entry[] {
-  return (document[section] ?? []) as readonly Entry[];
+export function entriesOf(document: SettingsDocument, section: EntrySection): readonly SettingsEntry[] {
+  return (document[section] ?? []) as readonly SettingsEntry[];
 }
 
 /** Lists the differences between two valid documents. The order of users and of links is none. */
@@ -51,8 +51,11 @@ function compareEntries(section: EntrySection, before: SettingsDocument, after: 
 }
 
 /** A pattern can occur twice, so the id of an entry has the number of its occurrence. */
-function indexEntries(document: SettingsDocument, section: EntrySection): Map<string, { name: string; values: Entry }> {
-  const index = new Map<string, { name: string; values: Entry }>();
+function indexEntries(
+  document: SettingsDocument,
+  section: EntrySection,
+): Map<string, { name: string; values: SettingsEntry }> {
+  const index = new Map<string, { name: string; values: SettingsEntry }>();
   const counts = new Map<string, number>();
   for (const { [entryKeys[section]]: key, ...values } of entriesOf(document, section)) {
     const name = String(key);
@@ -62,7 +65,7 @@ function indexEntries(document: SettingsDocument, section: EntrySection): Map<st
   return index;
 }
 
-function isMap(value: unknown): value is Entry {
+function isMap(value: unknown): value is SettingsEntry {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 

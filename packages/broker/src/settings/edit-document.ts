@@ -4,7 +4,7 @@ import { quoteValue } from '../config/config-error.ts';
 import { knownKeys } from '../config/schema.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
 import { entriesOf, entryKeys } from './differences.ts';
-import type { Entry, EntrySection } from './differences.ts';
+import type { SettingsEntry, EntrySection } from './differences.ts';
 
 /** The broker does not make the change. */
 export class SettingsRefusal extends Error {
@@ -28,7 +28,7 @@ export interface EntryEdit {
   /** `add` needs a new entry, `change` and `remove` an existing one. `set` adds or changes. */
   readonly action: 'add' | 'change' | 'set' | 'remove';
   /** The keys to set. Null removes a key. */
-  readonly values: Entry;
+  readonly values: SettingsEntry;
   /** The index of the entry afterwards. Absent: it stays, and a new one goes where it takes effect. */
   readonly position?: number | undefined;
 }
@@ -59,7 +59,7 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
 }
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
-function findPlace(entries: readonly Entry[], pattern: string): number {
+function findPlace(entries: readonly SettingsEntry[], pattern: string): number {
   const index = entries.findIndex(
     ({ match }) => typeof match === 'string' && DestinationPattern.parse(match)?.covers(pattern),
   );

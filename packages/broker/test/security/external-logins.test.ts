@@ -4,18 +4,18 @@ import type { Clock } from '@lockstep/kernel';
 import type { Access, Admission } from '@lockstep/stomp-server';
 import t from 'tap';
 
-import type { LoginService, Verdict } from '../../src/security/external-logins.ts';
+import type { LoginService, LoginVerdict } from '../../src/security/external-logins.ts';
 import { NodeSecurity } from '../../src/security/node-security.ts';
 import type { LdapSettings, SecuritySettings } from '../../src/security/security-settings.ts';
 
 const ldap = { servers: ['ldap://a'], userBase: 'dc=example', cache: 60_000 } as unknown as LdapSettings;
 const settings: SecuritySettings = { users: [], permissions: null, hosts: null, ldap };
-const ann: Verdict = { name: 'ann', groups: [], expiresAtMs: Infinity };
+const ann: LoginVerdict = { name: 'ann', groups: [], expiresAtMs: Infinity };
 
 /** A node with a directory whose checks the test answers, and a clock whose timers never run. */
 class Bench {
   nowMs = 0;
-  readonly checks: ((verdict: Verdict) => void)[] = [];
+  readonly checks: ((verdict: LoginVerdict) => void)[] = [];
   readonly answers: Admission[] = [];
   readonly security: NodeSecurity;
 
@@ -39,7 +39,7 @@ class Bench {
     await nextTurn();
   }
 
-  async answer(verdict: Verdict): Promise<void> {
+  async answer(verdict: LoginVerdict): Promise<void> {
     this.checks.shift()!(verdict);
     await nextTurn();
   }

@@ -15,7 +15,7 @@ export interface PendingSettlements extends SettlementGroup {
 }
 
 /** What becomes of settled messages. */
-export type SettlementAction = Pick<SettlementGroup, 'outcome' | 'delayMs'>;
+export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs'>;
 
 /** In the place of a delivery count: the message went back to its queue when the node's lease expired. */
 const returned = 0;
@@ -141,7 +141,7 @@ export class QueueSubscription {
   }
 
   /** Starts a group of settlements, which is outstanding until `complete`. */
-  addGroup({ outcome, delayMs }: SettlementAction, state: PendingSettlements['state']): PendingSettlements {
+  addGroup({ outcome, delayMs }: LedgerAction, state: PendingSettlements['state']): PendingSettlements {
     const { key: consumer, destination } = this;
     const group = { consumer, destination, outcome, delayMs, positions: [], counts: [], state };
     this.outstanding.push(group);

@@ -5,7 +5,7 @@ import { joinComposite, splitComposite } from '../model/destinations/composite.t
 import { declaredBinding, isExclusive, isLockedFor } from '../model/destinations/declared-queue.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { BindingOptions } from '../state/bindings.ts';
-import { expiryBinding, expiryRecord, ownerRecord, recordsLevel } from '../model/destinations/records.ts';
+import { expiryBinding, expiryRecord, ownerRecord, queueRecordsLevel } from '../model/destinations/records.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
@@ -182,7 +182,7 @@ export class SessionSubscriptions {
     const { bindings, queues } = this.#parts.state();
     const exists = queues.has(queue) || bindings.keeps(queue) || bindings.keeps(expiryRecord(queue));
     if ((onlyIfNew && exists) || isLockedFor(session.owner, bindings.get(queue))) return;
-    if (this.#parts.featureLevel() >= recordsLevel)
+    if (this.#parts.featureLevel() >= queueRecordsLevel)
       this.#storeRecord(session, expiryRecord(queue), expiryBinding(unusedMs));
   }
 

@@ -2,7 +2,7 @@ import { isInMemory } from '../stream/messages.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { ProposalStream } from './proposal-stream.ts';
-import type { PendingSettlements, QueueSubscription, SettlementAction } from './queue-subscription.ts';
+import type { PendingSettlements, QueueSubscription, LedgerAction } from './queue-subscription.ts';
 
 /**
  * Maximum positions per settle command. The command is applied in one turn and stays far below 1 MiB, however scattered
@@ -33,7 +33,7 @@ export class SettlementBatch {
   }
 
   /** Settles those of the messages that are in the consumer's ledger. True: some of them go through the log. */
-  add(consumer: QueueSubscription, action: SettlementAction, positions: readonly number[]): boolean {
+  add(consumer: QueueSubscription, action: LedgerAction, positions: readonly number[]): boolean {
     let group: PendingSettlements | null = null;
     for (const position of positions) {
       const count = this.#take(consumer, action, position);
@@ -48,7 +48,7 @@ export class SettlementBatch {
   /** Like `add`, for a transaction, which proposes the group itself. Null: nothing goes through the log. */
   takeForTransaction(
     consumer: QueueSubscription,
-    action: SettlementAction,
+    action: LedgerAction,
     positions: readonly number[],
   ): PendingSettlements | null {
     let group: PendingSettlements | null = null;
@@ -112,11 +112,7 @@ export class SettlementBatch {
   }
 
   /** Removes the message from the ledger, and returns its entry; undefined: there is nothing to log. */
-  #take(
-    { ledger, key }: QueueSubscription,
-    { outcome, delayMs }: SettlementAction,
-    position: number,
-  ): number | undefined {
+  #take({ ledger, key }: QueueSubscription, { outcome, delayMs }: LedgerAction, position: number): number | undefined {
     const count = ledger.get(position);
     if (count === undefined) return undefined;
     ledger.delete(position);
@@ -126,7 +122,7 @@ export class SettlementBatch {
     return undefined;
   }
 
-  #openGroup(consumer: QueueSubscription, action: SettlementAction): PendingSettlements {
+  #openGroup(consumer: QueueSubscription, action: LedgerAction): PendingSettlements {
     const { outcome, delayMs } = action;
     const { outstanding } = consumer;
     for (let at = outstanding.length - 1; at >= 0 && outstanding[at]!.state === 'open'; at--) {

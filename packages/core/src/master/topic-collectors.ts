@@ -1,5 +1,5 @@
 import type { TurnList } from '@lockstep/kernel';
-import { collectorRecord, recordsLevel } from '../model/destinations/records.ts';
+import { collectorRecord, queueRecordsLevel } from '../model/destinations/records.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
@@ -56,7 +56,7 @@ export class TopicCollectors {
     if (!this.#isOutdated) return true;
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     const wanted = new Map(this.#options.collectors().map((one) => [collectorRecord(one), one]));
-    if (this.#options.featureLevel() < recordsLevel) {
+    if (this.#options.featureLevel() < queueRecordsLevel) {
       if (wanted.size > 0) this.#timers.after(levelCheckMs, () => this.invalidate());
       this.#isOutdated = false;
       return true;

@@ -2,28 +2,28 @@ import type { ChannelFrameReader } from './channel-frame-reader.ts';
 import type { ChannelFrameWriter } from './channel-frame-writer.ts';
 
 /** The encoding of one value in a frame. */
-export interface Field<Value> {
+export interface FrameField<Value> {
   readonly write: (out: ChannelFrameWriter, value: Value) => void;
   readonly read: (frame: ChannelFrameReader) => Value;
 }
 
 /** An encoding for each property, in the order of the bytes. */
-export type Fields<Struct> = { readonly [Key in keyof Required<Struct>]: Field<Struct[Key]> };
+export type Fields<Struct> = { readonly [Key in keyof Required<Struct>]: FrameField<Struct[Key]> };
 
-export const byte: Field<number> = { write: (out, value) => out.byte(value), read: (frame) => frame.byte() };
+export const byte: FrameField<number> = { write: (out, value) => out.byte(value), read: (frame) => frame.byte() };
 /** An integer from 0 to 2^53 − 1. */
-export const number: Field<number> = { write: (out, value) => out.number(value), read: (frame) => frame.number() };
-export const float: Field<number> = { write: (out, value) => out.float(value), read: (frame) => frame.float() };
-export const text: Field<string> = { write: (out, value) => out.text(value), read: (frame) => frame.text() };
+export const number: FrameField<number> = { write: (out, value) => out.number(value), read: (frame) => frame.number() };
+export const float: FrameField<number> = { write: (out, value) => out.float(value), read: (frame) => frame.float() };
+export const text: FrameField<string> = { write: (out, value) => out.text(value), read: (frame) => frame.text() };
 /** Read as a view of the frame. */
-export const bytes: Field<Uint8Array> = {
+export const bytes: FrameField<Uint8Array> = {
   write: (out, value) => out.prefixed(value),
   read: (frame) => frame.prefixed(),
 };
-export const flag: Field<boolean> = oneOf([false, true]);
+export const flag: FrameField<boolean> = oneOf([false, true]);
 
 /** One byte: the index of the value. */
-export function oneOf<Value>(values: readonly Value[]): Field<Value> {
+export function oneOf<Value>(values: readonly Value[]): FrameField<Value> {
   return {
     write: (out, value) => out.byte(values.indexOf(value)),
     read: (frame) => values[frame.byte()] ?? frame.invalidate(values[0]!),
@@ -31,7 +31,7 @@ export function oneOf<Value>(values: readonly Value[]): Field<Value> {
 }
 
 /** The number of items, and the items. */
-export function list<Item>(item: Field<Item>): Field<readonly Item[]> {
+export function list<Item>(item: FrameField<Item>): FrameField<readonly Item[]> {
   return {
     write(out, items) {
       out.number(items.length);
@@ -42,7 +42,7 @@ export function list<Item>(item: Field<Item>): Field<readonly Item[]> {
 }
 
 /** A flag, and the value unless it is null. */
-export function nullable<Value>(field: Field<Value>): Field<Value | null> {
+export function nullable<Value>(field: FrameField<Value>): FrameField<Value | null> {
   return {
     write(out, value) {
       flag.write(out, value !== null);
@@ -53,7 +53,7 @@ export function nullable<Value>(field: Field<Value>): Field<Value | null> {
 }
 
 /** A number that is not negative, or -1 for `absent`. */
-export function floatOr<Absent extends null | undefined>(absent: Absent): Field<number | Absent> {
+export function floatOr<Absent extends null | undefined>(absent: Absent): FrameField<number | Absent> {
   return {
     write: (out, value) => out.float(value ?? -1),
     read(frame) {
@@ -68,7 +68,7 @@ export function encoded<Value>(
   encode: (value: Value) => Uint8Array,
   decode: (bytes: Uint8Array) => Value | undefined,
   fallback: Value,
-): Field<Value> {
+): FrameField<Value> {
   return {
     write: (out, value) => out.prefixed(encode(value)),
     read(frame) {
@@ -79,8 +79,8 @@ export function encoded<Value>(
 }
 
 /** The properties one after the other. One that is read as undefined is left out. */
-export function struct<Struct>(fields: Fields<Struct>): Field<Struct> {
-  const entries = Object.entries(fields as Readonly<Record<string, Field<unknown>>>).map(([key, field]) => ({
+export function struct<Struct>(fields: Fields<Struct>): FrameField<Struct> {
+  const entries = Object.entries(fields as Readonly<Record<string, FrameField<unknown>>>).map(([key, field]) => ({
     key,
     field,
   }));

@@ -18,7 +18,7 @@ import type { ChannelFrameReader } from './channel-frame-reader.ts';
 import type { ChannelFrameWriter } from './channel-frame-writer.ts';
 import { SteppedTask } from './channel.ts';
 import { byte, bytes, encoded, flag, float, floatOr, list, nullable, number, oneOf, struct, text } from './fields.ts';
-import type { Field, Fields } from './fields.ts';
+import type { FrameField, Fields } from './fields.ts';
 
 /** The first message of a node on a channel. */
 export interface ChannelHello {
@@ -36,7 +36,10 @@ type ReadNodeMessage = NodeMessage | ChannelHello | null;
  * numbers, which are never reused.
  */
 type Layouts<Message extends { readonly type: string }> = {
-  readonly [One in Message as One['type']]: readonly [frame: number, layout: Fields<Omit<One, 'type'>> | Field<One>];
+  readonly [One in Message as One['type']]: readonly [
+    frame: number,
+    layout: Fields<Omit<One, 'type'>> | FrameField<One>,
+  ];
 };
 
 const helloFrame = 1;
@@ -70,7 +73,7 @@ const groups = list<SettlementGroup>({
 });
 
 /** 0 for no refusal, else the number of its code plus one, and the text. */
-const refusal: Field<Refusal | null> = {
+const refusal: FrameField<Refusal | null> = {
   write(out, value) {
     out.byte(value === null ? 0 : 1 + refusalNumbers[value.code]);
     if (value !== null) out.text(value.message);
@@ -106,7 +109,7 @@ const published: Fields<PublishedMessage> = {
 const event = encoded(encodeEvent, decodeEvent, { kind: 'Connection', destination: null, details: {} });
 
 /** By hand, because every SEND at a slave needs it. Both columns have the same length. */
-const propose: Field<Extract<NodeMessage, { type: 'propose' }>> = {
+const propose: FrameField<Extract<NodeMessage, { type: 'propose' }>> = {
   write(out, message) {
     out.number(message.number);
     out.number(message.lastCompleted);
@@ -122,7 +125,7 @@ const propose: Field<Extract<NodeMessage, { type: 'propose' }>> = {
 };
 
 /** By hand, like `propose`. All columns have the same length. */
-const deliver: Field<Extract<MasterMessage, { type: 'deliver' }>> = {
+const deliver: FrameField<Extract<MasterMessage, { type: 'deliver' }>> = {
   write(out, { applied, consumers, positions, sizes, counts }) {
     out.number(applied);
     for (const column of [consumers, positions, sizes, counts]) out.numbers(column);
@@ -144,7 +147,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   unsubscribe: [8, { consumer: number }],
   interest: [9, interest],
   publish: [10, { from: number, sender: text, ...published }],
-  undeliverable: [11, { consumer: number, position: number as unknown as Field<LogPosition>, size: number }],
+  undeliverable: [11, { consumer: number, position: number as unknown as FrameField<LogPosition>, size: number }],
   release: [12, { consumer: number, positions: numbers }],
   sync: [13, { number }],
   skip: [14, { number }],
@@ -214,12 +217,12 @@ export function readMasterMessage(frame: ChannelFrameReader): MasterMessage | nu
 }
 
 function codecOf<Message extends { readonly type: string }>(layouts: Layouts<Message>) {
-  const byType = new Map<string, { readonly first: number; readonly field: Field<Message> }>();
-  const byFirstByte = new Map<number, Field<Message>>();
+  const byType = new Map<string, { readonly first: number; readonly field: FrameField<Message> }>();
+  const byFirstByte = new Map<number, FrameField<Message>>();
   const rows = Object.entries(layouts as Readonly<Record<string, readonly [number, object]>>);
   for (const [type, [first, layout]] of rows) {
-    const name: Field<string> = { write() {}, read: () => type };
-    const field = ('read' in layout ? layout : struct({ type: name, ...layout })) as Field<Message>;
+    const name: FrameField<string> = { write() {}, read: () => type };
+    const field = ('read' in layout ? layout : struct({ type: name, ...layout })) as FrameField<Message>;
     byType.set(type, { first, field });
     byFirstByte.set(first, field);
   }
@@ -249,7 +252,11 @@ function* writeAttach(out: ChannelFrameWriter, message: Attach): Generator<void,
   return null;
 }
 
-function* writeInSteps<Item>(out: ChannelFrameWriter, field: Field<Item>, items: readonly Item[]): Generator<void> {
+function* writeInSteps<Item>(
+  out: ChannelFrameWriter,
+  field: FrameField<Item>,
+  items: readonly Item[],
+): Generator<void> {
   out.number(items.length);
   for (const [index, item] of items.entries()) {
     field.write(out, item);

@@ -13,7 +13,7 @@ export const ADMIN_USER = 'lockstep-admin';
 export const MIB: number = 1024 * 1024;
 const BODY_BYTES_MAX = 128 * MIB;
 
-export interface Listener {
+export interface ConvertedListener {
   readonly kind: ConfiguredListenerKind;
   readonly host: string;
   readonly port: number;
@@ -31,7 +31,7 @@ export interface User {
 /** The lists of an entry of `permissions`. */
 export type Grant = Partial<Record<'read' | 'write' | 'create' | 'admin', readonly string[]>>;
 
-export interface Access {
+export interface ConvertedAccess {
   readonly users: readonly User[];
   /** Without the administrators' rights. */
   readonly permissions: readonly (Grant & { readonly match: string })[];
@@ -40,9 +40,9 @@ export interface Access {
 }
 
 /** The keys of an entry of `destinations`, without `match`. */
-export type Policy = Readonly<Record<string, string | number | readonly string[] | undefined>>;
+export type ConvertedPolicy = Readonly<Record<string, string | number | readonly string[] | undefined>>;
 
-export interface Link {
+export interface ConvertedLink {
   readonly name: string;
   readonly peer: 'activemq' | 'stomp';
   readonly uri: string;
@@ -53,7 +53,7 @@ export interface Link {
 /** One logical broker as it results from the input. */
 export interface ConvertedBroker {
   name: string;
-  listeners: Listener[];
+  listeners: ConvertedListener[];
   /** Absent if the listeners with TLS have to wait for the operator. */
   tls?: TlsValues | undefined;
   /** The files that these listeners will use then. */
@@ -63,15 +63,15 @@ export interface ConvertedBroker {
   journal: Record<string, string | number>;
   log: Record<string, string>;
   /** Null if the old broker admits everybody. */
-  access: Access | null;
-  destinations: readonly (Policy & { readonly match: string })[];
+  access: ConvertedAccess | null;
+  destinations: readonly (ConvertedPolicy & { readonly match: string })[];
   /** The entries of `destinations` with `topics`, one for each queue and selector. */
   collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
   hosts?: readonly string[] | undefined;
   /** The link that fetches the old broker's messages. */
-  move?: Link | undefined;
+  move?: ConvertedLink | undefined;
   /** Links to third brokers. They start after the move, because the old broker has them until then. */
-  laterLinks: Link[];
+  laterLinks: ConvertedLink[];
 }
 
 export function newBroker(): ConvertedBroker {
@@ -87,16 +87,16 @@ export function newBroker(): ConvertedBroker {
   };
 }
 
-export function hasTls({ kind }: Listener): boolean {
+export function hasTls({ kind }: ConvertedListener): boolean {
   return kind === 'stomps' || kind === 'wss';
 }
 
-export function formatListener({ kind, host, port }: Listener): Record<string, string> {
+export function formatListener({ kind, host, port }: ConvertedListener): Record<string, string> {
   return { [kind]: `${host.includes(':') ? `[${host}]` : host}:${port}` };
 }
 
 /** Adds a listener unless its port is taken. */
-export function addListener(broker: ConvertedBroker, listener: Listener): Verdict {
+export function addListener(broker: ConvertedBroker, listener: ConvertedListener): Verdict {
   const { host, port, kind } = listener;
   const isWildcard = (name: string): boolean => name === '0.0.0.0' || name === '::';
   const other = broker.listeners.find(
@@ -115,15 +115,15 @@ export function addListener(broker: ConvertedBroker, listener: Listener): Verdic
 /** Raises `limits.bodyBytes` to the size. */
 export function allowBodies(broker: ConvertedBroker, bytes: number, largest: number = bytes): Verdict {
   const allowed = Math.max(1024, Math.min(largest, BODY_BYTES_MAX));
-  broker.limits['bodyBytes'] = formatBytes(allowed);
-  const text = `\`limits.bodyBytes: ${formatBytes(allowed)}\`.`;
+  broker.limits['bodyBytes'] = formatSize(allowed);
+  const text = `\`limits.bodyBytes: ${formatSize(allowed)}\`.`;
   return bytes > allowed
     ? ['todo', `${text} That is the maximum: send larger messages in parts.`]
     : ['converted', text];
 }
 
 /** Returns the size in the notation of the configuration. */
-export function formatBytes(bytes: number): string | number {
+export function formatSize(bytes: number): string | number {
   const power = [3, 2, 1].find((one) => bytes % 1024 ** one === 0);
   return power === undefined ? bytes : `${bytes / 1024 ** power}${'KMG'[power - 1]}iB`;
 }
@@ -145,12 +145,12 @@ export function freeName(name: string, isTaken: (name: string) => boolean): stri
   return free;
 }
 
-export function isUserName(name: string): boolean {
+export function isConvertibleName(name: string): boolean {
   return name !== ADMIN_USER && user.safeParse({ name }).success;
 }
 
 /** Whether an entry of `destinations` can have these keys. */
-export function isPolicy(policy: Policy): boolean {
+export function isPolicy(policy: ConvertedPolicy): boolean {
   return destinationKey.safeParse({ match: '/queue/a', ...policy }).success;
 }
 
@@ -177,7 +177,7 @@ export function toGrant(
 }
 
 /** Lets a queue collect a topic. */
-export function collect(broker: ConvertedBroker, queue: string, topic: string, selector?: string): Verdict {
+export function collectTopics(broker: ConvertedBroker, queue: string, topic: string, selector?: string): Verdict {
   const keys = formatKeys({ topics: [topic], selector });
   if (!isPolicy({ topics: [topic], selector }) || !isPattern(topic) || queue.length > 255) {
     return [

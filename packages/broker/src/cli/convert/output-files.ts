@@ -4,7 +4,7 @@ import { Document, isScalar, visit } from 'yaml';
 
 import { hashPassword } from '../../ports/scrypt-hasher.ts';
 import { ADMIN_GROUP, ADMIN_USER, formatListener, hasTls } from './converted-broker.ts';
-import type { Access, ConvertedBroker, Link, Listener } from './converted-broker.ts';
+import type { ConvertedAccess, ConvertedBroker, ConvertedLink, ConvertedListener } from './converted-broker.ts';
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
 const ADMIN_PORT = 8161;
@@ -40,7 +40,7 @@ function newPasscode(): string {
 }
 
 /** The administrators get `admin` in every entry, because only the first matching one counts. */
-function formatPermissions({ permissions }: Access): readonly object[] {
+function formatPermissions({ permissions }: ConvertedAccess): readonly object[] {
   const entries = [...permissions, { match: '>', admin: [] }];
   return entries.map((entry) => ({
     ...entry,
@@ -62,7 +62,7 @@ function formatDestinations({ destinations, collectors }: ConvertedBroker): read
 
 function formatNodeFile(broker: ConvertedBroker, own: object): string {
   const { name, access, tls, laterTls, limits, journal, log } = broker;
-  const format = (listener: Listener): object => {
+  const format = (listener: ConvertedListener): object => {
     const { clientCertificates, proxyProtocol } = listener;
     return {
       ...formatListener(listener),
@@ -97,7 +97,7 @@ export function adminPortOf({ adminPort, listeners }: ConvertedBroker): number {
   return port;
 }
 
-function withPasscode(link: Link): Link {
+function withPasscode(link: ConvertedLink): ConvertedLink {
   return link.login === undefined ? link : { ...link, passcode: { secret: link.name } };
 }
 

@@ -10,12 +10,12 @@ import { isLoopback } from '@lockstep/kernel';
 import type { Logger } from '@lockstep/kernel';
 
 import { foldName } from '../../security/external-logins.ts';
-import type { LoginService, Verdict } from '../../security/external-logins.ts';
+import type { LoginService, LoginVerdict } from '../../security/external-logins.ts';
 import type { LdapSettings } from '../../security/security-settings.ts';
 import { connectionOptions, describeFailure, exchangeWithin } from './exchange.ts';
 import type { KeepSocket } from './exchange.ts';
 
-const wrong: Verdict = { refusal: 'wrong name or password' };
+const wrong: LoginVerdict = { refusal: 'wrong name or password' };
 
 /**
  * Results of a bind that are about the account and not about the server (RFC 4511, appendix A): constraintViolation,
@@ -37,7 +37,7 @@ export class LdapDirectory implements LoginService {
     this.#log = log;
   }
 
-  async check(login: string, passcode: string): Promise<Verdict> {
+  async check(login: string, passcode: string): Promise<LoginVerdict> {
     const hasFailed = (server: string): number => Number(this.failures.has(server));
     for (const server of this.#settings.servers.toSorted((a, b) => hasFailed(a) - hasFailed(b))) {
       const verdict = await this.#atServer(server, (client) => this.#logIn(client, login, passcode));
@@ -103,7 +103,7 @@ export class LdapDirectory implements LoginService {
     await client.bind(bindDn, passcode).catch(failWith('the bind with `bindDn` and `passcode`'));
   }
 
-  async #logIn(client: Client, login: string, passcode: string): Promise<Verdict> {
+  async #logIn(client: Client, login: string, passcode: string): Promise<LoginVerdict> {
     const { bindDn = '', userBase, userAttribute, userFilter } = this.#settings;
     await this.#bindAccount(client);
     if (bindDn.includes('{name}')) {

@@ -9,7 +9,7 @@ import type { HostLookups } from '@lockstep/client/connection';
 import type { Clock, Logger } from '@lockstep/kernel';
 
 import { isTrustedUrl } from '../../config/login-schema.ts';
-import type { LoginService, Verdict } from '../../security/external-logins.ts';
+import type { LoginService, LoginVerdict } from '../../security/external-logins.ts';
 import type { OidcSettings } from '../../security/security-settings.ts';
 import { connectionOptions, describeFailure, exchangeWithin } from './exchange.ts';
 import type { KeepSocket } from './exchange.ts';
@@ -44,7 +44,7 @@ export class TokenIssuer implements LoginService {
     this.#clock = clock;
   }
 
-  async check(_login: string, token: string): Promise<Verdict> {
+  async check(_login: string, token: string): Promise<LoginVerdict> {
     const cached = this.#keys;
     const verdict =
       cached !== null && this.#clock.monotonicMs() < cached.untilMs ? await this.#verify(token, cached.find) : null;
@@ -60,7 +60,7 @@ export class TokenIssuer implements LoginService {
   }
 
   /** Returns null if none of the keys has signed the token. */
-  async #verify(token: string, keys: JWTVerifyGetKey): Promise<Verdict | null> {
+  async #verify(token: string, keys: JWTVerifyGetKey): Promise<LoginVerdict | null> {
     const { issuer, audience } = this.#settings;
     const currentDate = new Date(this.#clock.wallMs());
     const options = { issuer, audience, algorithms, currentDate, requiredClaims: ['exp'] };
@@ -73,7 +73,7 @@ export class TokenIssuer implements LoginService {
     }
   }
 
-  #identify(claims: JWTPayload): Verdict {
+  #identify(claims: JWTPayload): LoginVerdict {
     const { nameClaim, groupsClaim } = this.#settings;
     const expiresAtMs = (claims.exp ?? 0) * 1000;
     if (expiresAtMs <= this.#clock.wallMs()) return { refusal: 'it has expired' };

@@ -1,7 +1,7 @@
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { convertAccess } from '../../../src/cli/convert/activemq/access.ts';
+import { convertActiveMqAccess } from '../../../src/cli/convert/activemq/access.ts';
 import { readBeans } from '../../../src/cli/convert/activemq/beans.ts';
 import { InputFiles } from '../../../src/cli/convert/input-files.ts';
 import { covers, toFirstMatch } from '../../../src/cli/convert/patterns.ts';
@@ -39,7 +39,7 @@ t.test("the converted permissions decide every case as ActiveMQ's sum of entries
     const text = `<broker><plugins><authorizationPlugin><authorizationMap>${elements.join('')}</authorizationMap></authorizationPlugin></plugins></broker>`;
     const [xml, report] = [{ path: '', name: '', text }, new Report()];
     const broker = readBeans(xml, { report, placeholders: new Map() }).children[0]!;
-    const { permissions } = convertAccess(broker, [], { xml, report, files: new InputFiles([]) })!;
+    const { permissions } = convertActiveMqAccess(broker, [], { xml, report, files: new InputFiles([]) })!;
     const rules = new PermissionRules(
       permissions.map((one) => ({ read: [], write: [], admin: [], create: null, ...one })),
     );

@@ -7,7 +7,7 @@ import type { ResourceState } from '../../api/polled-resource.ts';
 import { Field, fieldText } from '../../parts/field.tsx';
 
 /** A user, a permission or a policy, with the values as they are written in a file. */
-export type Entry = Readonly<Record<string, unknown>>;
+export type ShownEntry = Readonly<Record<string, unknown>>;
 
 /** The part of the configuration's JSON Schema that describes a key. */
 export interface KeySchema {
@@ -24,8 +24,8 @@ export function useSettings(): ResourceState<SettingsView> {
 }
 
 /** Returns null if the document lacks the section. */
-export function entriesOf({ document }: SettingsView, section: string): readonly Entry[] | null {
-  return (document[section] as readonly Entry[] | undefined) ?? null;
+export function entriesOfDocument({ document }: SettingsView, section: string): readonly ShownEntry[] | null {
+  return (document[section] as readonly ShownEntry[] | undefined) ?? null;
 }
 
 /** An empty list is written `[]`, because an empty field means that the key is absent. */
@@ -52,7 +52,11 @@ function parseValue(text: string, schema: KeySchema): unknown {
  * Returns the keys whose fields the user has changed; null for an emptied one. The others are left out, so that they
  * keep what somebody else has set in the meantime.
  */
-export function changedValues(fields: FormData, keys: Readonly<Record<string, KeySchema>>, entry: Entry): Entry {
+export function changedValues(
+  fields: FormData,
+  keys: Readonly<Record<string, KeySchema>>,
+  entry: ShownEntry,
+): ShownEntry {
   const changed = Object.entries(keys).filter(([key]) => fieldText(fields, key) !== valueText(entry[key]).trim());
   return Object.fromEntries(changed.map(([key, schema]) => [key, parseValue(fieldText(fields, key), schema)]));
 }

@@ -10,8 +10,8 @@ import { Sentence } from '../../parts/sentence.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { Column } from '../../parts/table.tsx';
 import { openChange } from './change-dialog.tsx';
-import { changedValues, entriesOf, KeyField, Unconfirmed, useSettings, valueText } from './entries.tsx';
-import type { Entry, KeySchema } from './entries.tsx';
+import { changedValues, entriesOfDocument, KeyField, Unconfirmed, useSettings, valueText } from './entries.tsx';
+import type { ShownEntry, KeySchema } from './entries.tsx';
 
 /** A list of the settings in which the first entry that matches a destination applies. */
 interface PatternList {
@@ -22,7 +22,7 @@ interface PatternList {
   /** What applies without the list. */
   readonly absent: string;
   /** The values that the form of the first entry begins with. */
-  readonly first: Entry;
+  readonly first: ShownEntry;
 }
 
 const permissions: PatternList = {
@@ -59,7 +59,7 @@ interface Editable {
 
 interface Row {
   readonly match: string;
-  readonly values: Entry;
+  readonly values: ShownEntry;
   readonly index: number;
   /** Whether an earlier entry has the same pattern. The admin API only finds the first. */
   readonly isRepeated: boolean;
@@ -98,7 +98,9 @@ function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
       <div class="lines">
         <Loaded resource={resource} what={`the ${title.toLowerCase()}`}>
           {(now) =>
-            isInFile && entriesOf(now, section) === null ? null : <Entries {...{ list, editable }} settings={now} />
+            isInFile && entriesOfDocument(now, section) === null ? null : (
+              <Entries {...{ list, editable }} settings={now} />
+            )
           }
         </Loaded>
       </div>
@@ -111,7 +113,7 @@ function Entries({
   settings,
   editable,
 }: Omit<Editable, 'keys'> & { readonly editable: Editable | null }): JSX.Element {
-  const entries = entriesOf(settings, list.section);
+  const entries = entriesOfDocument(settings, list.section);
   const seen = new Set<unknown>();
   const rows = (entries ?? []).map(({ match, ...values }, index): Row => {
     const isRepeated = seen.has(match);
@@ -183,7 +185,7 @@ function RowActions({ editable, row }: { readonly editable: Editable; readonly r
 
 /** `row`: null for a new entry. */
 function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
-  const count = entriesOf(settings, list.section)?.length ?? 0;
+  const count = entriesOfDocument(settings, list.section)?.length ?? 0;
   const values = row?.values ?? {};
   const place = row === null ? '' : String(row.index + 1);
   const isSet = ([key]: readonly [string, KeySchema]): number => Number(key in values);

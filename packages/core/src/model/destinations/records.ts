@@ -7,7 +7,7 @@ const collectorPrefix = '/collector/';
 const expiryPrefix = '/expiry/';
 
 /** From this feature level on, all members know the records of collectors and of expiring queues. */
-export const recordsLevel = 4;
+export const queueRecordsLevel = 4;
 
 /** True if the name belongs to a record and not to a queue. */
 export function isRecord(name: string): boolean {

@@ -7,7 +7,7 @@ import type { LivePositions } from '../live-set.ts';
 import type { Records } from '../peers/messages.ts';
 import type { RecordDamage } from '../storage-types.ts';
 import { arrangeInFiles, planRequest, selectRecords } from './record-requests.ts';
-import type { RecordRequest, RecordRun } from './record-requests.ts';
+import type { RecordRequest, FetchedRun } from './record-requests.ts';
 import { missingRecord, Repairs } from './repairs.ts';
 import type { RepairOutcome } from './repairs.ts';
 
@@ -38,7 +38,7 @@ interface Download {
 interface Answer {
   readonly request: RecordRequest;
   readonly peer: NodeId;
-  readonly runs: readonly RecordRun[];
+  readonly runs: readonly FetchedRun[];
   readonly memory: Uint8Array;
 }
 
@@ -323,7 +323,7 @@ export class RecordFetcher {
     request.positions = this.#dropUnneeded(request.positions);
   }
 
-  #split(request: RecordRequest, peer: NodeId, answer: Records, runs: readonly RecordRun[]): void {
+  #split(request: RecordRequest, peer: NodeId, answer: Records, runs: readonly FetchedRun[]): void {
     const { positions, withoutCopy, delayMs } = request;
     const [rest, lacking, dead]: [number[], number[], number[]] = [[], [], []];
     const [found, unreadable] = [runs.flatMap((run) => run.positions), new Set(answer.lacking)];

@@ -26,7 +26,7 @@ export interface RecordRequest {
 }
 
 /** Adjacent records of an answer, as a view of its bytes. */
-export interface RecordRun {
+export interface FetchedRun {
   readonly positions: readonly number[];
   readonly bytes: Uint8Array;
 }
@@ -57,7 +57,7 @@ export function planRequest(
  * covers nothing, or holds positions outside its range. The sender has checked each record, and the answer's checksum
  * covers the transfer, so the records' own checksums are not computed again.
  */
-export function selectRecords(answer: Records, { positions, from, to }: RecordRequest): readonly RecordRun[] | null {
+export function selectRecords(answer: Records, { positions, from, to }: RecordRequest): readonly FetchedRun[] | null {
   const { bytes, next } = answer;
   if (answer.from !== from || next <= from || next > to || crc32(bytes) !== answer.checksum) return null;
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -82,8 +82,8 @@ export function selectRecords(answer: Records, { positions, from, to }: RecordRe
  * Orders runs for the record store, in whose files positions ascend. The runs of different requests seldom interleave,
  * so the result is nearly always one file.
  */
-export function arrangeInFiles(runs: readonly RecordRun[]): readonly (readonly Uint8Array[])[] {
-  const files: RecordRun[][] = [];
+export function arrangeInFiles(runs: readonly FetchedRun[]): readonly (readonly Uint8Array[])[] {
+  const files: FetchedRun[][] = [];
   for (const run of runs.toSorted((one, other) => one.positions[0]! - other.positions[0]!)) {
     const file = files.find((earlier) => earlier.at(-1)!.positions.at(-1)! < run.positions[0]!);
     if (file === undefined) files.push([run]);

@@ -1,8 +1,8 @@
 import { virtualTopicOf } from '@lockstep/core';
 
 import { ANONYMOUS_GROUP } from '../../../security/security-settings.ts';
-import { ADMIN_GROUP, isUserName, toGrant } from '../converted-broker.ts';
-import type { Access } from '../converted-broker.ts';
+import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
+import type { ConvertedAccess } from '../converted-broker.ts';
 import { covers, intersect, toFirstMatch } from '../patterns.ts';
 import type { Bean } from './beans.ts';
 import { ALL_DESTINATIONS, patternsOf } from './destinations.ts';
@@ -38,7 +38,7 @@ function readEntry(bean: Bean, map: Bean, logins: Logins): AuthorizationEntry {
         if (namesUsers && group !== '*') return [`user:${group}`];
         return [renameGroup(group, logins), ...(group === logins.anonymousGroup ? [ANONYMOUS_GROUP] : [])];
       })
-      .filter(isUserName);
+      .filter(isConvertibleName);
   const entry = { patterns, read: groupsOf('read'), write: groupsOf('write'), admin: groupsOf('admin') };
   if (patterns.length === 0)
     bean.reportAll(['todo', 'It names no valid queue or topic. Add an entry to `permissions` if it is needed.']);
@@ -50,7 +50,7 @@ function readEntry(bean: Bean, map: Bean, logins: Logins): AuthorizationEntry {
 /** Names the cases in which Lockstep cannot decide as ActiveMQ does. */
 function findDifferences(
   entries: readonly AuthorizationEntry[],
-  permissions: Access['permissions'],
+  permissions: ConvertedAccess['permissions'],
 ): readonly string[] {
   const has = (groups: readonly string[], group: string): boolean => groups.includes('*') || groups.includes(group);
   const differences: string[] = [];
@@ -76,7 +76,11 @@ function findDifferences(
   return differences;
 }
 
-function convertAuthorization(plugin: Bean, logins: Logins, declared: readonly string[]): Access['permissions'] {
+function convertAuthorization(
+  plugin: Bean,
+  logins: Logins,
+  declared: readonly string[],
+): ConvertedAccess['permissions'] {
   const [map] = plugin.find('authorizationMap');
   if (map === undefined) {
     plugin.reportAll(['todo', `These permissions are not in the file. Write them as \`permissions\`. ${CLOSED}`]);
@@ -110,7 +114,11 @@ function convertAuthorization(plugin: Bean, logins: Logins, declared: readonly s
  * Converts users and permissions; null if the broker admits everybody. What cannot be converted stays closed.
  * `declared`: the queues that exist from the start.
  */
-export function convertAccess(broker: Bean, declared: readonly string[], sources: Sources): Access | null {
+export function convertActiveMqAccess(
+  broker: Bean,
+  declared: readonly string[],
+  sources: Sources,
+): ConvertedAccess | null {
   const plugins = broker.children.filter(({ name }) => name === 'plugins').flatMap(({ children }) => children);
   const authentications = plugins.filter(({ name }) => AUTHENTICATION.test(name));
   const authorizations = plugins.filter(({ name }) => name === 'authorizationPlugin');
@@ -161,7 +169,7 @@ export function convertAccess(broker: Bean, declared: readonly string[], sources
   const permissions = restricting.length > 0 || hasHiddenPlugins ? [] : converted;
   const named = new Set(permissions.flatMap((entry) => Object.values(entry).flat()));
   const users = logins.users.map((user) => {
-    const groups = user.groups.map((group) => renameGroup(group, logins)).filter(isUserName);
+    const groups = user.groups.map((group) => renameGroup(group, logins)).filter(isConvertibleName);
     return { ...user, groups: named.has(`user:${user.name}`) ? [...groups, `user:${user.name}`] : groups };
   });
   return { users, permissions, anonymous: logins.anonymousGroup !== null };

@@ -1,12 +1,12 @@
 import { hasWildcard } from '@lockstep/core';
 
-import { formatBytes, MIB, newBroker, toId } from '../converted-broker.ts';
+import { formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
 import { HIDDEN } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
-import { convertAccess } from './access.ts';
+import { convertActiveMqAccess } from './access.ts';
 import { readBeans } from './beans.ts';
 import type { Bean } from './beans.ts';
 import { convertDestinations, destinationsIn } from './destinations.ts';
@@ -93,7 +93,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   ],
   [/@discoveryUri$|discoveryAgent/, 'todo', 'Lockstep does not announce itself. Give clients its address.'],
   [
-    /pending(?:Queue|Subscriber|DurableSubscriber)Policy|noSubscriptionRecovery|@(?:optimizedDispatch|\w*[aA]udit\w*|useCache|max\w*PageSize|\w+HighWaterMark|lazyDispatch|reduceMemoryFootprint|useDedicatedTaskRunner|monitorConnectionSplits)$/,
+    /pending(?:Queue|Subscriber|DurableSubscriber)ConvertedPolicy|noSubscriptionRecovery|@(?:optimizedDispatch|\w*[aA]udit\w*|useCache|max\w*PageSize|\w+HighWaterMark|lazyDispatch|reduceMemoryFootprint|useDedicatedTaskRunner|monitorConnectionSplits)$/,
     'unneeded',
     "It tunes ActiveMQ's own memory and threads.",
   ],
@@ -132,7 +132,7 @@ function explain(bean: Bean, attribute: string | null): Verdict {
   for (let above: Bean | null = bean; above !== null; above = above.parent) path = `/${above.name}${path}`;
   const [, ...verdict] = EXPLANATIONS.find(([pattern]) => pattern.test(path)) ?? [];
   if (verdict.length === 2) return verdict;
-  if (attribute === null && /s$|Map$|Policy$/.test(bean.name)) return ['unneeded', 'It is empty.'];
+  if (attribute === null && /s$|Map$|ConvertedPolicy$/.test(bean.name)) return ['unneeded', 'It is empty.'];
   return ['todo', 'Lockstep has no such setting. Check whether your clients rely on it.'];
 }
 
@@ -148,17 +148,10 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
     const bytes = parseSize(usage.get('limit'));
     if (bytes === undefined) continue;
     if (usage.name === 'memoryUsage') {
-      broker.limits['memoryBytes'] = formatBytes(Math.max(1024, bytes));
-      usage.report(
-        [
-          'converted',
-          `\`limits.memoryBytes: ${broker.limits['memoryBytes']}\`, for queue messages with \`persistent:false\`.`,
-        ],
-        'limit',
-      );
+      usage.report(['unneeded', 'Messages are on disk, and only their index must fit into memory.'], 'limit');
       continue;
     }
-    broker.journal['hardLimitBytes'] = formatBytes(Math.max(STORE_BYTES_MIN, bytes));
+    broker.journal['hardLimitBytes'] = formatSize(Math.max(STORE_BYTES_MIN, bytes));
     const remark =
       bytes < STORE_BYTES_MIN
         ? ', the minimum.'
@@ -187,7 +180,7 @@ function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
       'The first SEND or SUBSCRIBE creates a destination. These queues need no `create` permission.',
     ]);
 
-  broker.access = convertAccess(source, declared, sources);
+  broker.access = convertActiveMqAccess(source, declared, sources);
   const uri = convertTransports(source, broker);
   convertDestinations(source, declared, broker);
   convertUsage(source, broker);

@@ -1,7 +1,7 @@
 import { hasWildcard } from '@lockstep/core';
 
-import { collect, isPolicy } from '../converted-broker.ts';
-import type { ConvertedBroker, Policy } from '../converted-broker.ts';
+import { collectTopics, isPolicy } from '../converted-broker.ts';
+import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
 import { covers, isPattern, toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
@@ -33,11 +33,11 @@ export function destinationsIn(bean: Bean): readonly string[] {
 interface PolicyEntry {
   readonly pattern: string;
   /** Returns the keys for a queue or a narrower pattern. */
-  readonly policyOf: (pattern: string) => Policy;
+  readonly policyOf: (pattern: string) => ConvertedPolicy;
 }
 
 /** ActiveMQ uses one entry: the narrowest, and among those that only overlap the first in the alphabet. */
-function choose(entries: readonly PolicyEntry[], pattern: string): Policy {
+function choose(entries: readonly PolicyEntry[], pattern: string): ConvertedPolicy {
   const matching = entries.filter((entry) => covers(entry.pattern, pattern));
   const narrowest = matching.filter(
     (one) => !matching.some((other) => other.pattern !== one.pattern && covers(one.pattern, other.pattern)),
@@ -48,7 +48,7 @@ function choose(entries: readonly PolicyEntry[], pattern: string): Policy {
 }
 
 /** Returns the policy after it has reported the bean; nothing if a value is out of range. */
-function checked(bean: Bean, policy: Policy, remark = ''): Policy {
+function checked(bean: Bean, policy: ConvertedPolicy, remark = ''): ConvertedPolicy {
   const isValid = isPolicy(policy);
   const text = `${formatKeys(policy)} in \`destinations\``;
   bean.reportAll(
@@ -57,7 +57,7 @@ function checked(bean: Bean, policy: Policy, remark = ''): Policy {
   return isValid ? policy : {};
 }
 
-function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern: string) => Policy {
+function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern: string) => ConvertedPolicy {
   const [strategy] = entry.find(/^(?:shared|individual|discarding)DeadLetterStrategy$/);
   if (strategy === undefined) return () => ({});
   const takesAll = strategy.flag('processNonPersistent') === true ? 'dead-letter' : undefined;
@@ -74,7 +74,7 @@ function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern:
   }
   const [prefix, suffix] = [strategy.get('queuePrefix') ?? 'ActiveMQ.DLQ.Queue.', strategy.get('queueSuffix') ?? ''];
   const hasSameNames = prefix === 'DLQ.' && suffix === '';
-  const policyOf = (pattern: string): Policy => {
+  const policyOf = (pattern: string): ConvertedPolicy => {
     const named = { deadLetterQueue: `/queue/${prefix}${pattern.slice('/queue/'.length)}${suffix}`, expired };
     const keepsName = !hasSameNames && pattern.startsWith('/queue/') && !hasWildcard(pattern) && isPolicy(named);
     return keepsName ? named : { deadLetter: 'individual', expired };
@@ -86,8 +86,8 @@ function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern:
   return policyOf;
 }
 
-function convertTopicStrategies(entry: Bean): Policy {
-  let policy: Policy = {};
+function convertTopicStrategies(entry: Bean): ConvertedPolicy {
+  let policy: ConvertedPolicy = {};
   for (const limit of entry.find(/^(?:constant|prefetchRate)PendingMessageLimitStrategy$/)) {
     const remark =
       ' The backlog is limited by its size, `limits.topicBacklogBytes`, and not by the number of messages.';
@@ -115,7 +115,7 @@ function convertPolicyEntry(entry: Bean): readonly PolicyEntry[] {
     'queue',
     'topic',
   );
-  const policyOf = (pattern: string): Policy => ({
+  const policyOf = (pattern: string): ConvertedPolicy => ({
     ...deadLettersOf(pattern),
     ...(pattern.startsWith('/topic/') ? ofTopics : {}),
   });
@@ -136,8 +136,8 @@ function convertRedelivery(bean: Bean): readonly PolicyEntry[] {
 }
 
 /** Returns the keys that plugins set for all destinations. */
-function convertPlugins(broker: Bean): Policy {
-  let policy: Policy = {};
+function convertPlugins(broker: Bean): ConvertedPolicy {
+  let policy: ConvertedPolicy = {};
   for (const plugin of broker.find('timeStampingBrokerPlugin')) {
     const limits = [plugin.number('ttlCeiling') ?? 0, plugin.number('zeroExpirationOverride') ?? 0];
     if (limits.every((limit) => limit > 0)) policy = checked(plugin, { timeToLive: Math.max(...limits) });
@@ -175,7 +175,7 @@ function convertVirtualTopic(bean: Bean, queues: readonly string[], broker: Conv
       covers(`/queue/${prefix}>`, queue) &&
       isPattern(topic) &&
       covers(`/topic/${name}`, topic);
-    return fits ? [`${collect(broker, queue, topic)[1]} `] : [];
+    return fits ? [`${collectTopics(broker, queue, topic)[1]} `] : [];
   });
   const topic = name.replace(/[*>]/g, 'X');
   const example = `{ match: /queue/${prefix.replaceAll('*', 'A')}${topic}${postfix}, topics: [/topic/${topic}] }`;
@@ -196,7 +196,7 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
     for (const queue of patternsOf(target)) {
       const isQueue = queue.startsWith('/queue/') && !hasWildcard(queue);
       const remedy = `Only single queues collect topics. Let the consumers of ${queue} subscribe to ${source}, too.`;
-      target.reportAll(isQueue ? collect(broker, queue, source, target.get('selector')) : ['todo', remedy]);
+      target.reportAll(isQueue ? collectTopics(broker, queue, source, target.get('selector')) : ['todo', remedy]);
     }
   }
   const remark = keepsCopy ? '' : ' Its own subscribers get the messages, too.';

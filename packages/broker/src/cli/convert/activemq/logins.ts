@@ -1,7 +1,7 @@
 import { parseLines } from 'dot-properties';
 import type { Pair } from 'dot-properties';
 
-import { isUserName } from '../converted-broker.ts';
+import { isConvertibleName } from '../converted-broker.ts';
 import type { User } from '../converted-broker.ts';
 import { isPlaceholder } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
@@ -53,7 +53,7 @@ function addUser(
   password: string | undefined,
   groups: readonly string[],
 ): Verdict {
-  if (!isUserName(name) || isPlaceholder(name))
+  if (!isConvertibleName(name) || isPlaceholder(name))
     return ['todo', 'The name is unknown or not allowed. Add the user with `lockstep users add`.'];
   const isKnown = password !== undefined && password !== '' && !isPlaceholder(password);
   users.set(name, { name, groups, plainPassword: isKnown ? password : undefined });

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 
 import { addListener, allowBodies, freeName, hasTls, toId } from '../converted-broker.ts';
-import type { ConvertedBroker, Listener } from '../converted-broker.ts';
+import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
@@ -12,7 +12,7 @@ const STOMP_PORTS = { stomp: 61613, stomps: 61612, ws: 61614, wss: 61615 } as co
 interface Connector {
   readonly bean: Bean;
   /** Null if the connector is for another protocol. */
-  readonly kind: Listener['kind'] | null;
+  readonly kind: ConvertedListener['kind'] | null;
   readonly isSecure: boolean;
   /** Undefined if the files do not tell them. */
   readonly host: string | undefined;
@@ -44,7 +44,7 @@ function readConnector(bean: Bean): Connector {
   };
 }
 
-function clientCertificatesOf({ options, isSecure }: Connector): Listener['clientCertificates'] {
+function clientCertificatesOf({ options, isSecure }: Connector): ConvertedListener['clientCertificates'] {
   const isSet = (name: string): boolean => isSecure && (options.get(name) ?? 'false') !== 'false';
   return isSet('needClientAuth') ? 'required' : isSet('wantClientAuth') ? 'optional' : undefined;
 }

@@ -1,7 +1,7 @@
 import { parsePasswordHash } from '../../../security/password-hash.ts';
 import { ANONYMOUS_GROUP } from '../../../security/security-settings.ts';
-import { ADMIN_GROUP, isUserName, toGrant } from '../converted-broker.ts';
-import type { Access, Grant, User } from '../converted-broker.ts';
+import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
+import type { ConvertedAccess, Grant, User } from '../converted-broker.ts';
 import { isPlaceholder } from '../input-files.ts';
 import { toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
@@ -33,7 +33,7 @@ function hashOf(definition: Definition): string | undefined {
 /** Returns the user, or the reason why there is none. */
 export function convertUser(definition: Definition): { readonly user?: User; readonly verdicts: readonly Verdict[] } {
   const { name, fields } = definition;
-  if (!isUserName(name) || !isUserName(groupOf(name)) || isPlaceholder(name))
+  if (!isConvertibleName(name) || !isConvertibleName(groupOf(name)) || isPlaceholder(name))
     return {
       verdicts: [['todo', 'The name is a placeholder or not allowed. Add the user with `lockstep users add`.']],
     };
@@ -161,12 +161,12 @@ function readRights(
 }
 
 /** Converts the permissions of a virtual host. `anonymous`: the user as whom clients without a login act. */
-export function convertAccess(
+export function convertRabbitMqAccess(
   definitions: Definitions,
   users: ReadonlyMap<string, User>,
   anonymous: string | null,
   exchanges: Exchanges,
-): Access {
+): ConvertedAccess {
   const byUser = readRights(definitions, users, anonymous, exchanges);
   const all = [...byUser.values()];
   const groupsThat = (may: (rights: Rights) => boolean): readonly string[] =>

@@ -3,7 +3,7 @@ import type { InputFile } from '../input-files.ts';
 import { HIDDEN, SECRET_NAME } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 
-export interface Setting {
+export interface ConfSetting {
   readonly file: InputFile;
   readonly line: number;
   /** In the notation of `rabbitmq.conf`. */
@@ -11,7 +11,7 @@ export interface Setting {
   readonly value: string;
 }
 
-function readConf(file: InputFile): readonly Setting[] {
+function readConf(file: InputFile): readonly ConfSetting[] {
   return file.text.split('\n').flatMap((text, i) => {
     if (/^\s*(?:#|$)/.test(text)) return [];
     const [, key, quoted, plain = ''] = /^\s*([^\s=#]+)\s*=\s*(?:'(.*)'\s*(?:#.*)?$|([^#]*))/.exec(text) ?? [];
@@ -53,12 +53,12 @@ const RENAMED: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Reads the older format, a list of `{APPLICATION, [{KEY, VALUE}]}`, as the settings of the newer one. */
-function readTerms(file: InputFile): readonly Setting[] {
+function readTerms(file: InputFile): readonly ConfSetting[] {
   const textOf = (term: Term): string =>
     typeof term === 'string' ? term : term.items.map(textOf).join(term.isTuple ? ':' : ', ');
-  const flatten = (term: Term, path: string, line: number): readonly Setting[] => {
+  const flatten = (term: Term, path: string, line: number): readonly ConfSetting[] => {
     const key = RENAMED.reduce((name, [old, replacement]) => name.replace(old, replacement), path);
-    const setting = (name: string, value: string): Setting => ({ file, line, key: name, value });
+    const setting = (name: string, value: string): ConfSetting => ({ file, line, key: name, value });
     if (typeof term === 'string' || term.isTuple) return [setting(key, textOf(term))];
     if (key === 'loopback_users')
       return [setting(key, 'none'), ...term.items.map((user) => setting(`${key}.${textOf(user)}`, 'true'))];
@@ -82,8 +82,8 @@ function readTerms(file: InputFile): readonly Setting[] {
 
 /** The settings of `rabbitmq.conf` and of the files with Erlang terms. It remembers which of them are in the report. */
 export class Conf {
-  readonly #settings = new Map<string, Setting>();
-  readonly #unreported = new Set<Setting>();
+  readonly #settings = new Map<string, ConfSetting>();
+  readonly #unreported = new Set<ConfSetting>();
   readonly #report: Report;
 
   /** @throws CommandError */
@@ -99,15 +99,15 @@ export class Conf {
     }
   }
 
-  get(key: string): Setting | undefined {
+  get(key: string): ConfSetting | undefined {
     return this.#settings.get(key);
   }
 
-  find(key: RegExp): readonly Setting[] {
+  find(key: RegExp): readonly ConfSetting[] {
     return [...this.#settings.values()].filter((setting) => key.test(setting.key));
   }
 
-  report(setting: Setting | undefined, verdict: Verdict): void {
+  report(setting: ConfSetting | undefined, verdict: Verdict): void {
     if (setting === undefined) return;
     const { file, line, key, value } = setting;
     this.#unreported.delete(setting);
@@ -118,7 +118,7 @@ export class Conf {
     );
   }
 
-  reportRest(explain: (setting: Setting) => Verdict): void {
+  reportRest(explain: (setting: ConfSetting) => Verdict): void {
     for (const setting of [...this.#unreported]) this.report(setting, explain(setting));
   }
 }

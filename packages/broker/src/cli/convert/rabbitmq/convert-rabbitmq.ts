@@ -7,7 +7,7 @@ import type { ConvertedBroker, User } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
 import type { Report, Verdict } from '../report.ts';
-import { convertAccess, convertUser } from './access.ts';
+import { convertRabbitMqAccess, convertUser } from './access.ts';
 import { Conf } from './conf-files.ts';
 import { Definition, fieldsOf, ofVhost, readDefinitions, textOf, toQueue } from './definitions.ts';
 import type { Definitions } from './definitions.ts';
@@ -194,7 +194,7 @@ function convertVhost(
 ): ConvertedBroker {
   const broker: ConvertedBroker = { ...node, name: toId(vhost, node.name), collectors: new Map(), laterLinks: [] };
   const exchanges = new Exchanges(definitions);
-  broker.access = convertAccess(definitions, users, anonymous, exchanges);
+  broker.access = convertRabbitMqAccess(definitions, users, anonymous, exchanges);
   exchanges.convert(broker);
   const drain = convertQueues(definitions, exchanges, broker);
   const old =

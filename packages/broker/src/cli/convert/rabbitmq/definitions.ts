@@ -20,11 +20,11 @@ const SECTIONS = [
 ] as const;
 type Section = (typeof SECTIONS)[number];
 
-export type Fields = Readonly<Record<string, unknown>>;
+export type DefinitionFields = Readonly<Record<string, unknown>>;
 
 /** Returns no fields for other values than maps. RabbitMQ writes an empty map as `[]`. */
-export function fieldsOf(value: unknown): Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Fields) : {};
+export function fieldsOf(value: unknown): DefinitionFields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as DefinitionFields) : {};
 }
 
 export function textOf(value: unknown): string {
@@ -60,12 +60,12 @@ function quote(value: unknown, depth = 0): string {
 
 /** An item of a list in `definitions.json`. */
 export class Definition {
-  readonly fields: Fields;
+  readonly fields: DefinitionFields;
   readonly #place: string;
   readonly #report: Report;
   isReported = false;
 
-  constructor(fields: Fields, place: string, report: Report) {
+  constructor(fields: DefinitionFields, place: string, report: Report) {
     this.fields = fields;
     this.#place = place;
     this.#report = report;
@@ -98,7 +98,7 @@ export class Definition {
 
 export type Definitions = Readonly<Record<Section, readonly Definition[]>>;
 
-function parseJson({ path, text }: InputFile): Fields {
+function parseJson({ path, text }: InputFile): DefinitionFields {
   try {
     return fieldsOf(JSON.parse(text));
   } catch (error) {

@@ -1,4 +1,4 @@
-import { collect, freeName } from '../converted-broker.ts';
+import { collectTopics, freeName } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { covers, intersect, isPattern } from '../patterns.ts';
 import type { Verdict } from '../report.ts';
@@ -180,7 +180,7 @@ export class Exchanges {
           `${topic} also matches the topics of ${others.map((one) => one.name).join(', ')}. Give ${queue} narrower \`topics\` in \`destinations\`, or this one if its consumers may read those.`,
         ];
       }
-      return collect(
+      return collectTopics(
         broker,
         queue,
         topic,

@@ -2,10 +2,10 @@ import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
 
 import { addListener, allowBodies, hasTls, MIB } from '../converted-broker.ts';
-import type { ConvertedBroker, Listener } from '../converted-broker.ts';
+import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isFile } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
-import type { Conf, Setting } from './conf-files.ts';
+import type { Conf, ConfSetting } from './conf-files.ts';
 
 /** Verdicts on the keys that are not converted. The first one that matches applies. */
 const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
@@ -73,7 +73,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   [/^default_(?:user|pass|permissions|vhost)/, 'unneeded', 'The definitions have the users and virtual hosts.'],
 ];
 
-export function explainSetting({ key }: Setting): Verdict {
+export function explainSetting({ key }: ConfSetting): Verdict {
   const [, ...verdict] = EXPLANATIONS.find(([pattern]) => pattern.test(key)) ?? [];
   return verdict.length === 2
     ? verdict
@@ -87,7 +87,11 @@ function parseAddress(text: string): { readonly host: string; readonly port: num
 }
 
 function convertListeners(conf: Conf, broker: ConvertedBroker): void {
-  const add = (kind: Listener['kind'], address: string, settings: readonly (Setting | undefined)[]): void => {
+  const add = (
+    kind: ConvertedListener['kind'],
+    address: string,
+    settings: readonly (ConfSetting | undefined)[],
+  ): void => {
     const [plugin, options] = kind.startsWith('ws') ? ['web_stomp', 'web_stomp.ssl'] : ['stomp', 'ssl_options'];
     const isSecure = kind === 'stomps' || kind === 'wss';
     const verifies = isSecure && conf.get(`${options}.verify`)?.value === 'verify_peer';
@@ -132,7 +136,7 @@ function convertCertificates(conf: Conf, broker: ConvertedBroker): void {
   const section = secure.some(({ kind }) => kind === 'stomps') ? 'ssl_options' : 'web_stomp.ssl';
   const checksClients = secure.some(({ clientCertificates }) => clientCertificates !== undefined);
   const [cert, key, ca] = ['certfile', 'keyfile', 'cacertfile'].map((name) => conf.get(`${section}.${name}`));
-  const pathOf = (setting: Setting | undefined, fallback: string): string =>
+  const pathOf = (setting: ConfSetting | undefined, fallback: string): string =>
     setting === undefined ? fallback : resolve(dirname(setting.file.path), setting.value);
   const tls = {
     cert: pathOf(cert, 'node.crt'),
@@ -158,7 +162,7 @@ function convertCertificates(conf: Conf, broker: ConvertedBroker): void {
 }
 
 function convertLimits(conf: Conf, broker: ConvertedBroker): void {
-  const numbers = (key: RegExp): readonly Setting[] =>
+  const numbers = (key: RegExp): readonly ConfSetting[] =>
     conf.find(key).filter(({ value }) => /^[1-9]\d{0,14}$/.test(value));
   const sizes = numbers(/^(?:max_message_size|stomp\.max_frame_size)$/);
   // A message must pass both limits. The default of Lockstep is that of RabbitMQ 4.

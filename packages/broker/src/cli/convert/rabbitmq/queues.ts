@@ -1,12 +1,12 @@
 import { hasWildcard } from '@lockstep/core';
 
 import { isPolicy } from '../converted-broker.ts';
-import type { ConvertedBroker, Policy } from '../converted-broker.ts';
+import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
 import { toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
 import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
-import type { Definition, Definitions, Fields } from './definitions.ts';
+import type { Definition, Definitions, DefinitionFields } from './definitions.ts';
 import type { Exchanges } from './exchanges.ts';
 import { NameSet } from './name-set.ts';
 
@@ -43,9 +43,9 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
 ];
 
 /** Without a dead letter exchange, RabbitMQ drops rejected and expired messages. It does not count deliveries. */
-const DEFAULTS: Policy = { maxDeliveries: 0, deadLetter: 'none', expired: 'discard' };
+const DEFAULTS: ConvertedPolicy = { maxDeliveries: 0, deadLetter: 'none', expired: 'discard' };
 
-function argumentsOf(queue: Definition | undefined): Fields {
+function argumentsOf(queue: Definition | undefined): DefinitionFields {
   return Object.fromEntries(
     Object.entries(fieldsOf(queue?.fields['arguments'])).map(([key, value]) => [key.replace(/^x-/, ''), value]),
   );
@@ -56,7 +56,7 @@ function typeOf(queue: Definition | undefined): string {
 }
 
 /** `sources`: the arguments, and then the policies. */
-function merge(sources: readonly Fields[]): Fields {
+function merge(sources: readonly DefinitionFields[]): DefinitionFields {
   const merged = Object.fromEntries(sources.toReversed().flatMap((source) => Object.entries(source)));
   for (const key of Object.keys(LIMITS)) {
     const values = sources.flatMap((source) => (/^\d+$/.test(textOf(source[key])) ? [Number(source[key])] : []));
@@ -66,12 +66,12 @@ function merge(sources: readonly Fields[]): Fields {
 }
 
 interface Translation {
-  readonly policy: Policy;
+  readonly policy: ConvertedPolicy;
   readonly remarks: readonly Verdict[];
 }
 
 /** `queue`: its name, or null for the queues of a pattern. */
-function translateDeadLetters(settings: Fields, queue: string | null, exchanges: Exchanges): Translation {
+function translateDeadLetters(settings: DefinitionFields, queue: string | null, exchanges: Exchanges): Translation {
   if (settings['dead-letter-exchange'] === undefined) return { policy: {}, remarks: [] };
   const key = settings['dead-letter-routing-key'] === undefined ? null : textOf(settings['dead-letter-routing-key']);
   const targets = exchanges.queuesFor(textOf(settings['dead-letter-exchange']), key, queue ?? '*');
@@ -90,7 +90,7 @@ function translateDeadLetters(settings: Fields, queue: string | null, exchanges:
   return { policy: { deadLetter: 'shared', deadLetterQueue, expired: 'dead-letter' }, remarks };
 }
 
-function translate(settings: Fields, queue: string | null, exchanges: Exchanges): Translation {
+function translate(settings: DefinitionFields, queue: string | null, exchanges: Exchanges): Translation {
   const deadLetters = translateDeadLetters(settings, queue, exchanges);
   const policy = { ...deadLetters.policy };
   const remarks = [...deadLetters.remarks];
@@ -118,10 +118,10 @@ interface Rule {
   readonly names: NameSet;
   readonly appliesTo: string;
   readonly priority: number;
-  readonly settings: Fields;
+  readonly settings: DefinitionFields;
 }
 
-function readRule(fields: Fields): Rule {
+function readRule(fields: DefinitionFields): Rule {
   return {
     names: new NameSet(textOf(fields['pattern']), '/queue/'),
     appliesTo: textOf(fields['apply-to']) || 'all',
