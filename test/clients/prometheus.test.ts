@@ -34,8 +34,8 @@ t.test('the alert rules are valid, and pass their unit tests', async (t) => {
   t.match(promtool(['test', 'rules', 'lockstep-alerts.test.yml']), 'SUCCESS');
 });
 
-t.test("the rules with RabbitMQ's metric names are valid", async (t) => {
-  t.match(promtool(['check', 'rules', 'rabbitmq-names.yml']), 'SUCCESS: 5 rules found');
+t.test("the rules with RabbitMQ's and ActiveMQ's metric names give the master's values", async (t) => {
+  t.match(promtool(['test', 'rules', 'old-names.test.yml']), 'SUCCESS');
 });
 
 t.test('Prometheus accepts the configuration in deploy/README.md', async (t) => {
