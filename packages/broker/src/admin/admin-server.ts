@@ -33,7 +33,8 @@ import { checkInput } from './openapi/check-input.ts';
 import type { TypedServer, ZodTypes } from './openapi/typed-server.ts';
 import { addPublishRoutes } from './publish-routes.ts';
 import { sendProblemDetails } from './problems.ts';
-import { addRabbitMqRoutes } from './rabbitmq-routes.ts';
+import type { ProcessFacts } from './rabbitmq/requests.ts';
+import { addRabbitMqRoutes } from './rabbitmq/routes.ts';
 import { addQueueRoutes } from './queue-routes.ts';
 import { requireNode, stillStarting } from './require-node.ts';
 import type { AdminNode } from './require-node.ts';
@@ -81,6 +82,8 @@ export interface AdminOptions {
   readonly times?: ProcessTimes;
   /** See `MeasuredProcess`; absent: no refusals are reported. */
   readonly refused?: MeasuredProcess['refused'];
+  /** If absent, RabbitMQ's API omits the fields and checks that need them. */
+  readonly facts?: ProcessFacts;
 }
 
 /** Pages load resources only from this server, and no page may frame them. */
@@ -189,7 +192,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
-    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null);
+    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null, options.facts);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),

@@ -4,6 +4,8 @@ import type { TypedServer } from './openapi/typed-server.ts';
 /** The parts of a node that the admin port uses. */
 export type AdminNode = Pick<
   RunningNode,
+  | 'listeners'
+  | 'peerAddress'
   | 'status'
   | 'logStatus'
   | 'queues'

@@ -22,6 +22,7 @@ import { NodeDisk } from '../ports/node-disk.ts';
 import { createHostLookups, NodeNetwork } from '../ports/node-network.ts';
 import { NodeRandom } from '../ports/node-random.ts';
 import type { RefusedLogin } from '../security/node-security.ts';
+import { findDamage, findWrongDate } from './certificate-alarms.ts';
 import { readCertificates } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
 import { ClientTransports } from './client-transports.ts';
@@ -178,6 +179,13 @@ export class NodeHost {
         policies: destinations,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
+        facts: {
+          connectionsMax: () => Math.min(settings.limits.connections, slots.clients.max),
+          certificatesEndingWithin: (ms) =>
+            reloader.certificates
+              .filter((file) => (findDamage(file) ?? findWrongDate(file, clock.wallMs() + ms)) !== null)
+              .map(({ about }) => about),
+        },
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
       },
     );
@@ -212,7 +220,7 @@ export class NodeHost {
 
   async #openAdmin(
     sockets: Parameters<typeof openAdmin>[1],
-    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'createServer'>,
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'facts' | 'createServer'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;

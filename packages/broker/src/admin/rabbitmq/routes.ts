@@ -1,14 +1,17 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
+import type { FiguresEvent } from '@lockstep/node';
 
-import { matchNames } from '../ports/match-names.ts';
-import { NodeClock } from '../ports/node-clock.ts';
-import { streamList } from './answers/lists.ts';
-import type { TypedServer } from './openapi/typed-server.ts';
-import { parseQueueName } from './queue-names.ts';
-import { sees, visibleQueues } from './visible.ts';
-
-type Row = Readonly<Record<string, unknown>>;
+import { NameMatcher } from '../../ports/match-names.ts';
+import { NodeClock } from '../../ports/node-clock.ts';
+import { streamList } from '../answers/lists.ts';
+import type { TypedServer } from '../openapi/typed-server.ts';
+import { parseQueueName } from '../queue-names.ts';
+import { sees, visibleQueues } from '../visible.ts';
+import { healthChecks } from './health-checks.ts';
+import { describeNodes, nodeName } from './nodes.ts';
+import { columnSelector, parameter, pathParameter, refuse } from './requests.ts';
+import type { ProcessFacts, Row } from './requests.ts';
 
 const queuePrefix = '/queue/';
 const pageSizeMax = 500;
@@ -20,67 +23,49 @@ type QueueFigures = typeof emptyQueue;
  * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
  * this broker. `hosts` returns the accepted ones; null: any.
  */
-export function addRabbitMqRoutes(server: TypedServer, hosts: () => readonly string[] | null): void {
+export function addRabbitMqRoutes(
+  server: TypedServer,
+  hosts: () => readonly string[] | null,
+  facts?: ProcessFacts,
+): void {
+  const matcher = new NameMatcher();
   const listedHosts = (): readonly string[] => hosts() ?? ['/'];
   const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
     void server.get(`/api/${path}`, async (request, reply) => {
-      const { vhost } = request.params as { readonly vhost?: string };
+      const vhost = pathParameter(request, 'vhost');
       if (vhost && hosts()?.includes(vhost) === false) refuse(404, 'this virtual host is not in the setting `hosts`');
       return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
     });
 
-  for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) get(path, listQueues);
+  for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) {
+    get(path, (request, reply, vhost) => listQueues(request, reply, vhost, matcher));
+  }
   get('queues/:vhost/:queue', showQueue);
   get('overview', async (request) => selectColumns(request, await describeBroker(request)));
   get('vhosts', async (request) => {
     const totals = messageFields(await sumQueues(request));
     return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
   });
-  get('nodes', (request) => describeNodes(request).map((row) => selectColumns(request, row)));
-  get('nodes/:member', (request) => {
-    const id = (request.params as { readonly member: string }).member.replace(/^rabbit@/, '');
-    const row = describeNodes(request).find(({ name }) => name === `rabbit@${id}`);
+  get('nodes', async (request) => (await describeNodes(request, facts)).map(columnSelector(request)));
+  get('nodes/:member', async (request) => {
+    const wanted = nodeName(pathParameter(request, 'member').replace(/^rabbit@/, ''));
+    const row = (await describeNodes(request, facts)).find(({ name }) => name === wanted);
     return selectColumns(request, row ?? refuse(404, 'there is no such member; /api/nodes lists them'));
   });
-  for (const path of ['aliveness-test/:vhost', 'healthchecks/node', 'health/checks/virtual-hosts']) {
-    get(path, ({ node }, reply) => {
-      const { ready, reason } = node.readiness();
-      return checkResult(reply, ready ? null : reason);
+  for (const [path, check] of Object.entries(healthChecks(facts))) {
+    get(path, async (request, reply) => {
+      const reason = await check(request);
+      void reply.code(reason === null ? 200 : 503);
+      return reason === null ? { status: 'ok' } : { status: 'failed', reason };
     });
   }
-  get('health/checks/local-alarms', ({ node }, reply) => {
-    const codes = node.alarms.own.filter(({ severity }) => severity === 'critical').map(({ code }) => code);
-    return checkResult(reply, codes.length === 0 ? null : `critical alarms: ${[...new Set(codes)].join(', ')}`);
-  });
 }
 
-function refuse(statusCode: number, reason: string): never {
-  throw Object.assign(new Error(reason), { statusCode });
-}
-
-function checkResult(reply: FastifyReply, failure: string | null): Row {
-  if (failure === null) return { status: 'ok' };
-  void reply.code(503);
-  return { status: 'failed', reason: failure };
-}
-
-/** The first value of a parameter of the query; empty if there is none. */
-function parameter({ query }: FastifyRequest, name: string): string {
-  return [(query as Record<string, string | string[] | undefined>)[name] ?? ''].flat()[0]!;
-}
-
-/** `columns=name,message_stats.publish_details` selects fields. A nested one brings its whole top-level field. */
 function selectColumns(request: FastifyRequest, row: Row): Row {
   return columnSelector(request)(row);
 }
 
-function columnSelector(request: FastifyRequest): (row: Row) => Row {
-  const columns = parameter(request, 'columns');
-  const wanted = new Set(columns.split(',').map((column) => column.split('.')[0]));
-  return (row) => (columns === '' ? row : Object.fromEntries(Object.entries(row).filter(([key]) => wanted.has(key))));
-}
-
-function messageFields({ depth, unsettled, inPerSecond, outPerSecond }: QueueFigures): Row {
+function messageFields({ depth, unsettled, inPerSecond, outPerSecond }: QueueFigures): Row & { message_stats: Row } {
   return {
     messages: depth,
     messages_ready: Math.max(0, depth - unsettled),
@@ -99,7 +84,7 @@ function shortName(name: string): string {
 
 function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
   const status = node.status();
-  const common = { vhost, node: `rabbit@${status.master ?? status.node}`, state: 'running', durable: true };
+  const common = { vhost, node: nodeName(status.master ?? status.node), state: 'running', durable: true };
   return (queue) => ({
     name: shortName(queue.name),
     ...common,
@@ -111,7 +96,7 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
 
 /** An unknown queue is an empty one: a queue exists only while it is used, and an autoscaler must see it drained. */
 async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: string): Promise<Row> {
-  const { queue } = request.params as { readonly queue: string };
+  const queue = pathParameter(request, 'queue');
   const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
   if (name === null) refuse(404, 'this is not the name of a queue');
   if (!sees(request.access, name)) refuse(403, `the user has no permission for ${name}`);
@@ -128,7 +113,12 @@ async function* queueSlices({ node, access }: FastifyRequest): AsyncGenerator<re
   }
 }
 
-async function listQueues(request: FastifyRequest, reply: FastifyReply, vhost: string): Promise<unknown> {
+async function listQueues(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  vhost: string,
+  matcher: NameMatcher,
+): Promise<unknown> {
   const [describe, select] = [queueDescriber(request, vhost), columnSelector(request)];
   const rowOf = (queue: QueueStatus): Row => select(describe(queue));
   if (parameter(request, 'page') === '') {
@@ -142,22 +132,25 @@ async function listQueues(request: FastifyRequest, reply: FastifyReply, vhost: s
   if (!Number.isInteger(page) || !Number.isInteger(size) || page < 1 || size < 1 || size > pageSizeMax) {
     refuse(400, `page must be 1 or more, and page_size from 1 to ${pageSizeMax}`);
   }
-  const filter = nameFilter(request);
+  const filter = nameFilter(request, matcher);
   const items: Row[] = [];
   let [total, matched] = [0, 0];
   for await (const queues of queueSlices(request)) {
     total += queues.length;
-    for (const queue of filter(queues)) if (Math.floor(matched++ / size) === page - 1) items.push(rowOf(queue));
+    for (const queue of await filter(queues)) if (Math.floor(matched++ / size) === page - 1) items.push(rowOf(queue));
   }
   const counts = { total_count: total, filtered_count: matched, item_count: items.length };
   return { items, ...counts, page, page_size: size, page_count: Math.ceil(matched / size) };
 }
 
-function nameFilter(request: FastifyRequest): (queues: readonly QueueStatus[]) => readonly QueueStatus[] {
+function nameFilter(
+  request: FastifyRequest,
+  matcher: NameMatcher,
+): (queues: readonly QueueStatus[]) => Promise<readonly QueueStatus[]> {
   const text = parameter(request, 'name');
   if (text.length > patternLengthMax) refuse(400, `name must have at most ${patternLengthMax} characters`);
   if (parameter(request, 'use_regex') !== 'true') {
-    return (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
+    return async (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
   }
   let pattern: RegExp;
   try {
@@ -165,9 +158,10 @@ function nameFilter(request: FastifyRequest): (queues: readonly QueueStatus[]) =
   } catch {
     refuse(400, 'name is not a valid regular expression');
   }
-  return (queues) => {
+  return async (queues) => {
     const names = queues.map(({ name }) => shortName(name));
-    const matches = matchNames(pattern, names) ?? refuse(400, 'the regular expression takes too long: simplify it');
+    const matches =
+      (await matcher.match(pattern, names)) ?? refuse(400, 'the regular expression takes too long: simplify it');
     return queues.filter((_queue, i) => matches[i]);
   };
 }
@@ -184,22 +178,27 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & { read
 
 async function describeBroker(request: FastifyRequest): Promise<Row> {
   const { broker, node, version } = request.node.status();
-  const sum = await sumQueues(request);
+  const [sum, { received, delivered, connections }] = await Promise.all([sumQueues(request), readFigures(request)]);
   const { message_stats: rates, ...totals } = messageFields(sum);
   return {
     product_name: 'Lockstep',
     product_version: version,
     cluster_name: broker,
-    node: `rabbit@${node}`,
+    node: nodeName(node),
     queue_totals: totals,
-    message_stats: rates,
-    object_totals: { queues: sum.count, consumers: sum.consumers },
+    message_stats: { publish: received, deliver_get: delivered, ...rates },
+    object_totals: { queues: sum.count, consumers: sum.consumers, connections },
   };
 }
 
-/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
-function describeNodes({ node }: FastifyRequest): readonly Row[] {
-  return node
-    .status()
-    .members.map(({ id, alive }) => ({ name: `rabbit@${id}`, type: 'disc', running: alive !== false }));
+/** Returns the counters of all nodes, which the feed of events collects once for all who ask. */
+async function readFigures({ node }: FastifyRequest): Promise<FiguresEvent> {
+  let unsubscribe: (() => void) | undefined;
+  const figures = await new Promise<string>((resolve) => {
+    unsubscribe = node.events.subscribe((event, text) => {
+      if (event === 'figures') resolve(text);
+    });
+  });
+  unsubscribe?.();
+  return JSON.parse(figures) as FiguresEvent;
 }

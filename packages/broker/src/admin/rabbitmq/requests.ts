@@ -1,0 +1,31 @@
+import type { FastifyRequest } from 'fastify';
+
+export type Row = Readonly<Record<string, unknown>>;
+
+/** What only the process knows about a node. */
+export interface ProcessFacts {
+  /** The number of clients that the node accepts. */
+  readonly connectionsMax: () => number;
+  /** The configuration keys of the certificates in use that will not be valid after this time. */
+  readonly certificatesEndingWithin: (ms: number) => readonly string[];
+}
+
+export function refuse(statusCode: number, reason: string): never {
+  throw Object.assign(new Error(reason), { statusCode });
+}
+
+/** The first value of a parameter of the query; empty if there is none. */
+export function parameter({ query }: FastifyRequest, name: string): string {
+  return [(query as Record<string, string | string[] | undefined>)[name] ?? ''].flat()[0]!;
+}
+
+export function pathParameter({ params }: FastifyRequest, name: string): string {
+  return (params as Record<string, string | undefined>)[name] ?? '';
+}
+
+/** `columns=name,message_stats.publish_details` selects fields. A nested one brings its whole top-level field. */
+export function columnSelector(request: FastifyRequest): (row: Row) => Row {
+  const columns = parameter(request, 'columns');
+  const wanted = new Set(columns.split(',').map((column) => column.split('.')[0]));
+  return (row) => (columns === '' ? row : Object.fromEntries(Object.entries(row).filter(([key]) => wanted.has(key))));
+}
