@@ -7,6 +7,7 @@ import type { RunningNode } from '@lockstep/node';
 
 import { AdminAuthenticator } from '../admin/login/admin-authenticator.ts';
 import type { AdminAuthenticatorOptions, SettingsKnowledge } from '../admin/login/admin-authenticator.ts';
+import type { ProcessFacts } from '../admin/rabbitmq/requests.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
@@ -179,13 +180,7 @@ export class NodeHost {
         policies: destinations,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
-        facts: {
-          connectionsMax: () => Math.min(settings.limits.connections, slots.clients.max),
-          certificatesEndingWithin: (ms) =>
-            reloader.certificates
-              .filter((file) => (findDamage(file) ?? findWrongDate(file, clock.wallMs() + ms)) !== null)
-              .map(({ about }) => about),
-        },
+        facts: this.#processFacts(slots),
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
       },
     );
@@ -216,6 +211,16 @@ export class NodeHost {
   /** Serves clients that have waited for this node first. */
   #loadAdminSoon(): void {
     setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
+  }
+
+  #processFacts(slots: ConnectionSlots): ProcessFacts {
+    return {
+      connectionsMax: () => Math.min(this.settings.limits.connections, slots.clients.max),
+      certificatesEndingWithin: (ms) =>
+        this.reloader.certificates
+          .filter((file) => (findDamage(file) ?? findWrongDate(file, this.#clock.wallMs() + ms)) !== null)
+          .map(({ about }) => about),
+    };
   }
 
   async #openAdmin(
