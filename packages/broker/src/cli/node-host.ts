@@ -7,6 +7,7 @@ import type { RunningNode } from '@lockstep/node';
 
 import { AdminAuthenticator } from '../admin/login/admin-authenticator.ts';
 import type { AdminAuthenticatorOptions, SettingsKnowledge } from '../admin/login/admin-authenticator.ts';
+import type { ProcessFacts } from '../admin/rabbitmq/requests.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
@@ -22,6 +23,7 @@ import { NodeDisk } from '../ports/node-disk.ts';
 import { createHostLookups, NodeNetwork } from '../ports/node-network.ts';
 import { NodeRandom } from '../ports/node-random.ts';
 import type { RefusedLogin } from '../security/node-security.ts';
+import { findDamage, findWrongDate } from './certificate-alarms.ts';
 import { readCertificates } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
 import { ClientTransports } from './client-transports.ts';
@@ -178,6 +180,7 @@ export class NodeHost {
         policies: destinations,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
+        facts: this.#processFacts(slots),
         createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
       },
     );
@@ -210,9 +213,19 @@ export class NodeHost {
     setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
   }
 
+  #processFacts(slots: ConnectionSlots): ProcessFacts {
+    return {
+      connectionsMax: () => Math.min(this.settings.limits.connections, slots.clients.max),
+      certificatesEndingWithin: (ms) =>
+        this.reloader.certificates
+          .filter((file) => (findDamage(file) ?? findWrongDate(file, this.#clock.wallMs() + ms)) !== null)
+          .map(({ about }) => about),
+    };
+  }
+
   async #openAdmin(
     sockets: Parameters<typeof openAdmin>[1],
-    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'createServer'>,
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'facts' | 'createServer'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;
