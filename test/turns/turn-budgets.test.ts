@@ -83,7 +83,9 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'a transaction copies all unacknowledged messages',
-    ...{ file: `${edge}/queue-subscription.js`, from: 'const marked = [];', to: 'const marked = []; written.slice();' },
+    file: `${edge}/settlement-batch.js`,
+    from: 'takeForTransaction(consumer, action, positions) {',
+    to: 'takeForTransaction(consumer, action, positions) { [...consumer.ledger.keys()].slice();',
     shownBy: ['a transaction acknowledges one of all messages'],
   },
 ];

@@ -111,7 +111,7 @@ t.test('an unused queue goes after its time, and its messages expire', async (t)
   const bench = new Bench();
   bench.do(subscribe('c', 1, '/queue/e'), expire('c', '/queue/e', 3000));
   bench.pass(10_500);
-  bench.do(end('c', 'clean'), send('p', '/queue/e', 'dropped'), send('p', '/queue/e', 'kept', { persistence: 'yes' }));
+  bench.do(end('c', 'clean'), send('p', '/queue/e', 'dropped', { persistence: 'no' }), send('p', '/queue/e', 'kept'));
   bench.pass(2900);
   t.same(depths(bench), ['/queue/e 2']);
   bench.pass(1200);

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { defaultPolicy } from '../src/index.ts';
 import type { SubscriptionOptions } from '../src/index.ts';
 import { Bench, deliveries, everywhere, send, settle, subscribe, tags, unsubscribe } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
@@ -29,6 +30,17 @@ t.test('a retroactive subscriber gets the retained messages first, then new ones
   t.same(deliveries(bench.do(unsubscribe('plain', 1), send('p', '/topic/t', '5'))), ['c/1 5']);
   t.equal(bench.records.positions.size, 3, 'the records of other messages are deleted');
 });
+
+t.test(
+  'a retroactive subscriber gets no more messages than the policy retains, before the master removes any',
+  async (t) => {
+    let retained = 3;
+    const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retained }) });
+    bench.do(...['1', '2', '3'].map((body) => send('p', '/topic/t', body)));
+    retained = 2;
+    t.same(deliveries(bench.do(retroactive('c', 1, '/topic/t'))), ['c/1 2', 'c/1 3']);
+  },
+);
 
 t.test('the prefetch window of a retroactive subscriber limits retained and new messages', async (t) => {
   const bench = new Bench(everywhere({ retained: 3 }));

@@ -32,17 +32,18 @@ export class BrowsedQueues implements CopySource {
   /** The messages, and between them the costs of steps that found none. */
   readonly #messages: Generator<CopiedMessage | number, void>;
 
-  /** `namesOf` finds the queues to browse; it is called once, at the start. */
+  /** `namesOf` finds the queues to browse; it is called once, at the start. `newestMax`: how many messages of a queue. */
   constructor(
     state: () => QueueLookup,
     now: () => number,
     namesOf: (queues: QueueLookup) => Steps<Iterable<string>>,
     isAllowed: (queue: string) => boolean = () => true,
+    newestMax: (queue: string) => number = () => Infinity,
   ) {
     this.#state = state;
     this.#now = now;
     this.#isAllowed = isAllowed;
-    this.#messages = this.#browse(namesOf);
+    this.#messages = this.#browse(namesOf, newestMax);
   }
 
   next(): CopiedMessage | number | null {
@@ -54,17 +55,30 @@ export class BrowsedQueues implements CopySource {
     return this.#state().queues.get(destination)?.list.find(position) === true;
   }
 
-  *#browse(namesOf: (queues: QueueLookup) => Steps<Iterable<string>>): Generator<CopiedMessage | number, void> {
+  *#browse(
+    namesOf: (queues: QueueLookup) => Steps<Iterable<string>>,
+    newestMax: (queue: string) => number,
+  ): Generator<CopiedMessage | number, void> {
     const lastPosition = this.#state().applied;
     for (const name of yield* namesOf(this.#state())) {
       yield priorityMax;
       if (!this.#isAllowed(name)) continue;
-      for (let priority = priorityMax; priority >= 0; priority--) yield* this.#messagesOf(name, priority, lastPosition);
+      const list = this.#state().queues.get(name)?.list;
+      let first = 0;
+      for (let excess = (list?.length ?? 0) - newestMax(name); excess > 0 && list!.findFrom(first); excess--)
+        first = list!.position + 1;
+      for (let priority = priorityMax; priority >= 0; priority--)
+        yield* this.#messagesOf(name, priority, first, lastPosition);
     }
   }
 
-  *#messagesOf(destination: string, priority: number, lastPosition: number): Generator<CopiedMessage | number, void> {
-    for (let from = 0; ;) {
+  *#messagesOf(
+    destination: string,
+    priority: number,
+    first: number,
+    lastPosition: number,
+  ): Generator<CopiedMessage | number, void> {
+    for (let from = first; ;) {
       const queue = this.#state().queues.get(destination);
       if (queue?.list.findFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
       const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;

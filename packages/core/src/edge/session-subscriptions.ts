@@ -285,8 +285,10 @@ export class SessionSubscriptions {
     const { localCopies, topics, state, now, filterOf } = this.#parts;
     const { subscription, destination, prefetchMessages, prefetchBytes, attributes } = request;
     const selector = attributes?.selector ?? '';
+    // The master removes the oldest messages after their successors have their receipts.
+    const retainedBy = (queue: string): number => this.#parts.policyOf(queue).retained || Infinity;
     const source = new RetainedReplay(
-      new BrowsedQueues(state, now, (queues) => findRetainedQueues(destination, queues)),
+      new BrowsedQueues(state, now, (queues) => findRetainedQueues(destination, queues), undefined, retainedBy),
     );
     const replay = localCopies.add(session, null, {
       subscription,

@@ -56,7 +56,10 @@ export class Expiry {
     if (this.hasWork) this.#startTimer(passIntervalMs);
   }
 
-  /** Removes the queue's oldest messages as expired. True: those were all of them. */
+  /**
+   * Removes the queue's oldest messages as expired. True: those were all of them. A message without an expiry does not
+   * store whether its sender asked for persistence, so it counts as asked unless the sender declined it.
+   */
   expireAll(name: string): boolean {
     const queue = this.#ports.state.queues.get(name);
     if (queue === undefined) return true;
@@ -64,7 +67,7 @@ export class Expiry {
     const positions: number[] = [];
     for (let from = 0; positions.length < removedPerRun && list.findFrom(from); from = list.position + 1)
       positions.push(list.position);
-    return this.#remove(queue, positions) && positions.length < removedPerRun;
+    return this.#remove(queue, positions, true) && positions.length < removedPerRun;
   }
 
   #startTimer(ms: number): void {
@@ -102,7 +105,7 @@ export class Expiry {
     }
   }
 
-  #remove({ name, list }: Queue, positions: readonly number[]): boolean {
+  #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
     const { policyOf, settlements, expired: counts } = this.#ports;
     const { expired, deadLetterQueue: to } = policyOf(name);
     this.#removed += positions.length;
@@ -110,7 +113,8 @@ export class Expiry {
     const dead: number[] = [];
     for (const position of positions) {
       list.find(position);
-      const wantsDeadLetter = expired === 'dead-letter' ? !list.found.isNonPersistent : list.found.isPersistent;
+      const wantsDeadLetter =
+        expired === 'dead-letter' || assumesAsked ? !list.found.isNonPersistent : list.found.isPersistent;
       (wantsDeadLetter && expired !== 'discard' && to !== null && to !== name ? dead : dropped).push(position);
     }
     const gone = settlements.propose(name, dropped, null);
