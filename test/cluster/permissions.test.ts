@@ -134,7 +134,12 @@ t.test('a login opens a session, which is used by cookie or token until the logo
   const cookie = opened.headers.get('set-cookie') ?? '';
   t.match(cookie, /^lockstep-session-[\w.-]+=[\w-]{43}; Path=\/; HttpOnly; SameSite=Strict$/);
   const headers = { cookie: cookie.split(';')[0]! };
-  t.same(await (await fetch(session, { headers })).json(), { needed: true, user: 'root', administers: true });
+  t.same(await (await fetch(session, { headers })).json(), {
+    needed: true,
+    user: 'root',
+    administers: true,
+    tokens: false,
+  });
   const { token } = (await (await logIn({ login: 'reader', passcode: 'secret', bearer: true })).json()) as {
     token: string;
   };

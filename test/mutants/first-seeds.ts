@@ -59,5 +59,4 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'compaction uses the current live records instead of those in the snapshot': 2,
   'no snapshot is taken while the disk is behind': 8,
   'a snapshot lacks a live record': 2,
-  'a snapshot changes after its start': 8,
 };

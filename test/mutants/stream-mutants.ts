@@ -7,7 +7,7 @@ const streamCommands = `${core}/state/stream-commands.js`;
 const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
 
 /** Brokers over one log, without disks and Raft. The trial is imported when it runs, after the edits apply. */
-const trial: NonNullable<Mutant['trial']> = {
+export const trial: NonNullable<Mutant['trial']> = {
   of: 'brokers over one log',
   run: async (seed) => {
     const violation = (await import('@lockstep/core/trials')).findViolation(seed, {});

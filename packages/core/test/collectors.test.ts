@@ -122,7 +122,7 @@ t.test('an unused queue goes after its time, and its messages expire', async (t)
 });
 
 t.test('consumers that come and go between two checks keep a queue and a virtual topic', async (t) => {
-  const bench = new Bench(everywhere({ deleteIdleMs: 3000 }));
+  const bench = new Bench(everywhere({ deleteIdleMs: 3000, expired: 'discard' }));
   const queues = ['/queue/e', '/queue/Consumer.A.VirtualTopic.x'];
   bench.do(expire('a', '/queue/e', 3000), send('p', '/queue/e', '1'));
   const kept: number[] = [];
@@ -154,7 +154,7 @@ t.test('a durable subscription with many messages expires in steps, under a new 
 });
 
 t.test('a producer declares the expiry of a new queue only, and nobody that of an exclusive one', async (t) => {
-  const bench = new Bench();
+  const bench = new Bench(everywhere({ expired: 'discard' }));
   const request = subscribe('o', 1, '/queue/mine') as Extract<UnsentRequest, { type: 'subscribe' }>;
   const declares = { isExclusive: true, isAutoDelete: false };
   const options = { browser: false, noLocal: false, retroactive: false, durableName: null, declares };

@@ -28,6 +28,7 @@ export class StreamCluster {
   /** False: there are no random faults. */
   faults = true;
   readonly #log: Uint8Array[] = [];
+  #captured: { readonly bytes: Buffer; readonly snapshot: Iterable<Uint8Array> } | null = null;
 
   constructor(random: SimRandom, nodes: number) {
     this.random = random;
@@ -220,6 +221,7 @@ export class StreamCluster {
   /** Restores the node from the snapshot of another one that has applied more. */
   restoreSnapshot(node: Node): void {
     const other = this.random.pick(this.nodes);
+    this.#checkCapture(other);
     if (
       !node.alive ||
       !other.alive ||
@@ -233,6 +235,15 @@ export class StreamCluster {
     for (const chunk of other.broker.replica.snapshot()) restore.write(chunk);
     restore.finish(node.effects);
     this.route(node);
+  }
+
+  /** A snapshot that is written later, as to a slow disk, must hold the state of its start. */
+  #checkCapture({ broker: { replica } }: Node): void {
+    const write = (snapshot: Iterable<Uint8Array>) => Buffer.concat(Array.from(snapshot, (chunk) => chunk.slice()));
+    const earlier = this.#captured;
+    require(earlier === null ||
+      write(earlier.snapshot).equals(earlier.bytes), 'a snapshot has changed after its start');
+    this.#captured = { bytes: write(replica.snapshot()), snapshot: replica.snapshot() };
   }
 
   crash(node: Node): void {
