@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
 import type { Alarm } from '@lockstep/node';
 
-import { pathParameter, refuse } from './requests.ts';
+import { pathParameter, refuseCall } from './requests.ts';
 import type { ProcessFacts } from './requests.ts';
 
 /** Returns the reason of the failure, or null if the check passes. */
@@ -60,7 +60,7 @@ function checkAlarms(alarms: readonly Alarm[]): string | null {
 
 function checkPort(request: FastifyRequest): string | null {
   const port = pathParameter(request, 'port');
-  if (!/^\d{1,5}$/.test(port)) refuse(400, 'the port must be a number');
+  if (!/^\d{1,5}$/.test(port)) refuseCall(400, 'the port must be a number');
   const { listeners, peerAddress } = request.node;
   const ports = [...listeners.map(({ bound }) => bound.port), peerAddress?.port, request.socket.localPort];
   return ports.includes(Number(port)) ? null : `this node does not listen on port ${port}`;
@@ -91,7 +91,7 @@ function checkCertificates(request: FastifyRequest, facts: ProcessFacts): string
   const [within, unit] = [pathParameter(request, 'within'), pathParameter(request, 'unit')];
   const days = daysByUnit.get(unit);
   if (days === undefined || !/^\d{1,5}$/.test(within)) {
-    refuse(400, 'the period must be a number and one of days, weeks, months and years, such as 4/weeks');
+    refuseCall(400, 'the period must be a number and one of days, weeks, months and years, such as 4/weeks');
   }
   const keys = facts.certificatesEndingWithin(Number(within) * days * dayMs);
   return failure(`certificates that expire within ${within} ${unit}`, keys);

@@ -10,7 +10,7 @@ export interface ProcessFacts {
   readonly certificatesEndingWithin: (ms: number) => readonly string[];
 }
 
-export function refuse(statusCode: number, reason: string): never {
+export function refuseCall(statusCode: number, reason: string): never {
   throw Object.assign(new Error(reason), { statusCode });
 }
 

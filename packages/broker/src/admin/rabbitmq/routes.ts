@@ -10,7 +10,7 @@ import { parseQueueName } from '../queue-names.ts';
 import { sees, visibleQueues } from '../visible.ts';
 import { healthChecks } from './health-checks.ts';
 import { describeNodes, nodeName } from './nodes.ts';
-import { columnSelector, parameter, pathParameter, refuse } from './requests.ts';
+import { columnSelector, parameter, pathParameter, refuseCall } from './requests.ts';
 import type { ProcessFacts, Row } from './requests.ts';
 
 const queuePrefix = '/queue/';
@@ -33,7 +33,8 @@ export function addRabbitMqRoutes(
   const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
     void server.get(`/api/${path}`, async (request, reply) => {
       const vhost = pathParameter(request, 'vhost');
-      if (vhost && hosts()?.includes(vhost) === false) refuse(404, 'this virtual host is not in the setting `hosts`');
+      if (vhost && hosts()?.includes(vhost) === false)
+        refuseCall(404, 'this virtual host is not in the setting `hosts`');
       return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
     });
 
@@ -50,7 +51,7 @@ export function addRabbitMqRoutes(
   get('nodes/:member', async (request) => {
     const wanted = nodeName(pathParameter(request, 'member').replace(/^rabbit@/, ''));
     const row = (await describeNodes(request, facts)).find(({ name }) => name === wanted);
-    return selectColumns(request, row ?? refuse(404, 'there is no such member; /api/nodes lists them'));
+    return selectColumns(request, row ?? refuseCall(404, 'there is no such member; /api/nodes lists them'));
   });
   for (const [path, check] of Object.entries(healthChecks(facts))) {
     get(path, async (request, reply) => {
@@ -98,8 +99,8 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
 async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: string): Promise<Row> {
   const queue = pathParameter(request, 'queue');
   const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
-  if (name === null) refuse(404, 'this is not the name of a queue');
-  if (!sees(request.access, name)) refuse(403, `the user has no permission for ${name}`);
+  if (name === null) refuseCall(404, 'this is not the name of a queue');
+  if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
   const view = (await request.node.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
   return selectColumns(request, queueDescriber(request, vhost)(view));
 }
@@ -130,7 +131,7 @@ async function listQueues(
   const page = Number(parameter(request, 'page'));
   const size = Number(parameter(request, 'page_size') || 100);
   if (!Number.isInteger(page) || !Number.isInteger(size) || page < 1 || size < 1 || size > pageSizeMax) {
-    refuse(400, `page must be 1 or more, and page_size from 1 to ${pageSizeMax}`);
+    refuseCall(400, `page must be 1 or more, and page_size from 1 to ${pageSizeMax}`);
   }
   const filter = nameFilter(request, matcher);
   const items: Row[] = [];
@@ -148,7 +149,7 @@ function nameFilter(
   matcher: NameMatcher,
 ): (queues: readonly QueueStatus[]) => Promise<readonly QueueStatus[]> {
   const text = parameter(request, 'name');
-  if (text.length > patternLengthMax) refuse(400, `name must have at most ${patternLengthMax} characters`);
+  if (text.length > patternLengthMax) refuseCall(400, `name must have at most ${patternLengthMax} characters`);
   if (parameter(request, 'use_regex') !== 'true') {
     return async (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
   }
@@ -156,12 +157,12 @@ function nameFilter(
   try {
     pattern = new RegExp(text, 'i');
   } catch {
-    refuse(400, 'name is not a valid regular expression');
+    refuseCall(400, 'name is not a valid regular expression');
   }
   return async (queues) => {
     const names = queues.map(({ name }) => shortName(name));
     const matches =
-      (await matcher.match(pattern, names)) ?? refuse(400, 'the regular expression takes too long: simplify it');
+      (await matcher.match(pattern, names)) ?? refuseCall(400, 'the regular expression takes too long: simplify it');
     return queues.filter((_queue, i) => matches[i]);
   };
 }
