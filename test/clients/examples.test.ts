@@ -82,14 +82,14 @@ class LocalCluster {
     });
   }
 
-  /** Kills node a. The key kills the master, which may have changed on a busy machine. */
+  /** Kills node a. The key kills the master, which may have changed or stepped down on a busy machine. */
   async kill(): Promise<void> {
     for (;;) {
       await this.lead();
       this.#cluster.type('k');
-      const killed = await this.#cluster.shows(/[abc] was killed/);
+      const killed = await this.#cluster.shows(/[abc] was killed|there is no master to kill/);
       if (killed.endsWith('a was killed')) return;
-      await this.revive();
+      if (killed.endsWith('was killed')) await this.revive();
     }
   }
 
