@@ -8,7 +8,7 @@ import { runOn } from '../bench/run.ts';
 import { curves, flows } from '../bench/scenarios.ts';
 import { lockstep, setups } from '../bench/systems/lockstep.ts';
 import type { Setup } from '../bench/systems/lockstep.ts';
-import { activeMq, missingPeers, rabbitMq } from '../bench/systems/peers.ts';
+import { activeMq, explainMissingPeers, rabbitMq } from '../bench/systems/peers.ts';
 import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
 import { measurement } from '../measurements.ts';
 import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
@@ -31,7 +31,7 @@ const program = measurement(
   .option('--seconds <n>', 'length of a run', wholeNumber, 4)
   .option('--messages <n>', 'messages of the scenario backlog', wholeNumber, 300_000)
   .option('--connections <n>', 'connections of the scenario idle', wholeNumber, 2000)
-  .option('--peers', "Debian's RabbitMQ and ActiveMQ take turns with Lockstep", false)
+  .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep", false)
   .option('--save <file>', 'write all results to this file')
   .option('--charts <directory>', 'draw the results')
   .option('--from <files>', 'draw results that earlier runs have saved, and measure nothing', list)
@@ -60,12 +60,8 @@ if (unknown.length > 0) {
 }
 if (!options.setups.every((name) => name in setups))
   program.error(`error: the set-ups are ${Object.keys(setups).join(', ')}`);
-const missing = options.peers ? missingPeers() : [];
-if (missing.length > 0) {
-  program.error(
-    `error: --peers needs what is not installed: apt-get install --no-install-recommends ${missing.join(' ')} (RUNLEVEL=1 keeps them from starting)`,
-  );
-}
+const missing = options.peers ? explainMissingPeers() : null;
+if (missing !== null) program.error(`error: --peers needs programs that are not installed: ${missing}`);
 const wants = (name: string): boolean => only.length === 0 || only.includes(name);
 
 const results: Result[] = [];

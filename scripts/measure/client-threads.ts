@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 
 import { clientLogin, RawClient } from '@lockstep/test/harness';
 import type { ProcessCluster, RawFrame } from '@lockstep/test/harness';
@@ -7,19 +9,24 @@ import type { ProcessCluster, RawFrame } from '@lockstep/test/harness';
 import { measurement } from '../measurements.ts';
 import { withCluster } from '../shared/clusters.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
+import type { Crowd } from '../shared/crowd-worker.ts';
 
-const { threads, seconds, clients, plain } = measurement(
+const { threads, seconds, clients, plain, runs } = measurement(
   'client-threads',
-  'One node without and with client threads: 100 msg/s with receipts and ACKs, and then many clients that connect at once. Needs Linux.',
+  'Two single nodes, without and with client threads, take turns: 100 msg/s with receipts and ACKs, and then many clients that connect at once. Needs Linux.',
 )
-  .option('--threads <n>', 'clientThreads of the second run', wholeNumber, 2)
-  .option('--seconds <n>', 'length of the steady load, after half as much warm-up', wholeNumber, 8)
+  .option('--threads <n>', 'clientThreads of the second node', wholeNumber, 2)
+  .option('--runs <n>', 'runs of which the median counts', wholeNumber, 3)
+  .option('--seconds <n>', 'length of a run of the steady load', wholeNumber, 3)
   .option('--clients <n>', 'clients that connect at once', wholeNumber, 1600)
   .option('--plain', 'plain TCP instead of TLS with users', false)
   .parse()
   .opts();
 
 const SEND_EVERY_MS = 10;
+/** Messages after which V8 has compiled their path, as on a node that has run for a minute. */
+const WARM_UP_MESSAGES = 4000;
+const connectFrame = `CONNECT\naccept-version:1.2\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`;
 
 /** CPU time in microseconds, of the main thread and of all threads. */
 function readCpu(pid: number): { readonly main: number; readonly all: number } {
@@ -28,81 +35,101 @@ function readCpu(pid: number): { readonly main: number; readonly all: number } {
   return { main: of(String(pid)), all: readdirSync(`/proc/${pid}/task`).reduce((sum, task) => sum + of(task), 0) };
 }
 
+function percentile(values: readonly number[], share: number): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length * share)]!;
+}
+
 /** Unlike `RawClient.frame`, this does not poll. */
 async function next(client: RawClient, command: string, from: number): Promise<RawFrame> {
   for (;;) {
     const found = client.frames.slice(from).find((frame) => frame.command === command);
     if (found !== undefined) return found;
-    if (client.ended) throw new Error(`the connection ended before ${command}: ${client.told()}`);
-    await new Promise<void>((resolve) => {
-      const wake = (): void => {
-        client.socket.off('data', wake).off('end', wake).off('close', wake);
-        resolve();
-      };
-      client.socket.on('data', wake).on('end', wake).on('close', wake);
-    });
+    await once(client.socket, 'data');
   }
 }
 
-async function connect(cluster: ProcessCluster): Promise<RawClient> {
-  const client = await RawClient.open(cluster.nodes[0]!.stompPort, cluster.ca);
-  client.say(`CONNECT\naccept-version:1.2\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`);
-  await next(client, 'CONNECTED', 0);
-  return client;
-}
-
-/** Sends one message after the other, and acknowledges each. Returns the milliseconds until their receipts, sorted. */
-async function exchange(client: RawClient, isOver: () => boolean): Promise<number[]> {
+/** Sends one message after the other, and acknowledges each. Returns the milliseconds until their receipts. */
+async function exchange(client: RawClient, everyMs: number, isOver: (sent: number) => boolean): Promise<number[]> {
   const times: number[] = [];
-  while (!isOver()) {
+  while (!isOver(times.length)) {
     const [startMs, from] = [performance.now(), client.frames.length];
     client.say(`SEND\ndestination:/queue/steady\nreceipt:r\n\n${'x'.repeat(256)}\0`);
     await next(client, 'RECEIPT', from);
     times.push(performance.now() - startMs);
     client.say(`ACK\nid:${(await next(client, 'MESSAGE', from)).headers['ack']}\n\n\0`);
-    await sleep(Math.max(0, startMs + SEND_EVERY_MS - performance.now()));
+    if (everyMs > 0) await sleep(Math.max(0, startMs + everyMs - performance.now()));
   }
-  return times.sort((a, b) => a - b);
+  return times;
 }
 
-function after(ms: number): () => boolean {
-  const endMs = performance.now() + ms;
-  return () => performance.now() >= endMs;
+/** A node, its steady client, and the figures of its runs. */
+class Subject {
+  readonly figures = new Map<string, number[]>();
+  readonly #cluster: ProcessCluster;
+  readonly #client: RawClient;
+  readonly #pid: number;
+
+  private constructor(cluster: ProcessCluster, client: RawClient) {
+    this.#cluster = cluster;
+    this.#client = client;
+    this.#pid = cluster.nodes[0]!.process!.pid!;
+  }
+
+  static async warmUp(cluster: ProcessCluster): Promise<Subject> {
+    const client = await RawClient.open((await cluster.master()).stompPort, cluster.ca);
+    // Otherwise each SEND would wait until TCP has acknowledged the ACK before it.
+    client.socket.setNoDelay();
+    client.say(`${connectFrame}SUBSCRIBE\nid:0\ndestination:/queue/steady\nack:client-individual\n\n\0`);
+    await exchange(client, 0, (sent) => sent === WARM_UP_MESSAGES);
+    return new Subject(cluster, client);
+  }
+
+  async runSteadyLoad(): Promise<void> {
+    const [before, count] = [readCpu(this.#pid), (seconds * 1000) / SEND_EVERY_MS];
+    await exchange(this.#client, SEND_EVERY_MS, (sent) => sent === count);
+    const { main, all } = readCpu(this.#pid);
+    this.#add('100 msg/s: CPU of all threads, µs/msg', (all - before.all) / count);
+    this.#add('100 msg/s: CPU of the main thread, µs/msg', (main - before.main) / count);
+    const status = readFileSync(`/proc/${this.#pid}/status`, 'latin1');
+    this.#add('100 msg/s: resident memory, MB', Number(/VmRSS:\s+(\d+)/.exec(status)?.[1]) / 1000);
+  }
+
+  async runCrowd(): Promise<void> {
+    const { nodes, ca } = this.#cluster;
+    const workerData: Crowd = { port: nodes[0]!.stompPort, ca, clients, connectFrame };
+    const crowd = new Worker(new URL('../shared/crowd-worker.js', import.meta.url), { workerData });
+    const before = readCpu(this.#pid);
+    let isConnected = false;
+    const receipts = exchange(this.#client, SEND_EVERY_MS, () => isConnected);
+    await once(crowd, 'message');
+    isConnected = true;
+    const times = await receipts;
+    const mainMicros = readCpu(this.#pid).main - before.main;
+    this.#add(`${clients} clients at once: CPU of the main thread, µs/client`, mainMicros / clients);
+    this.#add(`${clients} clients at once: receipts p99 of another client, ms`, percentile(times, 0.99));
+    await crowd.terminate();
+    await exchange(this.#client, SEND_EVERY_MS, (sent) => sent === 100);
+  }
+
+  #add(name: string, value: number): void {
+    this.figures.set(name, [...(this.figures.get(name) ?? []), value]);
+  }
 }
 
-async function run(cluster: ProcessCluster): Promise<void> {
-  await cluster.master();
-  const pid = cluster.nodes[0]!.process!.pid!;
-  const client = await connect(cluster);
-  client.say('SUBSCRIBE\nid:0\ndestination:/queue/steady\nack:client-individual\n\n\0');
-  await exchange(client, after(seconds * 500));
-  const idle = readCpu(pid);
-  const { length } = await exchange(client, after(seconds * 1000));
-  const steady = readCpu(pid);
-  const kibibytes = Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]);
-  const each = (micros: number): string => (micros / length).toFixed(0);
-  print(
-    `  ${length} messages: ${each(steady.main - idle.main)} µs each on the main thread, ${each(steady.all - idle.all)} µs on all`,
+const withNode = (count: number, use: (subject: Subject) => Promise<void>): Promise<void> =>
+  withCluster({ nodes: 1, secured: !plain, flags: ['--client-threads', String(count)] }, async (cluster) =>
+    use(await Subject.warmUp(cluster)),
   );
-  print(`  memory: ${(kibibytes / 1024).toFixed(0)} MiB`);
-  let isConnected = false;
-  const receipts = exchange(client, () => isConnected);
-  const results = await Promise.allSettled(Array.from({ length: clients }, () => connect(cluster)));
-  const crowd = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
-  isConnected = true;
-  const times = await receipts;
-  const mainMs = (readCpu(pid).main - steady.main) / 1000 / clients;
-  print(
-    `  ${clients} clients at once: ${mainMs.toFixed(2)} ms each on the main thread, with the other client's messages`,
-  );
-  print(
-    `  receipts of the other client meanwhile: p99 ${times[Math.floor(times.length * 0.99)]!.toFixed(0)} ms (measured in the process that connects)`,
-  );
-  if (crowd.length < clients) print(`  ${clients - crowd.length} clients could not connect`);
-  for (const one of [client, ...crowd]) one.drop();
-}
 
-for (const count of [0, threads]) {
-  print(`clientThreads: ${count}`);
-  await withCluster({ nodes: 1, secured: !plain, flags: ['--client-threads', String(count)] }, run);
-}
+await withNode(0, (without) =>
+  withNode(threads, async (threaded) => {
+    const both = [without, threaded];
+    for (let run = 0; run < runs; run++) for (const subject of both) await subject.runSteadyLoad();
+    for (let run = 0; run < runs && clients > 0; run++) for (const subject of both) await subject.runCrowd();
+    print(`${'clientThreads'.padEnd(62)}${'0'.padStart(6)}${String(threads).padStart(6)}`);
+    for (const name of without.figures.keys()) {
+      const medians = both.map(({ figures }) => percentile(figures.get(name)!, 0.5).toFixed(0).padStart(6));
+      print(`${name.padEnd(62)}${medians.join('')}`);
+    }
+  }),
+);

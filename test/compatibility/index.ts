@@ -6,7 +6,7 @@ export { spawnActiveMq } from './servers/activemq-process.ts';
 export { startActiveMq } from './servers/activemq.ts';
 export { killChild, stopChild, untilConnects } from './servers/foreign.ts';
 export { startLockstep } from './servers/lockstep.ts';
-export { rabbitMqEnvironment, spawnPortMapper, spawnRabbitMq } from './servers/rabbitmq-process.ts';
+export { rabbitMqEnvironment, rabbitMqProgram, spawnPortMapper, spawnRabbitMq } from './servers/rabbitmq-process.ts';
 export { startRabbitMq } from './servers/rabbitmq.ts';
 export type { RabbitMq } from './servers/rabbitmq.ts';
 export { columns, parse, render, summary, unexplained } from './table.ts';

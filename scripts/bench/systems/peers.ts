@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 
 import {
   rabbitMqEnvironment,
+  rabbitMqProgram,
   spawnActiveMq,
   spawnPortMapper,
   spawnRabbitMq,
@@ -17,19 +18,27 @@ import { freePorts } from '@lockstep/test/harness';
 
 import type { System, SystemPlan } from './system.ts';
 
-const rabbitMqPrograms = '/usr/lib/rabbitmq/bin';
+const version = 4 as const;
 const guest = 'login:guest\npasscode:guest\n';
 const lasting = 'durable:true\nauto-delete:false\n';
 
-/** Debian's packages that are not installed yet. */
-export function missingPeers(): readonly string[] {
-  const files = { activemq: '/usr/share/activemq/bin/activemq.jar', 'rabbitmq-server': rabbitMqPrograms };
-  return Object.entries(files).flatMap(([name, file]) => (existsSync(file) ? [] : [name]));
+/** Says how to install the peers; null if they are installed. RabbitMQ 4 uses the port mapper of Debian's package. */
+export function explainMissingPeers(): string | null {
+  const files = { activemq: '/usr/share/activemq/bin/activemq.jar', 'rabbitmq-server': '/usr/lib/rabbitmq/bin' };
+  const missing = Object.entries(files).flatMap(([name, file]) => (existsSync(file) ? [] : [name]));
+  if (missing.length > 0)
+    return `run \`apt-get install --no-install-recommends ${missing.join(' ')}\` (RUNLEVEL=1 keeps them from starting)`;
+  try {
+    rabbitMqProgram('rabbitmq-server', version);
+    return null;
+  } catch (error) {
+    return (error as Error).message;
+  }
 }
 
 /** One node with classic queues, or several with quorum queues, whose receipts guarantee the same as Lockstep's. */
 export function rabbitMq(nodes: number): SystemPlan {
-  const name = nodes === 1 ? 'RabbitMQ, classic' : `RabbitMQ, quorum of ${nodes}`;
+  const name = nodes === 1 ? 'RabbitMQ 4.2, classic' : `RabbitMQ 4.2, quorum of ${nodes}`;
   return { name, nodes, start: async () => startRabbitMq(name, nodes) };
 }
 
@@ -44,6 +53,7 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
     directory: join(directory, String(i)),
     home: directory,
     mapper,
+    version,
     port: ports[i * 2]!,
     distribution: ports[i * 2 + 1]!,
     settings: count === 1 ? '' : cluster,
@@ -63,7 +73,7 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
       await untilConnects(broker, plan.port, `host:/\n${guest}`, plan.directory);
     }
     const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
-    await promisify(execFile)(join(rabbitMqPrograms, 'rabbitmqctl'), ['-t', '60', 'await_online_nodes', `${count}`], {
+    await promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), ['-t', '60', 'await_online_nodes', `${count}`], {
       env,
     });
   } catch (error) {
