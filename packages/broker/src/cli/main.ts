@@ -62,7 +62,7 @@ function addStart(program: Command, startNode: StartNode | null): void {
     .option('--witness', 'vote, but store no messages')
     .option('--secret-file <file>', 'file with the secret shared by all members; required beyond loopback')
     .option('--anonymous', 'accept every login on listeners beyond loopback')
-    .option('--client-threads <count>', "threads for the clients' sockets: a number, or auto (default: 0)")
+    .option('--client-threads <count>', "threads for the clients' sockets: a number, or auto (default: auto)")
     .option('--log-level <level>', 'debug, info, warn or error (default: info)')
     .option('--pretty', 'write a human-readable log instead of JSON lines')
     .addHelpText(

@@ -289,7 +289,7 @@ const threadsAllowed = 'auto, or a whole number from 0 to 64';
 const clientThreads = valueKey(
   textOrNumberKey(threadsAllowed),
   threadsAllowed,
-  "Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value.",
+  "Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.",
   (given) =>
     given === 'auto' ? given : /^\d+$/.test(String(given)) && Number(given) <= 64 ? Number(given) : undefined,
 );
@@ -357,7 +357,7 @@ const top = sectionKey('', {
     ['serve', 'refuse'],
     'Whether slaves serve clients. With `refuse`, the listeners of a node are open only while it is the master.',
   ).prefault('serve'),
-  clientThreads: clientThreads.prefault(0),
+  clientThreads: clientThreads.prefault('auto'),
   keepAlive: durationKey(
     '1s',
     'How long a connection of a client, node or link can be silent before the node checks whether the other machine still answers. If not, the connection is closed about 10 s later, or at most a quarter of this time later if data was waiting for it: see docs/clients/libraries.md#detection-of-dead-clients.',

@@ -854,11 +854,11 @@ export interface CreateBrokerOptions {
    */
   slaveClients?: 'serve' | 'refuse';
   /**
-   * Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value.
+   * Threads for the clients' sockets, TLS and WebSocket; with 0, the main thread serves them. `auto` is 0 below 4 cores, and otherwise half of the cores, at most 4, for the listeners with TLS or WebSocket. A number applies to all listeners: see docs/operate/sizing.md#more-cores. Each node can have its own value. In `createBroker`, the default is 0.
    *
    * Allowed: auto, or a whole number from 0 to 64.
    *
-   * Default: `0`.
+   * Default: `auto`.
    */
   clientThreads?: string | number;
   /**

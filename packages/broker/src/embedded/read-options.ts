@@ -29,8 +29,10 @@ export function withDefaults(given: Values, temporary: string | null): Values {
   const journal = given['journal'] ?? {};
   // What a power failure destroys would be deleted anyway.
   const unsynced = temporary === null || typeof journal !== 'object' ? {} : { journal: { fsync: 'never', ...journal } };
+  // The cores belong to the application, so it has to ask for threads.
   return {
     listeners: freePorts,
+    clientThreads: 0,
     ...(temporary === null ? {} : { data: temporary }),
     ...given,
     ...unsynced,
