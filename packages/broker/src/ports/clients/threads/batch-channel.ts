@@ -7,6 +7,9 @@ const BATCH_BYTES = 128 * 1024;
 /** More bytes are not copied into the batch, but have memory of their own that moves to the other thread. */
 const INLINE_BYTES_MAX = 16 * 1024;
 
+/** Copying a batch of this size costs less than moving its memory. */
+const COPIED_BYTES_MAX = 4096;
+
 /** Flags in the type of a record: its number is the length of the bytes that follow; it has an attachment. */
 const HAS_BYTES = 0x40;
 const HAS_ATTACHMENT = 0x80;
@@ -117,7 +120,8 @@ export class BatchChannel {
     const records = this.#bytes.buffer.slice(0, this.#length);
     this.#length = 0;
     this.#streamAt = -1;
-    if (this.#attachments.length === 0) return this.#port.postMessage(records, [records]);
+    const movedRecords = records.byteLength > COPIED_BYTES_MAX ? [records] : undefined;
+    if (this.#attachments.length === 0) return this.#port.postMessage(records, movedRecords);
     const [attachments, moved] = [this.#attachments, this.#moved];
     this.#attachments = [];
     this.#moved = [];
