@@ -9,6 +9,7 @@ import t from 'tap';
 
 import { adminServer } from '../../src/admin/admin-server.ts';
 import { AdminAuthenticator } from '../../src/admin/login/admin-authenticator.ts';
+import { NodeClock } from '../../src/ports/node-clock.ts';
 import { listenAdmin } from '../listen-admin.ts';
 
 const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
@@ -110,3 +111,36 @@ t.test('sessions at two nodes on the same host are independent', async (t) => {
   await nodes[0]!.inject({ method: 'DELETE', url: '/api/v1/session', cookies });
   t.same([await user(nodes[0]!), await user(nodes[1]!)], [null, 'ann']);
 });
+
+t.test(
+  'a node that catches up shows no messages or settings to a user who was removed while it was down',
+  async (t) => {
+    const paths = ['settings', 'settings/history', 'queues/orders/messages', 'jobs'];
+    for (const path of paths) {
+      // The node finds its master during the login, and catches up at the third look.
+      let looks = -Infinity;
+      const access = Object.create(fullAccess, { revoked: { get: () => (looks > 2 ? 'no such user' : null) } });
+      const gate = new AdminAuthenticator({
+        security: security({
+          admit(_claim, _from, answer) {
+            looks = 0;
+            answer({ outcome: 'admitted', access });
+            return () => {};
+          },
+        }),
+        knowledge: () => (looks < 0 ? 'stored' : ++looks > 2 ? 'current' : 'updating'),
+        ...{
+          isOpen: false,
+          cookie: 'session',
+          clock: new NodeClock(),
+          random: new SimWorld(1).host('a').start().random,
+        },
+      });
+      const settings = { clock: new NodeClock(), local: () => t.fail('nothing is read') as never };
+      const admin = adminServer({ subject: () => null, page: new Map(), gate, settings });
+      t.teardown(() => admin.close());
+      const answer = await admin.inject({ url: `/api/v1/${path}`, headers: { authorization } });
+      t.same([answer.statusCode, answer.json().reason], [401, 'no such user'], path);
+    }
+  },
+);

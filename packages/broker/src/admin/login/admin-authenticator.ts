@@ -134,6 +134,16 @@ export class AdminAuthenticator {
     return this.#knowledge === 'current' ? null : notCaughtUp;
   }
 
+  /**
+   * Call it between the login and the check of rights if the master supplies private data for the answer. Without a
+   * master, the node's own revision is the right one for its own data. Returns why the node refuses, or null.
+   */
+  async waitWhileUpdating(): Promise<string | null> {
+    if (this.#options.isOpen) return null;
+    await this.#waitWhile(changeWaitMs, () => this.#knowledge === 'updating');
+    return this.#knowledge === 'updating' ? notCaughtUp : null;
+  }
+
   async #waitWhile(forMs: number, isWaiting: () => boolean): Promise<void> {
     const { clock, isWitness, security } = this.#options;
     const endMs = clock.monotonicMs() + forMs;

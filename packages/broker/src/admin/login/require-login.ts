@@ -12,7 +12,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import { refuseCrossOriginRequests, requireJson } from '../page-guard.ts';
 import type { AdminAuthenticator, Credentials } from './admin-authenticator.ts';
 import { clientOf } from './request-client.ts';
-import { isRabbitMqRoute, needsMaster, rightFor } from './rights.ts';
+import { isRabbitMqRoute, needsMaster, readsPrivateData, rightFor } from './rights.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -92,8 +92,13 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     // Not 401, because no login would succeed.
     if (gate.lacksUsers !== null) return reply.code(403).send({ reason: gate.lacksUsers });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
-    if (typeof access === 'string') {
-      return reply.code(401).header('www-authenticate', challengeFor(request)).send({ reason: access });
+    const challenge = (reason: string): unknown =>
+      reply.code(401).header('www-authenticate', challengeFor(request)).send({ reason });
+    if (typeof access === 'string') return challenge(access);
+    if (readsPrivateData(url!)) {
+      const reason = await gate.waitWhileUpdating();
+      if (reason !== null) return reply.code(503).send({ reason });
+      if (access.revoked !== null) return challenge(access.revoked);
     }
     request.access = access;
     const refusal = gate.explainMissingRight(access, right, destinationIn(request));

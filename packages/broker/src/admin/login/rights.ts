@@ -84,6 +84,11 @@ export function needsMaster(method: string, route: string): boolean {
   return method !== 'GET' && method !== 'HEAD' && route !== '/api/v1/reload' && route !== '/api/v1/connections/:id';
 }
 
+/** Whether the master answers the request with messages or with the hashes of passwords. */
+export function readsPrivateData(route: string): boolean {
+  return /^\/api\/v1\/(?:queues\/:name\/messages|jobs|settings|settings\/history)$/.test(route);
+}
+
 /** An API route that is missing above requires full rights. */
 export function rightFor(method: string, route: string): Right {
   if (isRabbitMqRoute(route) && (method === 'GET' || method === 'HEAD')) return 'look';
