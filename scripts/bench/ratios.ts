@@ -1,5 +1,6 @@
 import { medianOf, relayName } from './results.ts';
 import type { BacklogResult, FlowResult, IdleResult, Report } from './results.ts';
+import { hasFixedRate } from './scenarios.ts';
 
 type Compared = FlowResult | BacklogResult | IdleResult;
 
@@ -25,10 +26,9 @@ function ratiosOf(own: Compared, peer: Compared): string {
     const p99 = (of: FlowResult): number => medianOf(of.runs, (run) => run.receiptMs.p99);
     const rate = (of: FlowResult): number => medianOf(of.runs, (run) => run.messagesPerSecond);
     const cpu = (of: FlowResult): number => medianOf(of.runs, (run) => run.cpuMicrosPerMessage);
-    const first =
-      own.scenario === 'latency'
-        ? `receipt p99 ${formatRatio(p99(peer), p99(own))}`
-        : `msg/s ${formatRatio(rate(own), rate(peer))}`;
+    const first = hasFixedRate(own.scenario)
+      ? `receipt p99 ${formatRatio(p99(peer), p99(own))}`
+      : `msg/s ${formatRatio(rate(own), rate(peer))}`;
     return `${first}, CPU a message ${formatRatio(cpu(peer), cpu(own))}`;
   }
   if (own.kind === 'backlog' && peer.kind === 'backlog') {

@@ -15,6 +15,8 @@ const oneToOne = {
 
 const workQueue = { producers: 4, consumers: 4, window: 100, rate: 0, bodyBytes: 256, backlogMax };
 
+const steady = { producers: 1, consumers: 1, window: 5000, bodyBytes: 256 };
+
 /** Scenarios that compare systems. */
 export const flows: readonly Scenario[] = [
   {
@@ -48,12 +50,10 @@ export const flows: readonly Scenario[] = [
   {
     name: 'latency',
     what: '1,000 msg/s from 1 producer with receipts, 1 consumer client-individual, 256 bytes',
-    producers: 1,
-    consumers: 1,
-    window: 5000,
+    ...steady,
     rate: 1000,
-    bodyBytes: 256,
   },
+  { name: 'low-rate', what: 'the same at 100 msg/s', ...steady, rate: 100 },
   {
     name: 'large-64k',
     what: '1 producer with 16 open receipts, 1 consumer client-individual, 64 KiB',
@@ -75,6 +75,11 @@ export const flows: readonly Scenario[] = [
     backlogMax: 8,
   },
 ];
+
+/** Such a scenario has no throughput to compare. */
+export function hasFixedRate(scenario: string): boolean {
+  return flows.some(({ name, rate }) => name === scenario && rate > 0);
+}
 
 /** Shows how the cost grows with one quantity. */
 export interface Series {

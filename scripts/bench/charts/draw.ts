@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Figures } from '../measure.ts';
 import { medianOf } from '../results.ts';
 import type { FlowResult, Report, Result } from '../results.ts';
-import { curves } from '../scenarios.ts';
+import { curves, hasFixedRate } from '../scenarios.ts';
 import { barChart } from './bars.ts';
 import { lineChart } from './lines.ts';
 
@@ -32,8 +32,8 @@ function bars(results: readonly Result[]): readonly (readonly [string, string])[
         .filter(({ system }, i, all) => all.findIndex((one) => one.system === system) === i)
         .map(({ system, runs }) => ({ name: system, value: medianOf(runs, by) })),
     }));
-  // Scenarios with a fixed rate have no throughput to compare.
-  const free = flows.filter(({ scenario }) => scenario !== 'latency');
+
+  const free = flows.filter(({ scenario }) => !hasFixedRate(scenario));
   const latencies = flows.filter(({ scenario }) => scenario === 'latency');
   const p99 = (run: Figures): number => run.receiptMs.p99;
   return [
