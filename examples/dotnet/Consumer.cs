@@ -7,7 +7,7 @@ public static class Consumer
 {
     const string Nodes = "stomp:failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)";
 
-    // The library takes a message with content-length for bytes.
+    // The library treats a message with content-length as binary.
     static string TextOf(IMessage message)
     {
         var text = message as ITextMessage;

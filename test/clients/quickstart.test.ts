@@ -11,25 +11,16 @@ const terminal = async (name: string): Promise<Terminal> => Terminal.open(hosts,
 
 t.test('the commands of README.md work', async (t) => {
   const guide = new Guide('README.md');
-  const [first, second] = [await terminal('first'), await terminal('second')];
+  const first = await terminal('first');
   // The second command of this block is the first one of the gate (.ci/run).
   const [cluster = '', tests = ''] = guide.next('run cluster').split('\n');
   t.match(tests, /^npx --yes pnpm@12 test /);
   first.start(cluster);
   await first.shows(/^ready failover:/m);
-  const output = await second.run(guide.next('lockstep send'));
-  t.match(output, /^hello$/m, 'the message arrives');
-  t.match(output, /master/, 'the status names the master');
   first.type('s');
   await first.shows(/5 messages sent/);
-  first.type('k');
-  await first.shows(/was killed[^]*is the master/);
-  first.type('r');
-  await first.shows(/is a slave/);
   first.type('q');
   await first.shows(/stopping all nodes/);
-  // test/package installs it in this way, and runs the cluster.
-  t.match(guide.next('npm install git+file://'), /^npx lockstep cluster$/m);
   t.same(guide.rest, [], 'every command was run');
 });
 
@@ -38,7 +29,9 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   const [first, second, third] = [await terminal('one'), await terminal('two'), await terminal('three')];
   first.start(guide.next('run cluster'));
   await first.shows(/^ready failover:/m);
-  t.match(await second.run(guide.next('lockstep send')), /^hello$/m, 'the message arrives');
+  const output = await second.run(guide.next('lockstep send'));
+  t.match(output, /^hello$/m, 'the message arrives');
+  t.match(output, /master/, 'the status names the master');
   second.start(guide.next('consumer.js'));
   const producer = guide.next('producer.js');
   await third.run(producer);
@@ -47,5 +40,7 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   await first.shows(/was killed[^]*is the master/);
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets messages from the next master');
+  first.type('r');
+  await first.shows(/is a slave/);
   t.same(guide.rest, [], 'every command was run');
 });

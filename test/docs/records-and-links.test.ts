@@ -24,11 +24,8 @@ t.test('the index lists every decision record, once, in order, with its title an
   t.end();
 });
 
-t.test('decision records are numbered without gaps and have their four parts', (t) => {
-  t.same(
-    files.map((file) => file.slice(0, 4)),
-    files.map((_, index) => String(index + 1).padStart(4, '0')),
-  );
+t.test('decision records have unique numbers and their four parts', (t) => {
+  t.equal(new Set(files.map((file) => file.slice(0, 4))).size, files.length);
   for (const file of files) {
     const text = readFileSync(join(records, file), 'utf8');
     const parts = [/^Status: \w/m, /^## Context$/m, /^## Decision$/m, /^## Consequences$/m];

@@ -1,4 +1,4 @@
-/** Follows docs/start/from-activemq.md and from-rabbitmq.md with real brokers that have messages and running clients. */
+/** Follows docs/start/from-activemq.md, from-rabbitmq.md and moving.md with real brokers that have messages and running clients. */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -138,7 +138,7 @@ async function tryAccess(server: RestartableServer): Promise<Record<string, stri
   return Object.fromEntries(await Promise.all(attempts));
 }
 
-async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeNews: string): Promise<void> {
+async function testGuide(t: Test, conversion: Guide, old: RestartableServer, includeNews: string): Promise<void> {
   t.teardown(old.stop);
   const accessThere = await tryAccess(old);
   const early = await produce(await clientOf(old, 'web'), 'backlog', (count) => count === 30);
@@ -146,7 +146,8 @@ async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeN
   const staying = produce(await clientOf(old, 'web'), 'there', (count) => hasMoved && count > 0);
 
   const runner = new GuideRunner(t.testdir({}), old, await freePorts(2));
-  await runner.run(guide.next('lockstep convert'));
+  await runner.run(conversion.next('lockstep convert'));
+  const guide = new Guide('docs/start/moving.md');
   t.notMatch(runner.read('report.md'), /-secret/, 'the report has no passwords');
   const settings = runner.read('broker.yaml').replace('    duplex: true\n', `$&${includeNews}`);
   runner.writeSettings(settings);
@@ -198,7 +199,7 @@ async function testGuide(t: Test, guide: Guide, old: RestartableServer, includeN
   const there = await Collector.of(await clientOf(old, 'billing'), orders);
   await until('all messages at the old broker', () => there.messages.length >= returning.length);
   t.same(there.bodies, returning, 'the messages return to the old broker in order');
-  t.same(guide.rest, [], 'every command was run');
+  t.same([...conversion.rest, ...guide.rest], [], 'every command was run');
 }
 
 t.test('every step of the guide from ActiveMQ works', async (t) => {

@@ -240,7 +240,7 @@ const limits = sectionKey(
     ).optional(),
     memoryBytes: bytesKey(
       '1KiB',
-      'Has no effect. It is accepted for configurations of versions up to 0.2.0, which keep queue messages with `persistent:false` in memory.',
+      'Has no effect. It is accepted so that older configuration files stay valid.',
     ).prefault('64MiB'),
     connections: countKey(
       'Maximum number of client connections to this node. Each needs a file descriptor. The node logs a warning at the start if `ulimit -n` is too low.',
@@ -317,7 +317,7 @@ const top = sectionKey('', {
   users: listKey(
     user,
     '[{ name: ann, password: "scrypt$…" }]',
-    "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and win by name: see docs/operate/settings.md.",
+    "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and override users of the same name: see docs/operate/settings.md.",
   ).optional(),
   ldap: ldap.optional(),
   oidc: oidc.optional(),
@@ -334,7 +334,7 @@ const top = sectionKey('', {
   destinations: listKey(
     destinationKey,
     '[{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }]',
-    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. Keep them in the settings of the broker: see docs/operate/settings.md.',
+    'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. `lockstep queues NAME` shows the policy of a queue: see docs/operate/queue-admin.md#which-policy-applies. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   duplicates: duplicatesKey.prefault({}),
   links: listKey(

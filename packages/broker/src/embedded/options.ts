@@ -159,7 +159,7 @@ export interface CreateBrokerOptions {
     ca?: string;
   };
   /**
-   * Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and win by name: see docs/operate/settings.md.
+   * Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and override users of the same name: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ name: ann, password: "scrypt$…" }].
    */
@@ -413,7 +413,7 @@ export interface CreateBrokerOptions {
    */
   hosts?: (string | number)[];
   /**
-   * Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. Keep them in the settings of the broker: see docs/operate/settings.md.
+   * Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. `lockstep queues NAME` shows the policy of a queue: see docs/operate/queue-admin.md#which-policy-applies. Keep them in the settings of the broker: see docs/operate/settings.md.
    *
    * Allowed: a list, such as [{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }].
    */
@@ -957,7 +957,7 @@ export interface CreateBrokerOptions {
      */
     indexBytes?: string | number;
     /**
-     * Has no effect. It is accepted for configurations of versions up to 0.2.0, which keep queue messages with `persistent:false` in memory.
+     * Has no effect. It is accepted so that older configuration files stay valid.
      *
      * Allowed: a size of at least 1KiB, such as 64MiB, or a number of bytes.
      *
