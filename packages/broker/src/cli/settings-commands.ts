@@ -104,6 +104,12 @@ function addUserCommands(program: Command): void {
 function addPatternCommands(program: Command, name: 'policies' | 'permissions', noun: string, example: string): void {
   const section = name === 'policies' ? 'destinations' : name;
   const group = addGroup(program, name, `list or change the ${name} of the whole broker`);
+  if (name === 'policies') {
+    group.addHelpText(
+      'after',
+      '\nThe first entry that matches applies. `lockstep queues NAME` shows the policy of a queue.',
+    );
+  }
   act(group, (commands, flags) => commands.listEntries(section, flags));
   act(group.command('list').description(`list the ${name}; the first match applies`), (commands, flags) =>
     commands.listEntries(section, flags),
