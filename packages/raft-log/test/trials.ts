@@ -11,7 +11,7 @@ import type { World } from './node/world.ts';
 export type { Complaint } from './complaint.ts';
 /** The peer protocol, for tests that send damaged frames to a node. */
 export { DialHandshake } from '../src/driver/peers/handshake.ts';
-export { encodeMessage } from '../src/driver/peers/messages.ts';
+export { encodeMessage } from '../src/driver/peers/message-codec.ts';
 export type { PeerMessage } from '../src/driver/peers/messages.ts';
 export type { LocalIdentity } from '../src/driver/peers/peer-hello.ts';
 export { PeerTransport } from '../src/driver/peers/peer-transport.ts';

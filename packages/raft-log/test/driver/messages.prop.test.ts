@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { FrameReader } from '../../src/driver/peers/frames.ts';
 import { parseHandshakeFrame } from '../../src/driver/peers/peer-hello.ts';
-import { decodeMessage, encodeMessage } from '../../src/driver/peers/messages.ts';
+import { decodeMessage, encodeMessage } from '../../src/driver/peers/message-codec.ts';
 import type { PeerMessage } from '../../src/driver/peers/messages.ts';
 import { makeEntry, parseRecords } from '../../src/driver/storage/index.ts';
 import type { Configuration } from '../../src/node/configuration.ts';

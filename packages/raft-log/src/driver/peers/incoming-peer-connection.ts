@@ -1,9 +1,9 @@
 import type { Clock, Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
 import type { PeerHello, LocalIdentity, MemberState } from './peer-hello.ts';
-import { decodeMessage } from './messages.ts';
+import { decodeMessage } from './message-codec.ts';
 import type { PeerMessage } from './messages.ts';
-import type { RecordParser } from './raft-messages.ts';
+import type { RecordParser } from './message-codec.ts';
 import { UnknownFormatError } from '../storage/newer-format-error.ts';
 
 /** Size of a read that fills Node.js's buffer, so that more may follow in the same turn. */

@@ -16,12 +16,13 @@ import type { ChannelKind, PeerHello, LocalIdentity, HelloRefusal } from './peer
 import { IncomingPeerConnection } from './incoming-peer-connection.ts';
 import { validateHello } from './validate-hello.ts';
 import { RecurringProblemLogger } from './recurring-problem-logger.ts';
-import { encodeMessage, levelOfMessage } from './messages.ts';
+import { encodeMessage } from './message-codec.ts';
+import { levelOfMessage } from './messages.ts';
 import type { MeaningfulMessage, PeerMessage } from './messages.ts';
 import { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import { performHandshake } from './perform-handshake.ts';
 import type { HandshakeResult } from './perform-handshake.ts';
-import type { RecordParser } from './raft-messages.ts';
+import type { RecordParser } from './message-codec.ts';
 import { dialChannel } from './dial-channel.ts';
 
 export interface PeerTransportOptions {
