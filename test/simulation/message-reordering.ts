@@ -1,7 +1,18 @@
 import type { RaftNode } from '@lockstep/raft-log';
-import type { SimRandom } from '@lockstep/testkit';
+import type { SimProcess, SimRandom, SimWorld } from '@lockstep/testkit';
 
-import type { SimCluster, SimNode } from './sim-cluster.ts';
+import type { EventCounter } from './event-counter.ts';
+
+/** The parts of `SimNode` and `SimCluster` that the reordering uses. */
+interface Member {
+  readonly name: string;
+  readonly process: SimProcess | null;
+}
+interface Cluster {
+  readonly nodes: readonly Member[];
+  readonly events: EventCounter;
+  readonly world: SimWorld;
+}
 
 /** Chances for each received message. */
 export interface ReorderingChances {
@@ -19,21 +30,21 @@ const latestMs = 80;
  * arrives after its sender's process has ended, like data in a connection.
  */
 export class MessageReordering {
-  readonly #cluster: SimCluster;
-  readonly #affected = new Map<SimNode, { readonly chances: ReorderingChances; readonly random: SimRandom }>();
+  readonly #cluster: Cluster;
+  readonly #affected = new Map<Member, { readonly chances: ReorderingChances; readonly random: SimRandom }>();
 
-  constructor(cluster: SimCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
   /** Affects all messages to the member from now on. Returns the function that ends this. */
-  begin(member: SimNode, chances: ReorderingChances, random: SimRandom): () => void {
+  begin(member: Member, chances: ReorderingChances, random: SimRandom): () => void {
     this.#affected.set(member, { chances, random });
     return () => void this.#affected.delete(member);
   }
 
   /** Lets a node receive repeated and delayed messages, and returns it. */
-  watch(member: SimNode, raft: RaftNode): RaftNode {
+  watch(member: Member, raft: RaftNode): RaftNode {
     const step = raft.step.bind(raft);
     raft.step = (input) => {
       const affected = input.type === 'receive' ? this.#affected.get(member) : undefined;
@@ -51,7 +62,7 @@ export class MessageReordering {
     return raft;
   }
 
-  #schedule(member: SimNode, from: string, delayMs: number, act: () => void): void {
+  #schedule(member: Member, from: string, delayMs: number, act: () => void): void {
     const { process } = member;
     const sender = this.#cluster.nodes.find(({ name }) => name === from);
     const sent = sender?.process;

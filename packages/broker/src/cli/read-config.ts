@@ -6,7 +6,8 @@ import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node'
 import { hashListedPasswords } from '../config/user-list.ts';
 import { SECRET_BYTES_MIN } from '../config/leaves.ts';
 import { loadConfig } from '../config/load-config.ts';
-import type { ConfigSources, NodeSettings } from '../config/load-config.ts';
+import type { NodeSettings } from '../config/load-config.ts';
+import type { ConfigSources } from '../config/sources.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
 import type { Texts } from '../config/sources.ts';
 import { hashPassword } from '../ports/scrypt-hasher.ts';

@@ -1,5 +1,8 @@
 import { escapeControls } from '@lockstep/kernel';
 
+/** The keys and list indexes that lead to a value. */
+export type ConfigPath = readonly (string | number)[];
+
 /** One error in the configuration. */
 export interface ConfigProblem {
   /** Source of the value: `lockstep.yaml:12:5`, `--members` or `LOCKSTEP_ADMIN`; empty if the value is missing. */

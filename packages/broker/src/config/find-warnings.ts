@@ -3,13 +3,13 @@ import { LinkFilter } from '@lockstep/federation';
 
 import { isRabbitMqHash } from '../security/password-hash.ts';
 import { formatProblem } from './config-error.ts';
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
-import type { ConfigPath, YamlFile } from './yaml-file.ts';
+import type { YamlFile } from './yaml-file.ts';
 
 /** Returns warnings about valid settings that are probably mistakes, one line each. */
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {

@@ -14,20 +14,19 @@ import { listenerKinds } from './access-schema.ts';
 import { linkSettings } from './link-settings.ts';
 import type { ConfiguredListenerKind, ListenerValues, TlsValues } from './access-schema.ts';
 import { ConfigError, formatProblem } from './config-error.ts';
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { findWarnings } from './find-warnings.ts';
 import { misreadNumbers, spellingHint } from './misread-values.ts';
 import { loginSettings } from './login-schema.ts';
-import { PathReader } from './path-reader.ts';
 import { checkRules, findUnprotected } from './rules.ts';
 import { configSchema, knownKeys } from './schema.ts';
 import type { ClusterTlsValues, ConfigValues, LimitValues, LogLevel } from './schema.ts';
 import { findPrivateValues, overlayDocument, pickDocument, resolveSecrets } from './settings-document.ts';
 import type { SettingsDocument } from './settings-document.ts';
-import { getIn, mergeSources } from './sources.ts';
-import type { MergedSources, Texts } from './sources.ts';
+import { getIn, mergeSources, PathReader } from './sources.ts';
+import type { ConfigSources, MergedSources } from './sources.ts';
 import { mayHoldSecret, showUnlessSecret } from './without-secrets.ts';
-import type { ConfigPath, YamlFile } from './yaml-file.ts';
+import type { YamlFile } from './yaml-file.ts';
 
 const DEFAULT_LISTENERS = [
   { kind: 'stomp', listen: { host: '127.0.0.1', port: 61_613 } },
@@ -99,26 +98,6 @@ interface SettledValues {
   readonly limits: LimitOptions;
   /** `auditFile`: absolute path; null: none. */
   readonly log: { readonly level: LogLevel; readonly pretty: boolean; readonly auditFile: string | null };
-}
-
-export interface ConfigSources {
-  readonly file: { readonly yaml: YamlFile; readonly directory: string } | null;
-  readonly environment: Texts;
-  /** By name, without the leading `--`. */
-  readonly flags: Texts;
-  /** Whether all listeners accept clients without a login (`--anonymous`). */
-  readonly anonymous: boolean;
-  /** Memory of the machine, from which some defaults are derived. */
-  readonly memoryBytes: number;
-  readonly workingDirectory: string;
-  /** Makes a path absolute. */
-  readonly resolvePath: (directory: string, path: string) => string;
-  /** Whether the absolute path exists. */
-  readonly exists: (path: string) => boolean;
-  /** Whether the broker's settings in that data directory have users; absent: they have none. */
-  readonly brokerHasUsers?: (data: string) => boolean;
-  /** See `UserSettings.isHashedHere`; absent: no hash is. */
-  readonly isHashedHere?: (hash: string | null) => boolean;
 }
 
 /**

@@ -5,7 +5,7 @@ import { isLoopback } from '@lockstep/kernel';
 import type { LdapSettings, OidcSettings, SecuritySettings } from '../security/security-settings.ts';
 import { durationKey, flagKey, pathKey, textKey, timeKey, valueKey } from './leaves.ts';
 import { listKey, sectionKey } from './section-key.ts';
-import type { ConfigPath } from './yaml-file.ts';
+import type { ConfigPath } from './config-error.ts';
 
 /** The sections `ldap` and `oidc` of a configuration. */
 export interface LoginValues {

@@ -1,7 +1,7 @@
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
-import type { ConfigPath, YamlFile } from './yaml-file.ts';
+import type { YamlFile } from './yaml-file.ts';
 
 const THOUSANDS = /^\d{1,3}(?:[.,'_ ]\d{3})+(?!\d)/;
 

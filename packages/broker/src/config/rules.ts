@@ -4,7 +4,7 @@ import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
 import { hasLogins } from '../security/security-settings.ts';
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { quoteValue } from './config-error.ts';
 import { idAllowed, idPattern } from './leaves.ts';
 import { listenerKinds } from './access-schema.ts';
@@ -12,7 +12,6 @@ import type { ConfiguredListenerKind, ListenerValues } from './access-schema.ts'
 import type { LinkValues } from './link-schema.ts';
 import { checkLdap } from './login-schema.ts';
 import type { ConfigValues } from './schema.ts';
-import type { ConfigPath } from './yaml-file.ts';
 
 /** An error whose source (file, variable or flag) is not determined yet. */
 interface Finding {

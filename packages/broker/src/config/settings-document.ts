@@ -1,11 +1,10 @@
 import { withoutCredentials } from '@lockstep/kernel';
 
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { idPattern } from './leaves.ts';
 import { knownKeys } from './schema.ts';
 import { getIn } from './sources.ts';
 import type { MergedSources, Texts } from './sources.ts';
-import type { ConfigPath } from './yaml-file.ts';
 
 /** The settings of a broker, with the values as they are written in a file. */
 export type SettingsDocument = Readonly<Record<string, unknown>>;

@@ -1,6 +1,7 @@
 import { parseUserList } from './user-list.ts';
 import { ConfigError } from './config-error.ts';
-import type { ConfigPath, YamlFile } from './yaml-file.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import type { YamlFile } from './yaml-file.ts';
 
 /** A key that can be set by a flag or an environment variable. */
 export interface Setting {
@@ -133,4 +134,52 @@ function setIn(values: Record<string, unknown>, path: ConfigPath, value: unknown
     at = at[step] as Record<string, unknown>;
   }
   at[path[path.length - 1] as string] = value;
+}
+
+export interface ConfigSources {
+  readonly file: { readonly yaml: YamlFile; readonly directory: string } | null;
+  readonly environment: Texts;
+  /** By name, without the leading `--`. */
+  readonly flags: Texts;
+  /** Whether all listeners accept clients without a login (`--anonymous`). */
+  readonly anonymous: boolean;
+  /** Memory of the machine, from which some defaults are derived. */
+  readonly memoryBytes: number;
+  readonly workingDirectory: string;
+  /** Makes a path absolute. */
+  readonly resolvePath: (directory: string, path: string) => string;
+  /** Whether the absolute path exists. */
+  readonly exists: (path: string) => boolean;
+  /** Whether the broker's settings in that data directory have users; absent: they have none. */
+  readonly brokerHasUsers?: (data: string) => boolean;
+  /** See `UserSettings.isHashedHere`; absent: no hash is. */
+  readonly isHashedHere?: (hash: string | null) => boolean;
+}
+
+/** Expressions that a shell would expand: `~`, `~ann`, `$HOME`, `${HOME}`. */
+const EXPANDED = /^~[^/]*(?=\/|$)|\$(?:[A-Za-z_]\w*|\{\w+\})/;
+
+/** Makes the paths of the configuration absolute, and reports those that expect expansion by a shell. */
+export class PathReader {
+  readonly problems: ConfigProblem[] = [];
+  readonly #sources: ConfigSources;
+  readonly #merged: MergedSources;
+
+  constructor(sources: ConfigSources, merged: MergedSources) {
+    this.#sources = sources;
+    this.#merged = merged;
+  }
+
+  read(path: ConfigPath, text: string): string {
+    const { file, workingDirectory, resolvePath, exists } = this.#sources;
+    const isOfFile = this.#merged.fromFile(path) && file !== null;
+    const absolute = resolvePath(isOfFile ? file.directory : workingDirectory, text);
+    const expanded = EXPANDED.exec(text)?.[0];
+    // A directory with this literal name may exist and be in use.
+    if (expanded !== undefined && !exists(absolute)) {
+      const allowed = `must be written in full: ${expanded} is not expanded here, and would be the name of a directory`;
+      this.problems.push({ where: this.#merged.origin(path), key: path.join('.'), given: `'${text}'`, allowed });
+    }
+    return absolute;
+  }
 }

@@ -1,7 +1,7 @@
 import { withoutCredentials } from '@lockstep/kernel';
 
 import { quoteValue } from './config-error.ts';
-import type { ConfigPath } from './yaml-file.ts';
+import type { ConfigPath } from './config-error.ts';
 
 const secretKeys: ReadonlySet<string> = new Set(['password', 'passcode', 'secret', 'secrets']);
 /** Keys that name a file. Users sometimes write the secret itself there. */

@@ -1,7 +1,7 @@
 import { isMap, isScalar, isSeq } from 'yaml';
 import type { Document, Scalar } from 'yaml';
 
-import type { ConfigPath } from './yaml-file.ts';
+import type { ConfigPath } from './config-error.ts';
 
 /** A key or value of the file, with its original text. */
 export interface WrittenScalar {

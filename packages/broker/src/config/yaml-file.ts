@@ -2,12 +2,10 @@ import { isMap, isNode, isScalar, LineCounter, parseDocument, visit } from 'yaml
 import type { Document, YAMLParseError } from 'yaml';
 
 import { ConfigError } from './config-error.ts';
-import type { ConfigProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { oddBlank } from './odd-characters.ts';
 import { writtenScalars } from './written-scalars.ts';
 import type { WrittenScalar } from './written-scalars.ts';
-
-export type ConfigPath = readonly (string | number)[];
 
 /** A configuration file: valid YAML with a map at the top level. */
 export interface YamlFile {

@@ -1,7 +1,6 @@
 import { joinChunks } from '../disk/file-node.ts';
-import type { Simulation } from '../simulation.ts';
+import type { EventOwner, Simulation } from '../simulation.ts';
 import type { SimLink } from './sim-link.ts';
-import type { SimConnection } from './sim-connection.ts';
 
 /** Data that both systems buffer, sent and not yet read, before the rest stays with the sender. */
 const WINDOW_BYTES = 64 * 1024;
@@ -23,6 +22,19 @@ export interface StreamPath {
   readonly giveUpMs: number;
 }
 
+/** The part of a `SimConnection` that its streams use. */
+interface StreamEnd {
+  readonly owner: EventOwner;
+  readonly isClosed: boolean;
+  readonly isCorked: boolean;
+  readonly canReceive: boolean;
+  deliverData(chunk: Uint8Array): void;
+  deliverEnd(): void;
+  handleEmptyQueue(): void;
+  closeIfDone(): void;
+  fail(code: 'reset' | 'timeout'): void;
+}
+
 /**
  * One direction of a connection. The sender's queue fills a window, whose data travels in ordered
  * packets. The receiver gets chunks whose boundaries may differ from those written.
@@ -30,8 +42,8 @@ export interface StreamPath {
 export class SimStream {
   readonly #simulation: Simulation;
   readonly #path: StreamPath;
-  readonly #sender: SimConnection;
-  readonly #receiver: SimConnection;
+  readonly #sender: StreamEnd;
+  readonly #receiver: StreamEnd;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #windowBytes = 0;
@@ -47,7 +59,7 @@ export class SimStream {
   isFinSent = false;
   isFinDelivered = false;
 
-  constructor(simulation: Simulation, path: StreamPath, sender: SimConnection, receiver: SimConnection) {
+  constructor(simulation: Simulation, path: StreamPath, sender: StreamEnd, receiver: StreamEnd) {
     this.#simulation = simulation;
     this.#path = path;
     this.#sender = sender;
