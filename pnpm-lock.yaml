@@ -186,9 +186,6 @@ importers:
       tap:
         specifier: ^21.8.0
         version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
-      tinybench:
-        specifier: 6.2.3
-        version: 6.2.3
 
   packages/client:
     dependencies:
@@ -363,15 +360,9 @@ importers:
       '@lockstep/broker':
         specifier: workspace:*
         version: link:../packages/broker
-      '@lockstep/core':
-        specifier: workspace:*
-        version: link:../packages/core
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../packages/kernel
-      '@lockstep/node':
-        specifier: workspace:*
-        version: link:../packages/node
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../packages/raft-log
@@ -412,9 +403,6 @@ importers:
       tap:
         specifier: ^21.8.0
         version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
-      tinybench:
-        specifier: 6.2.3
-        version: 6.2.3
       typescript:
         specifier: 7.0.2
         version: 7.0.2

@@ -4,7 +4,6 @@ import type { Command } from './shared/command-line.ts';
 /** The measurements that `pnpm measure` lists. Each is a program of that name in `measure/`. */
 export const measurements = {
   bench: 'throughput, latency, CPU time and memory of one node and of three, optionally with RabbitMQ and ActiveMQ',
-  'bench:micro': 'CPU time of each processing stage of a message, optionally compared with another commit',
   'bridge-figures': 'speed of a link to ActiveMQ',
   'catch-up': 'time that a node with an empty disk needs to catch up while the others are under load',
   'client-threads': 'CPU time of the main thread for messages and new connections, without and with client threads',
