@@ -295,8 +295,9 @@ export class ReplicatedLog {
     this.#tickedAtMs = now;
     this.#loop?.tick();
     const raft = this.#loop?.raft;
-    if (raft !== undefined) this.#slowDisk.tick(raft.status, now);
-    this.#cluster.tick();
+    const status = raft?.status ?? null;
+    if (status !== null) this.#slowDisk.tick(status, now);
+    this.#cluster.tick(status);
     this.#recordFormats();
     const leads = raft?.role === 'leader';
     if (leads && members.peers.size === 0 && raft.persistedIndex === raft.lastIndex) this.#ticks.schedule('idle');

@@ -242,7 +242,7 @@ export interface Storage {
    * Like `addRecords`, for concatenated whole records of commands whose checksums were verified. Positions ascend
    * within a batch and across batches. The bytes must not change afterwards.
    */
-  addRecordBatches(stretches: readonly Uint8Array[]): Promise<void>;
+  addRecordBatches(batches: readonly Uint8Array[]): Promise<void>;
   readonly records: RecordFiles;
   /** Approximate size of log, record store and snapshot on disk. */
   readonly diskBytes: number;

@@ -1,6 +1,6 @@
 import type { Connection, NodeId } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
-import type { Configuration, Entry, RaftMessage, Standing } from '../../node/index.ts';
+import type { Configuration, Entry, RaftMessage, RaftStatus, Standing } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
 import { recoveredConfiguration } from '../membership/founding-configuration.ts';
@@ -114,7 +114,7 @@ export class Cluster {
   }
 
   /** Called periodically, after the loop's `tick`. */
-  tick(): void {
+  tick(status: RaftStatus | null): void {
     const { raft, members } = this.#context;
     if (raft === null) this.bootstrap.tick();
     else if (this.#transferWait.isPending) {
@@ -125,7 +125,7 @@ export class Cluster {
       this.#transferWait.check(raft.leader, serves, isAlone);
     }
     this.requests.tick();
-    this.membership.tick();
+    this.membership.tick(status);
   }
 
   /** Ends all requests, and closes the listener and all connections. */

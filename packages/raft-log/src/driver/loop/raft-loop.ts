@@ -197,7 +197,7 @@ export class RaftLoop {
     const entries = this.#applier.step(this.#commitIndex);
     if (entries.length === 0) return;
     for (const { record } of entries) this.#bytesUntilSnapshotCheck -= record.length;
-    if (context.history.record(entries, entries.length, this.raft)) this.#cluster.announceHistory();
+    if (context.history.record(entries, this.raft)) this.#cluster.announceHistory();
     this.raft.applied(context.appliedIndex);
   }
 

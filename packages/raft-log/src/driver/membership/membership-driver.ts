@@ -100,11 +100,10 @@ export class MembershipDriver {
     this.#removalReportedBy.add(by);
   }
 
-  tick(): void {
-    const { clock, members, storage, raft } = this.#context;
+  tick(status: RaftStatus | null): void {
+    const { clock, members, storage } = this.#context;
     for (const [id, { seenAtMs }] of this.#duplicates)
       if (clock.monotonicMs() - seenAtMs > duplicateMs) this.#duplicates.delete(id);
-    const status = raft?.status ?? null;
     members.tick(status);
     if (status?.configurationCommitted === true && status.configuration.index > this.#committedAt) {
       this.#committedAt = status.configuration.index;

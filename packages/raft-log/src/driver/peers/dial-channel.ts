@@ -1,23 +1,10 @@
 import { ResumedConnection } from '@lockstep/kernel';
-import type { Address, Clock, Connection, MutualTls, Network, Random } from '@lockstep/kernel';
+import type { Address, Connection } from '@lockstep/kernel';
 import { DialHandshake } from './handshake.ts';
 import { helloVersionOf, nonceBytes } from './peer-hello.ts';
-import type { ChannelKind, PeerHello, HelloVersion, LocalIdentity, HelloRefusal } from './peer-hello.ts';
-import { performHandshake } from './perform-handshake.ts';
-
-export interface ChannelOptions {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly secret: Uint8Array | null;
-  readonly tls: MutualTls | null;
-  readonly local: LocalIdentity;
-  readonly validate: (hello: PeerHello, connection: Connection) => HelloRefusal | null;
-  readonly address: Address;
-  readonly kind: ChannelKind;
-  readonly connectTimeoutMs: number;
-  readonly handshakeTimeoutMs: number;
-}
+import type { ChannelKind, HelloVersion, HelloRefusal } from './peer-hello.ts';
+import { connectTimeoutMs, performHandshake } from './perform-handshake.ts';
+import type { PeerPorts, ValidatePeer } from './perform-handshake.ts';
 
 /** The other member refuses the channel. The message gives the reason. */
 export class ChannelRefusedError extends Error {
@@ -34,41 +21,36 @@ export class ChannelRefusedError extends Error {
  * Opens a channel to a member's peer listener. The caller owns all bytes of the returned connection, which waits for
  * `start`.
  */
-export async function dialChannel(options: ChannelOptions): Promise<Connection> {
-  const { levels } = options.local;
-  const newest = helloVersionOf(levels);
-  try {
-    return await dialWithVersion(options, newest);
-  } catch (error) {
-    const older = error instanceof ChannelRefusedError && error.readsOlder && newest > 1 && levels.min === 1;
-    if (!older) throw error;
-    return await dialWithVersion(options, 1);
-  }
-}
-
-async function dialWithVersion(options: ChannelOptions, version: HelloVersion): Promise<Connection> {
-  const { clock, secret, local, tls, address, kind } = options;
-  const connection = await options.network.connect(address, options.connectTimeoutMs, tls ?? undefined);
-  const nonce = options.random.bytes(nonceBytes);
-  const validate = (hello: PeerHello): HelloRefusal | null => options.validate(hello, connection);
-  const handshake = new DialHandshake(local, kind, secret, nonce, validate, version);
-  return new Promise((resolve, reject) => {
-    performHandshake(connection, handshake, clock, options.handshakeTimeoutMs, (result) => {
-      switch (result.type) {
-        case 'accepted': {
-          const channel = new ResumedConnection(connection, clock);
-          result.take(channel.transportHandlers);
-          resolve(channel);
-          return;
-        }
-        case 'refused':
-          reject(new ChannelRefusedError(result.refusal, result.byPeer));
-          return;
-        case 'lost':
-          reject(result.error ?? new ChannelRefusedError(connectionClosed, false));
-      }
+export async function dialChannel(
+  ports: PeerPorts,
+  address: Address,
+  kind: ChannelKind,
+  validate: ValidatePeer,
+): Promise<Connection> {
+  const { clock, random, network, secret, tls } = ports;
+  const local = ports.local();
+  const dial = async (version: HelloVersion): Promise<Connection> => {
+    const connection = await network.connect(address, connectTimeoutMs, tls ?? undefined);
+    const nonce = random.bytes(nonceBytes);
+    const handshake = new DialHandshake(local, kind, secret, nonce, (hello) => validate(hello, connection), version);
+    return new Promise((resolve, reject) => {
+      performHandshake(connection, handshake, clock, (result) => {
+        if (result.type === 'refused') return reject(new ChannelRefusedError(result.refusal, result.byPeer));
+        if (result.type === 'lost') return reject(result.error ?? new ChannelRefusedError(connectionClosed, false));
+        const channel = new ResumedConnection(connection, clock);
+        result.take(channel.transportHandlers);
+        resolve(channel);
+      });
     });
-  });
+  };
+  const newest = helloVersionOf(local.levels);
+  try {
+    return await dial(newest);
+  } catch (error) {
+    const older = error instanceof ChannelRefusedError && error.readsOlder && newest > 1 && local.levels.min === 1;
+    if (!older) throw error;
+    return await dial(1);
+  }
 }
 
 const connectionClosed: HelloRefusal = {

@@ -27,9 +27,9 @@ export class FrameReader {
   #chunk: Uint8Array = new Uint8Array(0);
   #at = 0;
   readonly #header: Uint8Array = new Uint8Array(lengthBytes);
-  #headerFilled = 0;
+  #headerReceived = 0;
   #body: Uint8Array | null = null;
-  #bodyFilled = 0;
+  #bodyReceived = 0;
   #bodyBytesMax: number;
 
   constructor(bodyBytesMax: number) {
@@ -56,20 +56,20 @@ export class FrameReader {
       if (!this.#fillHeader()) return null;
       const length = new DataView(this.#header.buffer).getUint32(0);
       if (length > this.#bodyBytesMax) return 'too-large';
-      this.#headerFilled = 0;
+      this.#headerReceived = 0;
       if (this.#chunk.length - this.#at >= length) {
         const frame = this.#chunk.subarray(this.#at, this.#at + length);
         this.#at += length;
         return frame;
       }
       this.#body = allocateLargeBuffer(length);
-      this.#bodyFilled = 0;
+      this.#bodyReceived = 0;
     }
-    const take = Math.min(this.#body.length - this.#bodyFilled, this.#chunk.length - this.#at);
-    this.#body.set(this.#chunk.subarray(this.#at, this.#at + take), this.#bodyFilled);
+    const take = Math.min(this.#body.length - this.#bodyReceived, this.#chunk.length - this.#at);
+    this.#body.set(this.#chunk.subarray(this.#at, this.#at + take), this.#bodyReceived);
     this.#at += take;
-    this.#bodyFilled += take;
-    if (this.#bodyFilled < this.#body.length) return null;
+    this.#bodyReceived += take;
+    if (this.#bodyReceived < this.#body.length) return null;
     const frame = this.#body;
     this.#body = null;
     return frame;
@@ -84,11 +84,11 @@ export class FrameReader {
   }
 
   #fillHeader(): boolean {
-    while (this.#headerFilled < lengthBytes && this.#at < this.#chunk.length) {
-      this.#header[this.#headerFilled] = this.#chunk[this.#at] ?? 0;
-      this.#headerFilled += 1;
+    while (this.#headerReceived < lengthBytes && this.#at < this.#chunk.length) {
+      this.#header[this.#headerReceived] = this.#chunk[this.#at] ?? 0;
+      this.#headerReceived += 1;
       this.#at += 1;
     }
-    return this.#headerFilled === lengthBytes;
+    return this.#headerReceived === lengthBytes;
   }
 }

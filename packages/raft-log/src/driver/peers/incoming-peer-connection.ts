@@ -2,6 +2,7 @@ import type { Clock, Connection, ConnectionHandlers, NodeId } from '@lockstep/ke
 import { FrameReader } from './frames.ts';
 import type { PeerHello, LocalIdentity, MemberState } from './peer-hello.ts';
 import { decodeMessage } from './message-codec.ts';
+import { isMemberMessage } from './messages.ts';
 import type { PeerMessage } from './messages.ts';
 import type { RecordParser } from './message-codec.ts';
 import { UnknownFormatError } from '../storage/newer-format-error.ts';
@@ -27,7 +28,8 @@ export interface IncomingPeerEvents {
 
 /** A connection on which this node receives messages from an authenticated peer. */
 export class IncomingPeerConnection implements ConnectionHandlers {
-  readonly hello: PeerHello;
+  readonly #peer: NodeId;
+  readonly #node: NodeId;
   readonly #connection: Connection;
   readonly #options: IncomingPeerOptions;
   readonly #events: IncomingPeerEvents;
@@ -35,6 +37,8 @@ export class IncomingPeerConnection implements ConnectionHandlers {
   /** The peer's state according to its last announcement on this connection. */
   #state: MemberState;
   #clusterId: string | null;
+  /** Both nodes are members of one cluster. Only an announcement can end this, since a member stays in its cluster. */
+  #isSameCluster = false;
   #isOver = false;
   #fullReads = 0;
   /** Time since the last received byte, counted by ticks, milliseconds. */
@@ -42,16 +46,13 @@ export class IncomingPeerConnection implements ConnectionHandlers {
 
   constructor(connection: Connection, hello: PeerHello, options: IncomingPeerOptions, events: IncomingPeerEvents) {
     this.#connection = connection;
-    this.hello = hello;
+    this.#peer = hello.node;
+    this.#node = options.local().node;
     this.#options = options;
     this.#events = events;
     this.#reader = new FrameReader(options.frameBytesMax);
     this.#state = hello.state;
     this.#clusterId = hello.clusterId;
-  }
-
-  get peer(): NodeId {
-    return this.hello.node;
   }
 
   data(chunk: Uint8Array): void {
@@ -65,8 +66,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
         this.#reportViolation('it announced a message above the size limit');
         return;
       }
-      const { node } = this.#options.local();
-      const message = this.#decode(frame, node);
+      const message = this.#decode(frame);
       if (typeof message === 'string') {
         this.#reportViolation(message);
         return;
@@ -85,9 +85,9 @@ export class IncomingPeerConnection implements ConnectionHandlers {
   }
 
   /** Returns the message, or the reason why the frame is invalid. */
-  #decode(frame: Uint8Array, node: NodeId): PeerMessage | string {
+  #decode(frame: Uint8Array): PeerMessage | string {
     try {
-      return decodeMessage(frame, this.peer, node, this.#options.parseRecords) ?? 'it sent an invalid message';
+      return decodeMessage(frame, this.#peer, this.#node, this.#options.parseRecords) ?? 'it sent an invalid message';
     } catch (error) {
       if (!(error instanceof UnknownFormatError)) throw error;
       return `it sent ${error.found}: this node needs a newer program, and has stored nothing`;
@@ -114,24 +114,19 @@ export class IncomingPeerConnection implements ConnectionHandlers {
     if (message.type === 'announce') {
       this.#state = message.state;
       this.#clusterId = message.clusterId;
-      if (this.#isForeign()) {
+      this.#isSameCluster = false;
+    }
+    if (!this.#isSameCluster) {
+      const local = this.#options.local();
+      const areMembers = local.state === 'founded' && this.#state === 'founded';
+      this.#isSameCluster = areMembers && local.clusterId === this.#clusterId;
+      if (message.type === 'announce' && areMembers && !this.#isSameCluster) {
         this.#reportViolation('it belongs to another cluster');
         return;
       }
     }
     // Raft messages are valid only between members of one cluster, and are ignored until both nodes are members.
-    const concernsMembership = message.type === 'announce' || message.type === 'prepare' || message.type === 'prepared';
-    if (concernsMembership || message.type === 'alive' || this.#isSameCluster()) this.#events.message(message);
-  }
-
-  #isForeign(): boolean {
-    const local = this.#options.local();
-    return local.state === 'founded' && this.#state === 'founded' && local.clusterId !== this.#clusterId;
-  }
-
-  #isSameCluster(): boolean {
-    const local = this.#options.local();
-    return local.state === 'founded' && this.#state === 'founded' && local.clusterId === this.#clusterId;
+    if (this.#isSameCluster || message.type === 'alive' || isMemberMessage(message)) this.#events.message(message);
   }
 
   #reportViolation(text: string): void {

@@ -1,38 +1,13 @@
-import type {
-  Address,
-  Clock,
-  Connection,
-  ConnectionHandlers,
-  MutualTls,
-  Network,
-  Random,
-  Timer,
-} from '@lockstep/kernel';
+import type { Address, Connection, Timer } from '@lockstep/kernel';
 import { NetworkError } from '@lockstep/kernel';
 import { DialHandshake } from './handshake.ts';
 import { helloVersionOf, nonceBytes } from './peer-hello.ts';
-import type { PeerHello, HelloVersion, LocalIdentity, HelloRefusal } from './peer-hello.ts';
-import { performHandshake } from './perform-handshake.ts';
-import type { HandshakeResult } from './perform-handshake.ts';
-
-export interface OutgoingPeerOptions {
-  readonly address: Address;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: Network;
-  readonly secret: Uint8Array | null;
-  readonly tls: MutualTls | null;
-  /** Returns the current state at each call. */
-  readonly local: () => LocalIdentity;
-  readonly validate: (hello: PeerHello, connection: Connection) => HelloRefusal | null;
-  readonly connectTimeoutMs: number;
-  readonly handshakeTimeoutMs: number;
-  /** The pause between connection attempts grows from `retryMinMs` to `retryMaxMs`, with jitter. */
-  readonly retryMinMs: number;
-  readonly retryMaxMs: number;
-}
+import type { PeerHello, HelloVersion, HelloRefusal } from './peer-hello.ts';
+import { connectTimeoutMs, ignoreEvents, performHandshake } from './perform-handshake.ts';
+import type { HandshakeResult, PeerPorts, ValidatePeer } from './perform-handshake.ts';
 
 export interface OutgoingPeerEvents {
+  readonly validate: ValidatePeer;
   connected(hello: PeerHello): void;
   /** The address refuses connections: the machine runs, the process does not. Called at every attempt. */
   connectionRefused(): void;
@@ -43,10 +18,13 @@ export interface OutgoingPeerEvents {
   drained(): void;
 }
 
+/** The pause between connection attempts grows between these limits, with jitter. */
+const retryMinMs = 20;
+const retryMaxMs = 500;
 /** A connection that lasted less than this is retried with growing pauses. */
 const stableMs = 1000;
-/** After a refusal, the pause is this many times `retryMaxMs`. */
-const rejectedFactor = 4;
+/** The pause after a refusal. */
+const rejectedMs = 4 * retryMaxMs;
 
 /**
  * After this many consecutive connections were closed during the handshake, the peer probably rejects this node's
@@ -54,15 +32,13 @@ const rejectedFactor = 4;
  */
 const closedMax = 3;
 
-/** Ignores all events of a connection. */
-const ignoreEvents: ConnectionHandlers = { data() {}, drain() {}, end() {}, close() {} };
-
 /**
  * The connection on which this node sends to one peer. It is dialled again whenever it breaks, the first time
  * immediately, so that an ended process is distinguished from a network failure within milliseconds.
  */
 export class OutgoingPeerConnection {
-  readonly #options: OutgoingPeerOptions;
+  readonly address: Address;
+  readonly #ports: PeerPorts;
   readonly #events: OutgoingPeerEvents;
   #state: 'waiting' | 'dialling' | 'up' | 'closed' = 'waiting';
   #connection: Connection | null = null;
@@ -83,8 +59,9 @@ export class OutgoingPeerConnection {
   #takenCallbacks: Map<Uint8Array, () => void> = new Map();
   #pendingBytes = 0;
 
-  constructor(options: OutgoingPeerOptions, events: OutgoingPeerEvents) {
-    this.#options = options;
+  constructor(ports: PeerPorts, address: Address, events: OutgoingPeerEvents) {
+    this.#ports = ports;
+    this.address = address;
     this.#events = events;
   }
 
@@ -102,8 +79,7 @@ export class OutgoingPeerConnection {
     if (this.#state !== 'waiting') return;
     this.#timer?.cancel();
     this.#state = 'dialling';
-    const { network, address, connectTimeoutMs, tls } = this.#options;
-    network.connect(address, connectTimeoutMs, tls ?? undefined).then(
+    this.#ports.network.connect(this.address, connectTimeoutMs, this.#ports.tls ?? undefined).then(
       (connection) => this.#connected(connection),
       (error: unknown) => this.#dialFailed(error),
     );
@@ -118,9 +94,8 @@ export class OutgoingPeerConnection {
     }
     if (this.#isProbing) return;
     this.#isProbing = true;
-    const { network, address, connectTimeoutMs } = this.#options;
     // Without TLS: the probe only shows whether the address accepts connections.
-    network.connect(address, connectTimeoutMs).then(
+    this.#ports.network.connect(this.address, connectTimeoutMs).then(
       (connection) => {
         this.#isProbing = false;
         connection.start(ignoreEvents);
@@ -158,9 +133,9 @@ export class OutgoingPeerConnection {
     if (pending.length === 0 || connection === null) return;
     const callbacks = this.#takenCallbacks;
     this.#clearPending();
-    connection.cork();
+    if (pending.length > 1) connection.cork();
     for (const chunk of pending) connection.write(chunk, callbacks.size === 0 ? undefined : callbacks.get(chunk));
-    connection.uncork();
+    if (pending.length > 1) connection.uncork();
   }
 
   /** Closes the connection and connects again. */
@@ -179,16 +154,16 @@ export class OutgoingPeerConnection {
   }
 
   #connected(connection: Connection): void {
-    const { clock, random, secret, local, validate, handshakeTimeoutMs } = this.#options;
+    const { clock, random, secret, local } = this.#ports;
     if (this.#state === 'closed') {
       connection.start(ignoreEvents);
       connection.destroy();
       return;
     }
-    const validateHello = (hello: PeerHello): HelloRefusal | null => validate(hello, connection);
+    const validateHello = (hello: PeerHello): HelloRefusal | null => this.#events.validate(hello, connection);
     const version = this.#helloVersion ?? helloVersionOf(local().levels);
     const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello, version);
-    this.#abandonHandshake = performHandshake(connection, handshake, clock, handshakeTimeoutMs, (result) => {
+    this.#abandonHandshake = performHandshake(connection, handshake, clock, (result) => {
       this.#abandonHandshake = null;
       this.#handshakeEnded(connection, result);
     });
@@ -197,7 +172,7 @@ export class OutgoingPeerConnection {
   #handshakeEnded(connection: Connection, result: HandshakeResult): void {
     if (result.type === 'refused') {
       if (this.#fallBackToFirstHello(result.refusal, result.byPeer)) return;
-      this.#retryAfter(this.#options.retryMaxMs * rejectedFactor);
+      this.#retryAfter(rejectedMs);
       this.#events.rejected(result.refusal, result.byPeer);
       return;
     }
@@ -211,7 +186,7 @@ export class OutgoingPeerConnection {
     this.#helloVersion = null;
     this.#state = 'up';
     this.#connection = connection;
-    this.#upSinceMs = this.#options.clock.monotonicMs();
+    this.#upSinceMs = this.#ports.clock.monotonicMs();
     result.take({
       // Each side sends only on the connection that it dialled, so received bytes violate the protocol.
       data: () => connection.destroy(),
@@ -226,7 +201,7 @@ export class OutgoingPeerConnection {
 
   /** A program of feature level 1 refuses any hello but the first layout, so the link falls back to that one. */
   #fallBackToFirstHello({ code }: HelloRefusal, byPeer: boolean): boolean {
-    const { levels } = this.#options.local();
+    const { levels } = this.#ports.local();
     const older = byPeer && code === 'version' && this.#helloVersion === null && levels.min === 1 && levels.max > 1;
     this.#helloVersion = older ? 1 : null;
     if (!older) return false;
@@ -236,7 +211,7 @@ export class OutgoingPeerConnection {
   }
 
   #reportUntrusted(error: unknown): void {
-    if (this.#options.tls === null) return;
+    if (this.#ports.tls === null) return;
     if (error instanceof NetworkError && error.code === 'untrusted') {
       this.#events.untrusted(error.message);
       return;
@@ -253,7 +228,7 @@ export class OutgoingPeerConnection {
     this.#connection = null;
     this.#clearPending();
     this.#state = 'waiting';
-    if (this.#options.clock.monotonicMs() - this.#upSinceMs >= stableMs) {
+    if (this.#ports.clock.monotonicMs() - this.#upSinceMs >= stableMs) {
       this.#tries = 0;
       this.dial();
     } else {
@@ -270,7 +245,7 @@ export class OutgoingPeerConnection {
   #dialFailed(error: unknown): void {
     if (this.#state === 'closed') return;
     if (error instanceof NetworkError && error.code === 'untrusted') {
-      this.#retryAfter(this.#options.retryMaxMs * rejectedFactor);
+      this.#retryAfter(rejectedMs);
       this.#events.untrusted(error.message);
       return;
     }
@@ -279,7 +254,6 @@ export class OutgoingPeerConnection {
   }
 
   #retry(): void {
-    const { retryMinMs, retryMaxMs } = this.#options;
     this.#retryAfter(Math.min(retryMaxMs, retryMinMs * 2 ** Math.min(this.#tries, 16)));
     this.#tries += 1;
   }
@@ -287,7 +261,7 @@ export class OutgoingPeerConnection {
   #retryAfter(delayMs: number): void {
     if (this.#state === 'closed') return;
     this.#state = 'waiting';
-    const { clock, random } = this.#options;
+    const { clock, random } = this.#ports;
     this.#timer = clock.setTimer(delayMs * (0.5 + random.fraction() / 2), () => this.dial());
   }
 }

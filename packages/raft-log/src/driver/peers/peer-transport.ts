@@ -1,18 +1,8 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
-import type {
-  Address,
-  Clock,
-  Connection,
-  Listener,
-  Logger,
-  MutualTls,
-  Network,
-  NodeId,
-  Random,
-} from '@lockstep/kernel';
+import type { Address, Connection, Listener, Logger, NodeId } from '@lockstep/kernel';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
-import type { ChannelKind, PeerHello, LocalIdentity, HelloRefusal } from './peer-hello.ts';
+import type { ChannelKind, PeerHello, HelloRefusal } from './peer-hello.ts';
 import { IncomingPeerConnection } from './incoming-peer-connection.ts';
 import { validateHello } from './validate-hello.ts';
 import { RecurringProblemLogger } from './recurring-problem-logger.ts';
@@ -20,24 +10,16 @@ import { encodeMessage } from './message-codec.ts';
 import { levelOfMessage } from './messages.ts';
 import type { MeaningfulMessage, PeerMessage } from './messages.ts';
 import { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
-import { performHandshake } from './perform-handshake.ts';
-import type { HandshakeResult } from './perform-handshake.ts';
+import { ignoreEvents, performHandshake } from './perform-handshake.ts';
+import type { HandshakeResult, PeerPorts } from './perform-handshake.ts';
 import type { RecordParser } from './message-codec.ts';
 import { dialChannel } from './dial-channel.ts';
 
-export interface PeerTransportOptions {
-  /** Returns the current state at each call. */
-  readonly local: () => LocalIdentity;
+export interface PeerTransportOptions extends PeerPorts {
   /** The initial addresses of the other members. */
   readonly peers: ReadonlyMap<NodeId, Address>;
   /** Null: no listener. */
   readonly listen: Address | null;
-  readonly secret: Uint8Array | null;
-  /** If set, every connection uses mutual TLS, and a certificate must name its node (`certifies`). */
-  readonly tls: MutualTls | null;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly network: Network;
   readonly log: Logger;
   readonly parseRecords: RecordParser;
   /** Size limit of one message. */
@@ -72,10 +54,6 @@ export interface PeerEvents {
   channel(connection: Connection, from: NodeId, kind: ChannelKind): void;
 }
 
-const connectTimeoutMs = 1000;
-const handshakeTimeoutMs = 2000;
-const retryMinMs = 20;
-const retryMaxMs = 500;
 /** A link that has been idle for this long sends a keepalive. */
 const aliveMs = 1000;
 /**
@@ -92,7 +70,6 @@ const duplicateRefusal = 'another process already runs as node';
 
 interface Peer {
   readonly id: NodeId;
-  address: Address;
   outgoing: OutgoingPeerConnection;
   incoming: IncomingPeerConnection | null;
   /** The highest feature level that it supports; messages of higher levels are not sent to it. */
@@ -159,9 +136,8 @@ export class PeerTransport {
       const peer = this.#peers.get(id);
       if (peer === undefined) {
         this.#addPeer(id, address).outgoing.dial();
-      } else if (formatAddress(peer.address) !== formatAddress(address)) {
+      } else if (formatAddress(peer.outgoing.address) !== formatAddress(address)) {
         peer.outgoing.close();
-        peer.address = address;
         peer.outgoing = this.#makeOutgoing(id, address);
         peer.outgoing.dial();
       }
@@ -221,14 +197,9 @@ export class PeerTransport {
    * Opens a connection to that member whose bytes the caller owns. Rejects when it does not lead or cannot be reached.
    */
   dialChannel(to: NodeId, kind: ChannelKind = 'sessions'): Promise<Connection> {
-    const { clock, random, network, secret, tls, local } = this.#options;
-    const address = this.#peers.get(to)?.address;
+    const address = this.#peers.get(to)?.outgoing.address;
     if (address === undefined) return Promise.reject(new Error(`no member ${to} to open a channel to`));
-    const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null =>
-      this.#validate(hello, connection, to);
-    const ports = { clock, random, network, secret, tls };
-    const timeouts = { connectTimeoutMs, handshakeTimeoutMs };
-    return dialChannel({ ...ports, local: local(), validate, address, kind, ...timeouts });
+    return dialChannel(this.#options, address, kind, (hello, connection) => this.#validate(hello, connection, to));
   }
 
   /** The listener closes first, so that peers that reconnect learn immediately that this process has ended. */
@@ -254,40 +225,34 @@ export class PeerTransport {
   #addPeer(id: NodeId, address: Address): Peer {
     const outgoing = this.#makeOutgoing(id, address);
     const initialState = { incoming: null, levelMax: 1, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
-    const peer: Peer = { id, address, outgoing, ...initialState };
+    const peer: Peer = { id, outgoing, ...initialState };
     this.#peers.set(id, peer);
     return peer;
   }
 
   #makeOutgoing(id: NodeId, address: Address): OutgoingPeerConnection {
-    const { clock, random, network, secret, tls, local } = this.#options;
-    const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null =>
-      this.#validate(hello, connection, id);
-    const timing = { connectTimeoutMs, handshakeTimeoutMs, retryMinMs, retryMaxMs };
-    return new OutgoingPeerConnection(
-      { address, clock, random, network, secret, tls, local, validate, ...timing },
-      {
-        connected: (hello) => {
-          this.#problems.resolve(`${id} rejected`);
-          const peer = this.#peers.get(id);
-          if (peer !== undefined) {
-            peer.levelMax = hello.levels.max;
-            dropEarlierProcess(peer, hello);
-          }
-          this.#events.authenticated(hello);
-          this.#events.reachable(id);
-        },
-        connectionRefused: () => this.#events.connectionRefused(id),
-        rejected: (refusal, byPeer) => this.#handleRejection(id, address, refusal, byPeer),
-        untrusted: (text) => this.#handleRejection(id, address, { code: 'certificate', text }, false),
-        drained: () => {
-          const peer = this.#peers.get(id);
-          if (peer?.hasDroppedEntries !== true) return;
-          peer.hasDroppedEntries = false;
-          this.#events.reachable(id);
-        },
+    return new OutgoingPeerConnection(this.#options, address, {
+      validate: (hello, connection) => this.#validate(hello, connection, id),
+      connected: (hello) => {
+        this.#problems.resolve(`${id} rejected`);
+        const peer = this.#peers.get(id);
+        if (peer !== undefined) {
+          peer.levelMax = hello.levels.max;
+          dropEarlierProcess(peer, hello);
+        }
+        this.#events.authenticated(hello);
+        this.#events.reachable(id);
       },
-    );
+      connectionRefused: () => this.#events.connectionRefused(id),
+      rejected: (refusal, byPeer) => this.#handleRejection(id, address, refusal, byPeer),
+      untrusted: (text) => this.#handleRejection(id, address, { code: 'certificate', text }, false),
+      drained: () => {
+        const peer = this.#peers.get(id);
+        if (peer?.hasDroppedEntries !== true) return;
+        peer.hasDroppedEntries = false;
+        this.#events.reachable(id);
+      },
+    });
   }
 
   #handleRejection(id: NodeId, address: Address, refusal: HelloRefusal, byPeer: boolean): void {
@@ -304,7 +269,7 @@ export class PeerTransport {
 
   #accept(connection: Connection): void {
     if (this.#closed || this.#unauthenticated.size >= unauthenticatedMax) {
-      connection.start({ data() {}, drain() {}, end() {}, close() {} });
+      connection.start(ignoreEvents);
       connection.destroy();
       return;
     }
@@ -312,7 +277,7 @@ export class PeerTransport {
     const handshake = new AcceptHandshake(local(), secret, random.bytes(nonceBytes), (hello) =>
       this.#validate(hello, connection, null),
     );
-    const abandon = performHandshake(connection, handshake, clock, handshakeTimeoutMs, (result) => {
+    const abandon = performHandshake(connection, handshake, clock, (result) => {
       this.#unauthenticated.delete(connection);
       this.#accepted(connection, result);
     });

@@ -1,8 +1,38 @@
-import type { Clock, Connection, ConnectionHandlers, NetworkError, Timer } from '@lockstep/kernel';
+import type {
+  Clock,
+  Connection,
+  ConnectionHandlers,
+  MutualTls,
+  Network,
+  NetworkError,
+  Random,
+  Timer,
+} from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
 import type { Handshake, HandshakeOutcome } from './handshake.ts';
 import { handshakeFrameBytesMax } from './peer-hello.ts';
-import type { PeerHello, HelloRefusal } from './peer-hello.ts';
+import type { PeerHello, HelloRefusal, LocalIdentity } from './peer-hello.ts';
+
+/** What every connection to another member needs. */
+export interface PeerPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly secret: Uint8Array | null;
+  /** If set, every connection uses mutual TLS, and a certificate must name its node (`certifies`). */
+  readonly tls: MutualTls | null;
+  /** Returns the current state at each call. */
+  readonly local: () => LocalIdentity;
+}
+
+/** Checks the hello of a dialled member, whose proof is valid. Null: it is accepted. */
+export type ValidatePeer = (hello: PeerHello, connection: Connection) => HelloRefusal | null;
+
+export const connectTimeoutMs = 1000;
+const handshakeTimeoutMs = 2000;
+
+/** For a connection that is closed without being read. */
+export const ignoreEvents: ConnectionHandlers = { data() {}, drain() {}, end() {}, close() {} };
 
 export type HandshakeResult =
   /**
@@ -24,11 +54,10 @@ export function performHandshake(
   connection: Connection,
   handshake: Handshake,
   clock: Clock,
-  timeoutMs: number,
   done: (result: HandshakeResult) => void,
 ): () => void {
   const run = new HandshakeRun(connection, handshake, done);
-  run.start(clock, timeoutMs);
+  run.start(clock);
   return () => run.abandon();
 }
 
@@ -46,8 +75,8 @@ class HandshakeRun implements ConnectionHandlers {
     this.#done = done;
   }
 
-  start(clock: Clock, timeoutMs: number): void {
-    this.#timer = clock.setTimer(timeoutMs, () => {
+  start(clock: Clock): void {
+    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.#connection.destroy();
       this.#finish({ type: 'lost', error: null });
     });

@@ -1,6 +1,5 @@
 import type { NodeId } from '@lockstep/kernel';
 import { explainLevelRefusal } from '../levels.ts';
-import { certifies } from './certificate-name.ts';
 import type { PeerHello, LocalIdentity, HelloRefusal } from './peer-hello.ts';
 
 export interface HelloValidation {
@@ -51,4 +50,17 @@ function refuseNonMember({ node, clusterId, state }: PeerHello, local: LocalIden
   }
   const hint = local.state === 'founded' ? `: add it with \`lockstep members add ${node}=HOST:PORT\`` : '';
   return { code: 'node', text: `${node} is not a member of the cluster${hint}` };
+}
+
+const scheme = 'URI:lockstep://';
+
+/**
+ * Tells whether a certificate is valid for this node. If it has URIs of the form `lockstep://BROKER/NODE`, it is valid
+ * for those nodes only, so that several logical brokers can share a certificate authority. Otherwise it is valid for
+ * the node whose id is its common name or one of its DNS names.
+ */
+export function certifies(names: readonly string[], broker: string, node: string): boolean {
+  const nodeUris = names.filter((name) => name.startsWith(scheme));
+  if (nodeUris.length > 0) return nodeUris.includes(`${scheme}${broker}/${node}`);
+  return names.includes(`CN:${node}`) || names.includes(`DNS:${node}`);
 }

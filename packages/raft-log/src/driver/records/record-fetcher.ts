@@ -6,33 +6,10 @@ import { LiveSet } from '../live-set.ts';
 import type { LivePositions } from '../live-set.ts';
 import type { Records } from '../peers/messages.ts';
 import type { RecordDamage } from '../storage-types.ts';
-import { arrangeInFiles, planRequest, selectRecords } from './record-requests.ts';
-import type { RecordRequest, FetchedRun } from './record-requests.ts';
+import { arrangeInFiles, findMissingRecords, orderSources, planRequest, selectRecords } from './record-requests.ts';
+import type { Download, DownloadResult, FetchedRun, RecordRequest } from './record-requests.ts';
 import { missingRecord, Repairs } from './repairs.ts';
 import type { RepairOutcome } from './repairs.ts';
-
-export interface DownloadResult {
-  /** From the state at this index on, all live records except those in `lacking` are on this disk. */
-  completeAt: number;
-  /** Live records that no reachable member has, ascending. */
-  readonly lacking: number[];
-  /** Number and size of the fetched records. */
-  records: number;
-  bytes: number;
-}
-
-/** The records of a snapshot: one waiter for many positions. */
-interface Download {
-  /** Positions without an outcome. */
-  readonly open: LiveSet;
-  readonly live: LivePositions;
-  readonly leader: NodeId;
-  /** Positions below this one have been handed to the request loop. */
-  cursor: number;
-  readonly result: DownloadResult;
-  readonly resolve: (result: DownloadResult) => void;
-  readonly reject: (error: unknown) => void;
-}
 
 /** Records that have arrived and are not on disk yet. */
 interface Answer {
@@ -62,8 +39,6 @@ const giveUpMs = 15_000;
  */
 const delayMinMs = 250;
 const delayMaxMs = 8000;
-/** Number of checks in a search for missing records before the event loop gets a turn. */
-const checksPerTurn = 10_000;
 
 /**
  * Fetches live records from other members and adds them to the record store: those that are damaged or missing here,
@@ -227,7 +202,7 @@ export class RecordFetcher {
   /** The request loop. Waiting requests come before new ones of the download, so that a repair never waits for it. */
   #proceed(): void {
     if (this.#context.isStopped) return;
-    const sources = this.#sources;
+    const sources = orderSources(this.#context, this.#download?.leader ?? null, this.#unhelpful);
     for (let isPlanned = true; isPlanned; isPlanned = this.#hasRoom && this.#planDownload(sources))
       this.#waiting = this.#waiting.filter((request) => !this.#dispatch(request, sources));
     if (!this.#isWriting) void this.#write();
@@ -241,21 +216,6 @@ export class RecordFetcher {
 
   get #hasRoom(): boolean {
     return this.#inFlight.length < inFlightMax && this.#unwrittenBytes < 2 * fileBytes;
-  }
-
-  /**
-   * The members in the order in which to ask them. The leader has applied most, so it comes first, but it is spared the
-   * work of a download. Witnesses have few records, but possibly some that all others have lost.
-   */
-  get #sources(): readonly NodeId[] {
-    const { members, raft } = this.#context;
-    const { holders, witnesses } = members;
-    const leader = this.#download?.leader ?? holders.find((id) => id === raft?.leader);
-    const ordered = holders.filter((id) => id !== leader);
-    if (leader !== undefined) ordered.splice(this.#download === null ? 0 : ordered.length, 0, leader);
-    ordered.push(...witnesses.filter((id) => id !== leader));
-    const last = [...this.#unhelpful].filter((id) => ordered.includes(id));
-    return [...ordered.filter((id) => !last.includes(id)), ...last];
   }
 
   /** Makes the download's next request. Returns false if there is none. */
@@ -432,19 +392,4 @@ export class RecordFetcher {
     this.#waiting = this.#waiting.filter(isNeeded);
     this.#inFlight = this.#inFlight.filter(({ request }) => isNeeded(request));
   }
-}
-
-/**
- * Returns the live positions of which this node has no copy that is certainly committed. Records that stop being live
- * meanwhile may be among them.
- */
-export async function findMissingRecords(context: DriverContext, live: LivePositions): Promise<LiveSet> {
-  const missing = new LiveSet();
-  for (let at = live.next(1), checks = 1; at !== null && !context.isStopped; checks++) {
-    const held = context.storage.heldThrough(at, context.appliedIndex);
-    if (held < at) missing.retain(at);
-    at = live.next(Math.max(at, held) + 1);
-    if (checks % checksPerTurn === 0) await new Promise<void>((resolve) => context.clock.setTimer(0, resolve));
-  }
-  return missing;
 }

@@ -1,6 +1,8 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import type { NodeId } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
+import { LiveSet } from '../live-set.ts';
 import type { LivePositions } from '../live-set.ts';
 import type { Records } from '../peers/messages.ts';
 import { walkRecords } from '../storage/index.ts';
@@ -25,6 +27,29 @@ export interface RecordRequest {
   readonly deadAtIndex: number;
 }
 
+export interface DownloadResult {
+  /** From the state at this index on, all live records except those in `lacking` are on this disk. */
+  completeAt: number;
+  /** Live records that no reachable member has, ascending. */
+  readonly lacking: number[];
+  /** Number and size of the fetched records. */
+  records: number;
+  bytes: number;
+}
+
+/** The records of a snapshot: one waiter for many positions. */
+export interface Download {
+  /** Positions without an outcome. */
+  readonly open: LiveSet;
+  readonly live: LivePositions;
+  readonly leader: NodeId;
+  /** Positions below this one have been handed to the request loop. */
+  cursor: number;
+  readonly result: DownloadResult;
+  readonly resolve: (result: DownloadResult) => void;
+  readonly reject: (error: unknown) => void;
+}
+
 /** Adjacent records of an answer, as a view of its bytes. */
 export interface FetchedRun {
   readonly positions: readonly number[];
@@ -33,6 +58,41 @@ export interface FetchedRun {
 
 /** A request skips longer runs of live records that it does not need. Shorter runs are transferred again. */
 const unwantedMax = 16;
+/** Number of checks in a search for missing records before the event loop gets a turn. */
+const checksPerTurn = 10_000;
+
+/**
+ * Returns the live positions of which this node has no copy that is certainly committed. Records that stop being live
+ * meanwhile may be among them.
+ */
+export async function findMissingRecords(context: DriverContext, live: LivePositions): Promise<LiveSet> {
+  const missing = new LiveSet();
+  for (let at = live.next(1), checks = 1; at !== null && !context.isStopped; checks++) {
+    const held = context.storage.heldThrough(at, context.appliedIndex);
+    if (held < at) missing.retain(at);
+    at = live.next(Math.max(at, held) + 1);
+    if (checks % checksPerTurn === 0) await new Promise<void>((resolve) => context.clock.setTimer(0, resolve));
+  }
+  return missing;
+}
+
+/**
+ * The members in the order in which to ask them. The leader has applied most, so it comes first, but it is spared the
+ * work of a download (`downloadLeader`). Witnesses have few records, but possibly some that all others have lost.
+ */
+export function orderSources(
+  { members, raft }: DriverContext,
+  downloadLeader: NodeId | null,
+  unhelpful: ReadonlySet<NodeId>,
+): readonly NodeId[] {
+  const { holders, witnesses } = members;
+  const leader = downloadLeader ?? holders.find((id) => id === raft?.leader);
+  const ordered = holders.filter((id) => id !== leader);
+  if (leader !== undefined) ordered.splice(downloadLeader === null ? 0 : ordered.length, 0, leader);
+  ordered.push(...witnesses.filter((id) => id !== leader));
+  const last = [...unhelpful].filter((id) => ordered.includes(id));
+  return [...ordered.filter((id) => !last.includes(id)), ...last];
+}
 
 /**
  * Returns the positions for one request, from `first` on. `next` returns the wanted position after the given one.

@@ -37,7 +37,7 @@ export interface StorageParts {
   readonly hardState: HardStateFile;
   readonly snapshots: SnapshotStore;
   readonly journal: Journal;
-  /** Configuration entries in the journal, oldest first. */
+  /** The snapshot's configuration, and the later ones of the journal. */
   readonly configurations: readonly ConfigurationAt[];
   readonly records: RecordStore;
   readonly damages: readonly CorruptionError[];
@@ -92,7 +92,7 @@ export class FileStorage implements Storage {
       firstIndex: index.firstIndex,
       lastIndex: index.lastIndex,
       terms: index.terms(),
-      configurations: configurationsFrom(snapshots.info?.configuration ?? null, configurations),
+      configurations,
     };
     this.#bytesSinceSnapshot = this.#countBytesSinceSnapshot();
   }
@@ -394,12 +394,4 @@ export class FileStorage implements Storage {
     }
     this.#writer.stop();
   }
-}
-
-/** The snapshot's configuration first, then the later ones of the log. */
-function configurationsFrom(
-  snapshot: ConfigurationAt | null,
-  inLog: readonly ConfigurationAt[],
-): readonly ConfigurationAt[] {
-  return snapshot === null ? inLog : [snapshot, ...inLog.filter(({ index }) => index > snapshot.index)];
 }

@@ -7,6 +7,7 @@ import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
 import { readPart } from './files.ts';
+import { writeU64 } from './record.ts';
 
 /*
  * Two blocks, each overwritten in place. A damaged block counts as empty: the log does not depend on this file.
@@ -31,11 +32,11 @@ const writeEveryMs = 10;
 const syncEveryMs = 1000;
 
 function encodeBlock(numbers: readonly number[]): Buffer {
-  const bytes = Buffer.alloc(16 + 8 * numbers.length);
+  const bytes = Buffer.allocUnsafe(16 + 8 * numbers.length);
   bytes.writeUInt32LE(blockMagic, 0);
   bytes.writeUInt32LE(blockVersion, 8);
   bytes.writeUInt32LE(numbers.length, 12);
-  for (const [i, value] of numbers.entries()) bytes.writeBigUInt64LE(BigInt(value), 16 + 8 * i);
+  for (let i = 0; i < numbers.length; i++) writeU64(bytes, numbers[i]!, 16 + 8 * i);
   bytes.writeUInt32LE(crc32(bytes.subarray(8)), 4);
   return bytes;
 }
@@ -102,12 +103,12 @@ export class HistoryFile implements History {
     return new HistoryFile(options, file, bytes, log);
   }
 
-  /** Records the first `count` of these committed entries. Returns whether a term begins among them. */
-  record(entries: readonly Entry[], count: number, node: Pick<RaftNode, 'term' | 'termAt'>): boolean {
-    const last = entries[count - 1];
+  /** Records these committed entries. Returns whether a term begins among them. */
+  record(entries: readonly Entry[], node: Pick<RaftNode, 'term' | 'termAt'>): boolean {
+    const last = entries.at(-1);
     if (last === undefined) return false;
     const before = this.starts;
-    if (last.term !== node.termAt(entries[0]!.index - 1)) this.#addStarts(entries.slice(0, count), node);
+    if (last.term !== node.termAt(entries[0]!.index - 1)) this.#addStarts(entries, node);
     if (last.index > this.last.index) {
       this.last = { index: last.index, term: last.term };
       this.#learnedInTerm = node.term;

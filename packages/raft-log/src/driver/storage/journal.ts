@@ -106,12 +106,6 @@ export class Journal {
     segment.syncedTo = end;
   }
 
-  /** Whether some written bytes may not be on disk yet. */
-  get unsynced(): boolean {
-    const segment = this.index.active;
-    return segment.syncedTo < segment.end;
-  }
-
   async #beginSegment(previousIndex: number): Promise<Segment> {
     // Recovery relies on every segment but the last being on disk.
     await this.sync();

@@ -105,7 +105,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     if (isTorn) await beforeLoss(damage);
   };
   const ports = { disk, log, records, hardState, beforeTruncation: beforeLoss, beforeSkip, beforeReset };
-  const { journal, configurations } = await recoverJournal(ports, options.segmentBytes, base, replayed);
+  const { journal, configurations: inLog } = await recoverJournal(ports, options.segmentBytes, base, replayed);
   const { sequence } = journal.index.active;
   // The journal changes from now on.
   if (hardState.newestSegment !== sequence || hardState.journalEnd > 0) await hardState.writeNewestSegment(sequence);
@@ -120,6 +120,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   if (hardState.state.standing === 'abstaining' && hardState.state.term < term) {
     await hardState.write({ term, votedFor: null, standing: 'abstaining' });
   }
+  const configurations = configurationsFrom(snapshots.info?.configuration ?? null, inLog);
   return new FileStorage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
 }
 
@@ -155,4 +156,12 @@ async function openHardState(
     reportLoss(error);
   }
   return HardStateFile.create(disk, { term: 0, votedFor: null, standing: 'abstaining' });
+}
+
+/** The snapshot's configuration first, then the later ones of the log. */
+function configurationsFrom(
+  snapshot: ConfigurationAt | null,
+  inLog: readonly ConfigurationAt[],
+): readonly ConfigurationAt[] {
+  return snapshot === null ? inLog : [snapshot, ...inLog.filter(({ index }) => index > snapshot.index)];
 }

@@ -25,23 +25,21 @@ const recordBytesMax = 0x4000_0000;
 
 /** Records up to a quarter of this size share a slab; larger ones get memory of their own. */
 const slabBytes = 256 * 1024;
-let slab: Buffer = Buffer.alloc(0);
+let slab: ArrayBufferLike = new ArrayBuffer(0);
 let slabUsed = 0;
 
-function allocateRecord(bytes: number): Buffer {
-  if (bytes > slabBytes / 4) return Buffer.allocUnsafeSlow(bytes);
-  if (slabUsed + bytes > slab.length) {
-    slab = Buffer.allocUnsafeSlow(slabBytes);
-    slabUsed = 0;
-  }
-  const memory = slab.subarray(slabUsed, slabUsed + bytes);
-  slabUsed += bytes;
-  return memory;
+/** Writes the lower 32 bits, without the checks of `Buffer.writeUInt32LE`. */
+function writeU32(bytes: Buffer, value: number, offset: number): void {
+  bytes[offset] = value;
+  bytes[offset + 1] = value >>> 8;
+  bytes[offset + 2] = value >>> 16;
+  bytes[offset + 3] = value >>> 24;
 }
 
-function writeU64(bytes: Buffer, value: number, offset: number): void {
-  bytes.writeUInt32LE(value % 0x1_0000_0000, offset);
-  bytes.writeUInt32LE(Math.floor(value / 0x1_0000_0000), offset + 4);
+/** The caller has checked the bounds. */
+export function writeU64(bytes: Buffer, value: number, offset: number): void {
+  writeU32(bytes, value, offset);
+  writeU32(bytes, Math.floor(value / 0x1_0000_0000), offset + 4);
 }
 
 /**
@@ -63,14 +61,21 @@ function readU64(bytes: Buffer, offset: number): number {
 export function makeEntry(index: number, term: number, kind: EntryKind, payload: Uint8Array): Entry {
   const length = recordHeaderBytes + payload.length;
   assert(length <= recordBytesMax, 'an entry must stay below 1 GiB');
-  const record = allocateRecord(length);
-  record.writeUInt32LE(length, 0);
+  const isShared = length <= slabBytes / 4;
+  if (isShared && slabUsed + length > slab.byteLength) {
+    slab = Buffer.allocUnsafeSlow(slabBytes).buffer;
+    slabUsed = 0;
+  }
+  const memory = isShared ? slab : Buffer.allocUnsafeSlow(length).buffer;
+  const start = isShared ? slabUsed : 0;
+  if (isShared) slabUsed += length;
+  const record = Buffer.from(memory, start, length);
+  writeU32(record, length, 0);
   writeU64(record, index, 8);
   writeU64(record, term, 16);
-  record.writeUInt32LE(kind | (recordVersion << 8), 24);
-  record.writeUInt32LE(0, 28);
+  writeU64(record, kind | (recordVersion << 8), 24);
   record.set(payload, recordHeaderBytes);
-  record.writeUInt32LE(crc32(record.subarray(8), length), 4);
+  writeU32(record, crc32(new Uint8Array(memory, start + 8, length - 8), length), 4);
   return { index, term, kind, record };
 }
 

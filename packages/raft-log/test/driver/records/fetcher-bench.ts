@@ -5,7 +5,7 @@ import type { NodeId } from '@lockstep/kernel';
 import type { DriverContext } from '../../../src/driver/context.ts';
 import type { Records, RecordsWant } from '../../../src/driver/peers/messages.ts';
 import { RecordFetcher } from '../../../src/driver/records/record-fetcher.ts';
-import type { DownloadResult } from '../../../src/driver/records/record-fetcher.ts';
+import type { DownloadResult } from '../../../src/driver/records/record-requests.ts';
 import type { RepairOutcome } from '../../../src/driver/records/repairs.ts';
 import { b, c, contextWith, FakeRecords, record, setOf, settled, StepClock, upTo } from './fakes.ts';
 

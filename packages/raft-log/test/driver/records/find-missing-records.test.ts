@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { findMissingRecords } from '../../../src/driver/records/record-fetcher.ts';
+import { findMissingRecords } from '../../../src/driver/records/record-requests.ts';
 import { contextWith } from './fakes.ts';
 
 t.test('the search for missing records makes one query per missing record and per range of held records', async (t) => {
