@@ -1,7 +1,7 @@
 // oxlint-disable-next-line import/no-nodejs-modules -- it counts objects of this process, and touches nothing outside
 import { queryObjects } from 'node:v8';
 import t from 'tap';
-import { DispatchConsumer } from '../src/master/dispatch/dispatch-consumer.ts';
+import { Consumer } from '../src/master/dispatch/consumer.ts';
 import { clientDestination } from '../src/model/destinations/client-id.ts';
 import { MasterBench, attachedConsumer } from './support/master-bench.ts';
 import { Bench, end, replies, session } from './support/test-bench.ts';
@@ -65,12 +65,12 @@ t.test('the master forgets the client-ids of sessions that have ended', async (t
   const bench = new Bench();
   const connect = (name: string): string[] => outcomes(bench.do(claim(name, `client-${name}`)));
   connect('s1');
-  const before = queryObjects(DispatchConsumer);
+  const before = queryObjects(Consumer);
   for (let i = 2; i < 50; i++) {
     t.same(connect(`s${i}`), [`s${i}`]);
     bench.do(end(`s${i}`, i % 2 === 0 ? 'clean' : 'lost'));
   }
-  t.equal(queryObjects(DispatchConsumer), before);
+  t.equal(queryObjects(Consumer), before);
 });
 
 t.test('a session keeps its client-id over a change of master', async (t) => {

@@ -3,7 +3,8 @@ import { isExclusive } from '../model/destinations/declared-queue.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
-import type { BindingOptions, Bindings } from '../state/bindings.ts';
+import type { Bindings } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import type { SessionKey } from '../stream/messages.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;

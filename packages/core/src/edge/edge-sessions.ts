@@ -3,7 +3,7 @@ import type { MessageAttributes } from '../model/attributes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
-import type { TransactionPart } from '../state/transaction-parts.ts';
+import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import { isComposite } from '../model/destinations/composite.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
 import { isJob } from '../schedule/job.ts';

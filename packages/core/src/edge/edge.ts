@@ -8,7 +8,7 @@ import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { isSameBinding } from '../state/bindings.ts';
-import type { TransactionPart } from '../state/transaction-parts.ts';
+import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { EdgeOptions, EdgeState } from './edge-options.ts';

@@ -1,5 +1,5 @@
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../stream/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';

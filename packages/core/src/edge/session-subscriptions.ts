@@ -4,7 +4,7 @@ import { clientDestination, ownerAttributes } from '../model/destinations/client
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { declaredBinding, isExclusive, isLockedFor } from '../model/destinations/declared-queue.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import { expiryBinding, expiryRecord, ownerRecord, queueRecordsLevel } from '../model/destinations/records.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeSettleHead } from '../model/commands/encoder.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { Proposer } from './proposer.ts';
 import type { SettlementGroup } from '../stream/messages.ts';
 import type { SettlementWriter } from './settlement-writer.ts';

@@ -1,5 +1,6 @@
 import type { Steps } from '@lockstep/kernel';
-import type { DispatchConsumer, ConsumerNode } from './dispatch/dispatch-consumer.ts';
+import type { ConsumerNode } from './dispatch/consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { RefusedSessions } from '../stream/refused-sessions.ts';
 import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../stream/messages.ts';

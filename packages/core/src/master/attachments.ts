@@ -1,7 +1,7 @@
 import { TurnBudget } from '@lockstep/kernel';
 import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../stream/messages.ts';

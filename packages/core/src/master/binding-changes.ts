@@ -6,7 +6,8 @@ import { DestinationPattern } from '../model/destinations/destination-pattern.ts
 import { expiryRecord } from '../model/destinations/records.ts';
 import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
-import type { Binding, BindingOptions } from '../state/bindings.ts';
+import type { Binding } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 

@@ -1,6 +1,6 @@
 import type { TurnList } from '@lockstep/kernel';
 import { isClientDestination, isSameOwner } from '../model/destinations/client-id.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { AttachedConsumer, MasterMessage } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { clientIdInUse } from '../model/refusals.ts';

@@ -1,6 +1,6 @@
 import { isDeclared, isExclusive } from '../model/destinations/declared-queue.ts';
 import type { Refusal } from '../model/requests.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import { queueExists, queueLocked } from '../model/refusals.ts';

@@ -2,7 +2,7 @@ import { linkCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { TopicBinding } from '../links/link-command.ts';
 import { removalSeriesOf } from '../links/series-id.ts';
-import type { PendingForward } from '../state/replicated-link-state.ts';
+import type { PendingForward } from '../state/pending-forwards.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Proposer } from './proposer.ts';
 

@@ -15,7 +15,17 @@ import { repeatForever, firstRun } from '../schedule/turns.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { StoreLimits } from './store-limits.ts';
-import type { CorrectionSteps, TimeStep } from './time-correction.ts';
+
+/** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
+export interface TimeStep {
+  readonly fromMs: number;
+  readonly byMs: number;
+  /** Log position of the last message with the old time. */
+  readonly through: number;
+}
+
+/** `later`: it can't continue at present. */
+export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 
 /** Jobs whose records are read together. */
 const jobsPerRead = 256;

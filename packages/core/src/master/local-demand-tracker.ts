@@ -2,7 +2,7 @@ import { advisoryPrefix } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { LocalDemand, LocalCapacity } from '../links/link-port.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';

@@ -10,7 +10,7 @@ import type { AttachedNode } from './attached-node.ts';
 import { Attachments } from './attachments.ts';
 import { ClientIds } from './client-ids.ts';
 import { ConsumerMarks } from './consumer-marks.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { EarlyPublications } from './early-publications.ts';
 import { EdgeConnection } from './edge-connection.ts';

@@ -4,7 +4,7 @@ import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import { ownerRecord } from '../model/destinations/records.ts';
 import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import type { MastershipStarts } from './mastership-starts.ts';

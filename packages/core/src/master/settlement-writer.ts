@@ -6,7 +6,7 @@ import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import { redeliveryDelayOf, redeliveryPolicyOf } from './redelivery-policy.ts';
 import type { RedeliveryPolicy } from './redelivery-policy.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { SettlementGroup } from '../stream/messages.ts';
 

@@ -3,7 +3,7 @@ import { commandType } from '../model/commands/format.ts';
 import { writeRefusedNumbers, writeStreamedHead } from '../model/commands/stream-encoder.ts';
 import { streamedType } from '../model/commands/streamed.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../stream/messages.ts';

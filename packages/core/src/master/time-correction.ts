@@ -7,7 +7,7 @@ import { jobQueue } from '../schedule/job.ts';
 import type { Queue } from '../state/queue.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
-import type { JobCorrection } from './job-correction.ts';
+import type { JobCorrection, CorrectionSteps, TimeStep } from './job-correction.ts';
 import type { Proposer } from './proposer.ts';
 
 /** Steps between two pauses, which let other work run, and messages examined in one step. */
@@ -18,17 +18,6 @@ const pauseMs = 1;
 const retryMs = 200;
 /** Delay after the time was set back: until then, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
-
-/** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
-export interface TimeStep {
-  readonly fromMs: number;
-  readonly byMs: number;
-  /** Log position of the last message with the old time. */
-  readonly through: number;
-}
-
-/** `later`: it can't continue at present. */
-export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 
 export interface TimeCorrectionPorts {
   readonly state: ReplicatedState;

@@ -1,5 +1,5 @@
 import type { LogPosition, TurnList } from '@lockstep/kernel';
-import type { DispatchConsumer } from './dispatch/dispatch-consumer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { MastershipGap } from '../time/broker-time.ts';
 import type { Timers } from '../time/timers.ts';
 import { Expiry } from './expiry.ts';

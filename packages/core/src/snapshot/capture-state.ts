@@ -5,11 +5,10 @@ import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-i
 import type { MastershipStart } from '../state/mastership-start.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
-import type { TransactionPart } from '../state/transaction-parts.ts';
+import type { TransactionPart, ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { captureLinkState } from './links.ts';
-import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 
 export interface CapturedList {
   readonly priority: number;

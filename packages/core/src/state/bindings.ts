@@ -2,19 +2,7 @@ import { joinComposite, splitComposite } from '../model/destinations/composite.t
 import { isDeclared, isExclusive } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { isCollectorRecord, isOwnerRecord, receivingQueue } from '../model/destinations/records.ts';
-
-/**
- * The messages that a bound queue receives from a topic. For declared queues it stores the declaration
- * (`destinations/declared-queue.ts`).
- */
-export interface BindingOptions {
-  /** `/topic/…`, possibly with wildcards, or a composite of topics. */
-  readonly topic: string;
-  /** Only matching messages enter the queue; empty: all do. The selector was validated before. */
-  readonly selector: string;
-  /** Client-id whose messages are excluded; empty: none. */
-  readonly notFrom: string;
-}
+import type { BindingOptions } from '../model/destinations/records.ts';
 
 /** A queue that receives the messages of a topic, with or without consumers. */
 export interface Binding extends BindingOptions {

@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { selectRoutedQueues, isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
-import type { PendingForward } from './replicated-link-state.ts';
+import type { PendingForward } from './pending-forwards.ts';
 import { nonPersistentFlag, sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { ReplicatedState } from './replicated-state.ts';

@@ -14,7 +14,8 @@ import { ReceivedSeries } from '../links/received-series.ts';
 import type { TransferRefusal } from '../links/received-series.ts';
 import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
-import type { BoundCopy, BoundLink, PendingForward, ReplicatedLinkState } from './replicated-link-state.ts';
+import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
+import type { PendingForward } from './pending-forwards.ts';
 import {
   deliveriesIn,
   deliveriesMax,
@@ -25,7 +26,7 @@ import {
   withDeliveries,
 } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
-import type { TransactionPart } from './transaction-parts.ts';
+import type { TransactionPart } from './proposal-stream-state.ts';
 import { addForward, boundQueues, enqueueInto } from './enqueue-message.ts';
 import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';

@@ -13,11 +13,10 @@ import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
-import type { ProposalStreamState } from './proposal-stream-state.ts';
+import type { ProposalStreamState, TransactionPart } from './proposal-stream-state.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { MissingCounter, Settler } from './settler.ts';
-import type { TransactionPart } from './transaction-parts.ts';
 
 /** More than clients have without a RECEIPT when their node fails. */
 const committedTopicIdsMax = 20_000;

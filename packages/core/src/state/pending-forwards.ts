@@ -1,6 +1,23 @@
 import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.ts';
 import type { MessageAmount, QueueAmounts } from '../model/destinations/queue-amounts.ts';
-import type { PendingForward } from './replicated-link-state.ts';
+import type { LogPosition } from '@lockstep/kernel';
+import type { ForwardingTarget } from '../links/forwarded-message.ts';
+
+/** A message for a topic or a remote temporary destination that other brokers have not received yet. Immutable. */
+export interface PendingForward {
+  readonly topic: string;
+  /** Log position of its record. */
+  readonly position: LogPosition;
+  /** Header block and body together, in bytes. */
+  readonly size: number;
+  /** The broker that has numbered the message: `ForwardedMessage.origin`. */
+  readonly origin: string;
+  /** Brokers that have forwarded it; empty: it was published here. */
+  readonly path: readonly string[];
+  /** When it arrived by a link; 0: it was published here. */
+  readonly arrivedMs: number;
+  readonly to: readonly ForwardingTarget[];
+}
 
 const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };
 

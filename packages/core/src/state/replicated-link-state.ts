@@ -12,22 +12,7 @@ import type { LinkedBroker } from '../links/series-id.ts';
 import type { BoundMessageDetails } from '../model/status.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { PendingForwards } from './pending-forwards.ts';
-
-/** A message for a topic or a remote temporary destination that other brokers have not received yet. Immutable. */
-export interface PendingForward {
-  readonly topic: string;
-  /** Log position of its record. */
-  readonly position: LogPosition;
-  /** Header block and body together, in bytes. */
-  readonly size: number;
-  /** The broker that has numbered the message: `ForwardedMessage.origin`. */
-  readonly origin: string;
-  /** Brokers that have forwarded it; empty: it was published here. */
-  readonly path: readonly string[];
-  /** When it arrived by a link; 0: it was published here. */
-  readonly arrivedMs: number;
-  readonly to: readonly ForwardingTarget[];
-}
+import type { PendingForward } from './pending-forwards.ts';
 
 /** The properties with which a queue's message returns to its old place. */
 export interface QueuePlace {

@@ -4,7 +4,7 @@ import type { MastershipStart } from './mastership-start.ts';
 import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
 import type { ProposalStreamView } from './proposal-stream-state.ts';
-import { ProposalStreams } from './proposal-streams.ts';
+import { ProposalStreams } from './proposal-stream-state.ts';
 import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';

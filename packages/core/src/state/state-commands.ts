@@ -13,7 +13,7 @@ import { QueueAdminCommands } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { StreamCommands } from './stream-commands.ts';
 import { TopicCommands } from './topic-commands.ts';
-import type { TransactionPart } from './transaction-parts.ts';
+import type { TransactionPart } from './proposal-stream-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
 

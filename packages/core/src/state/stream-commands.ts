@@ -7,7 +7,7 @@ import type { StreamListener } from '../stream/stream-listener.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { ProposalStreamState } from './proposal-stream-state.ts';
-import type { ProposalStreams } from './proposal-streams.ts';
+import type { ProposalStreams } from './proposal-stream-state.ts';
 
 /** Applies the commands that concern the nodes' proposal streams. */
 export class StreamCommands {

@@ -1,18 +1,5 @@
-import type { LogPosition } from '@lockstep/kernel';
-import type { MessageAttributes } from '../model/attributes.ts';
 import type { MessageStore } from './message-store.ts';
-import type { ProposalStreamState } from './proposal-stream-state.ts';
-
-/** A message of an incomplete transaction. */
-export interface TransactionPart {
-  readonly position: LogPosition;
-  readonly destination: string;
-  /** Header block and body together, in bytes. */
-  readonly size: number;
-  /** When the sender's node accepted the message. */
-  readonly timestampMs: number;
-  readonly attributes: MessageAttributes | null;
-}
+import type { ProposalStreamState, TransactionPart } from './proposal-stream-state.ts';
 
 /** The messages of incomplete transactions: one at a time in each proposal stream, and one (`null`) outside of them. */
 export class TransactionParts {

@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
-import type { BindingOptions } from '../state/bindings.ts';
+import type { BindingOptions } from '../model/destinations/records.ts';
 
 /**
  * The messages between a master and the nodes that serve clients: plain data, in order in each direction. The receiver

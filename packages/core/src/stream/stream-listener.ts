@@ -1,5 +1,5 @@
 import type { Refusal } from '../model/requests.ts';
-import type { TransactionPart } from '../state/transaction-parts.ts';
+import type { TransactionPart } from '../state/proposal-stream-state.ts';
 
 /**
  * Is notified, in log order, of the effects of applied commands on the nodes' proposal streams. The calls are the same

@@ -1,20 +1,10 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { Broker, BrokerEffect, Request } from '../../src/index.ts';
 import { require } from './guarantee-checker.ts';
-import type { GuaranteeChecker } from './guarantee-checker.ts';
+import type { GuaranteeChecker, ClientSubscription } from './guarantee-checker.ts';
 
 /** Stands for records that are not read, since only deliveries to browsers depend on them. */
 const noRecord = new Uint8Array();
-
-export interface ClientSubscription {
-  readonly number: number;
-  readonly destination: string;
-  /** For a queue: the positions of its unacknowledged messages. */
-  held: number[];
-  /** For a topic: the last number of each producer. */
-  readonly last: Map<string, number>;
-  confirmed: boolean;
-}
 
 type Pending =
   | { readonly type: 'send' | 'publish'; readonly body: string }

@@ -5,7 +5,6 @@ import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { commandType } from '../../src/model/commands/format.ts';
 import { Broker, defaultBrokerOptions, readMessage } from '../../src/index.ts';
 import type { LiveRecords, StoredDelivery } from '../../src/index.ts';
-import type { Client, ClientSubscription } from './client.ts';
 
 /** The brokers have violated a guarantee. */
 export class Violation extends Error {
@@ -14,6 +13,21 @@ export class Violation extends Error {
 
 export function require(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Violation(message);
+}
+
+interface Client {
+  readonly id: string;
+  readonly node: string;
+}
+
+export interface ClientSubscription {
+  readonly number: number;
+  readonly destination: string;
+  /** For a queue: the positions of its unacknowledged messages. */
+  held: number[];
+  /** For a topic: the last number of each producer. */
+  readonly last: Map<string, number>;
+  confirmed: boolean;
 }
 
 /** The client that has a message, according to its deliveries and requests. */

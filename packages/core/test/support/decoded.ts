@@ -3,10 +3,16 @@ import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { commandType } from '../../src/model/commands/format.ts';
 import { readSettlements } from '../../src/model/commands/settlements-reader.ts';
-import type { ModelSettlement } from './model.ts';
 
 const names = new DestinationNames();
 const outcomes = ['ack', 'requeue', 'dead-letter', 'discard', 'return'];
+
+export interface ModelSettlement {
+  readonly queue: string;
+  readonly position: number;
+  readonly outcome: string;
+  readonly dead: { readonly to: string; readonly reason: string } | null;
+}
 
 /** The content of a command in a proposal stream. */
 export interface Decoded {

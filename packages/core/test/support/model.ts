@@ -1,5 +1,5 @@
 import { bodyOf, newMessage } from './test-bench.ts';
-import type { Decoded } from './decoded.ts';
+import type { Decoded, ModelSettlement } from './decoded.ts';
 import type { Effect, Message } from '../../src/index.ts';
 
 /** The bytes of a message in a prefetch window. */
@@ -40,13 +40,6 @@ interface ModelConsumer {
   readonly rank: number;
   /** The highest position that was delivered to it, by priority. */
   readonly newest: Map<number, number>;
-}
-
-export interface ModelSettlement {
-  readonly queue: string;
-  readonly position: number;
-  readonly outcome: string;
-  readonly dead: { readonly to: string; readonly reason: string } | null;
 }
 
 export const duplicateIdsMax = 3;

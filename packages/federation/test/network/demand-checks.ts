@@ -2,9 +2,10 @@ import { presenceDestination } from '../../src/index.ts';
 import { Violation } from './judge.ts';
 import type { Judge } from './judge.ts';
 import type { Network } from './sim-network.ts';
+import type { SimBroker } from './sim-broker.ts';
 
 /** Checks that every broker knows exactly the demand of all others, and that no route has a loop. The network must be idle. */
-export function checkDemand(network: Network): void {
+export function checkDemand(network: Network<SimBroker>): void {
   const brokers = [...network.brokers.values()];
   for (const { name, master } of brokers) {
     for (const { broker, route } of master!.demand.allRoutes()) {
@@ -30,7 +31,7 @@ export function checkDemand(network: Network): void {
 
 /** Checks that brokers at the edge of the network got messages only for destinations that they have wanted. */
 export function checkUnwanted(
-  network: Network,
+  network: Network<SimBroker>,
   judge: Judge,
   wantedAt: ReadonlyMap<string, ReadonlySet<string>>,
 ): void {

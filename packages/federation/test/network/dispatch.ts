@@ -1,17 +1,25 @@
+import type { Link, MessageRouter } from '../../src/index.ts';
 import type { Stored } from './broker-state.ts';
 import type { Consumer } from './clients.ts';
 import type { Command, Mail } from './commands.ts';
-import type { Mastership } from './mastership.ts';
+import type { ModelBroker } from './model-broker.ts';
+
+interface Master {
+  readonly broker: ModelBroker;
+  readonly routes: MessageRouter;
+  readonly links: ReadonlyMap<string, Link<Mail>>;
+  pass(link: string, mail: Mail): void;
+}
 
 /** Delivers messages to local consumers first, and binds those that exceed their windows to links. */
 export class Dispatch {
-  readonly #master: Mastership;
+  readonly #master: Master;
   /** Positions for which a `bind` is on its way into the log. */
   readonly #binding = new Set<number>();
   /** The next time at which a message may return to a broker on its path; Infinity if none waits for this. */
   nextMs: number = Infinity;
 
-  constructor(master: Mastership) {
+  constructor(master: Master) {
     this.#master = master;
   }
 

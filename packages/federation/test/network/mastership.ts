@@ -1,10 +1,16 @@
-import { NetworkDemand, InterestSynchronizer, Link, LinkFilter, MessageRouter } from '../../src/index.ts';
-import type { LinkAction, LinkInput } from '../../src/index.ts';
+import {
+  NetworkDemand,
+  InterestSynchronizer,
+  Link,
+  LinkFilter,
+  MessageRouter,
+  isTopicDemand,
+} from '../../src/index.ts';
+import type { LinkAction, LinkInput, LinkStore } from '../../src/index.ts';
 import { Dispatch } from './dispatch.ts';
 import { selectorsOf } from './clients.ts';
 import type { Command, Mail } from './commands.ts';
-import { storeFor } from './link-store.ts';
-import type { SimBroker } from './sim-broker.ts';
+import type { ModelBroker } from './model-broker.ts';
 import type { Connection, LinkPlan } from './sim-network.ts';
 
 const networkTtl = 8;
@@ -12,7 +18,7 @@ const holdMs = 600_000;
 
 /** The state that a master holds in memory and its successor does not get. */
 export class Mastership {
-  readonly broker: SimBroker;
+  readonly broker: ModelBroker;
   readonly demand: NetworkDemand;
   readonly routes: MessageRouter;
   readonly links: Map<string, Link<Mail>> = new Map();
@@ -22,7 +28,7 @@ export class Mastership {
   #wakeMs = Infinity;
   #inTurn = false;
 
-  constructor(broker: SimBroker) {
+  constructor(broker: ModelBroker) {
     const { state, world, network, name } = broker;
     this.broker = broker;
     const { incarnation, position } = state;
@@ -183,4 +189,42 @@ export class Mastership {
         break;
     }
   }
+}
+
+/** The part of the model broker that a link uses. */
+function storeFor(master: Mastership, link: string): LinkStore<Mail> {
+  const { broker, routes, links, dispatch } = master;
+  const { state, network, world } = broker;
+  return {
+    bound: () => state.bound.get(link) ?? null,
+    received: (lane) => state.receivedOf(lane),
+    isWanted: ({ destination }) => isTopicDemand(destination) || routes.isWanted(destination, link),
+    refusalFor: () => (network.isFaulty && world.random.chance(0.01) ? 'destination' : null),
+    *availableCredit() {
+      const peer = links.get(link)!.peer;
+      for (const queue of network.queues) {
+        const beyond = routes.forwardableFor(queue, peer, world.nowMs);
+        const coming = broker.coming(queue);
+        yield {
+          account: queue,
+          ...dispatch.localCapacity(queue),
+          forwardable: beyond,
+          arriving: coming,
+          queueSpace: Infinity,
+        };
+      }
+    },
+    hasDetour: () => {
+      for (const { detoured, mail } of state.bound.get(link)?.items() ?? []) {
+        const brokers = mail.to.map(([to]) => to);
+        const message = { ...mail, arrivedMs: -Infinity, bytes: 0 };
+        if (!detoured && routes.routeTopicMessage(message, brokers, world.nowMs).byLink.size > 0) return true;
+      }
+      return false;
+    },
+    isTwin: (peer) =>
+      [...links.values()].some(
+        (other) => other.name !== link && other.peer === peer.broker && other.peerIncarnation !== peer.incarnation,
+      ),
+  };
 }

@@ -2,7 +2,7 @@ import { ReceivedSeries, ReceivedNumbers } from '@lockstep/core';
 
 import { OutgoingMessages } from '../../src/link/outgoing-messages.ts';
 import { NetworkDemand, InterestSynchronizer, MessageRouter } from '../../src/index.ts';
-import type { Bugs } from './sim-broker.ts';
+import type { Bugs } from './model-broker.ts';
 
 /** A network with one deliberate bug, which the simulation must detect. */
 export interface NetworkMutant {

@@ -9,7 +9,7 @@ import { World } from './world.ts';
 class Scene {
   readonly world = new World(1);
   readonly judge = new Judge();
-  readonly network: Network;
+  readonly network: Network<SimBroker>;
   /** The number of messages consumed at each broker during the current `send`. */
   #consumed: Record<string, number> = {};
   /** The number of messages transferred to each broker during the current `send`. */
@@ -19,7 +19,7 @@ class Scene {
   constructor() {
     const filter = { include: [], exclude: [] };
     const link = { from: 'a', duplex: true, filter, inFlightMax: 100, detourMs: 1000 };
-    this.network = new Network(
+    this.network = new Network<SimBroker>(
       this.world,
       [
         { ...link, name: 'ab', to: 'b' },

@@ -4,7 +4,7 @@ import type { NetworkMutant } from './mutants.ts';
 import { drawScenario } from './scenario.ts';
 import type { Scenario } from './scenario.ts';
 import { SimBroker } from './sim-broker.ts';
-import type { Bugs } from './sim-broker.ts';
+import type { Bugs } from './model-broker.ts';
 import { Network } from './sim-network.ts';
 import { World } from './world.ts';
 import { Workload } from './workload.ts';
@@ -38,10 +38,15 @@ function run(seed: number, bugs: Bugs): NetworkReport {
   const world = new World(seed);
   const scenario = drawScenario(world.random);
   const judge = new Judge();
-  const network = new Network(world, scenario.plans, { ...scenario, networkTtl: 100 }, (mail, from, to) => {
-    judge.passed(mail, from.name, to.name);
-    to.cameTo.add(mail.destination);
-  });
+  const network: Network<SimBroker> = new Network(
+    world,
+    scenario.plans,
+    { ...scenario, networkTtl: 100 },
+    (mail, from, to) => {
+      judge.passed(mail, from.name, to.name);
+      network.brokers.get(to.name)!.cameTo.add(mail.destination);
+    },
+  );
   for (const name of scenario.brokers) network.brokers.set(name, new SimBroker(name, network, judge, bugs));
   let violation: NetworkReport['violation'] = null;
   try {
@@ -56,7 +61,7 @@ function run(seed: number, bugs: Bugs): NetworkReport {
   return { seed, shape, brokers: brokers.length, violation, simulatedMs: Math.round(nowMs), events, seen: judge.seen };
 }
 
-function live(world: World, scenario: Scenario, network: Network, judge: Judge): void {
+function live(world: World, scenario: Scenario, network: Network<SimBroker>, judge: Judge): void {
   const workload = new Workload(scenario, network, judge);
   for (const broker of network.brokers.values()) world.after(world.random.between(0, 100), () => broker.start());
   until(world, settleMs, () => workload.unspread());
@@ -86,7 +91,7 @@ function until(world: World, withinMs: number, missing: () => string | null): vo
   }
 }
 
-function happen(world: World, { faults, plans, brokers }: Scenario, network: Network, judge: Judge): void {
+function happen(world: World, { faults, plans, brokers }: Scenario, network: Network<SimBroker>, judge: Judge): void {
   const { random } = world;
   if (random.chance(faults.cut)) {
     judge.count('links cut');

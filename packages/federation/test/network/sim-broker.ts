@@ -6,20 +6,7 @@ import type { Judge } from './judge.ts';
 import { Mastership } from './mastership.ts';
 import type { Network } from './sim-network.ts';
 import type { World } from './world.ts';
-
-/** Bugs that a mutant puts into the model broker, in the parts for which core is responsible. */
-export interface Bugs {
-  /** The dispatcher delivers bound messages to local consumers. */
-  readonly givesBound?: boolean;
-  /** A new master returns bound messages to their queues without asking the remote broker. */
-  readonly unbindsAlone?: boolean;
-  /** Only the master records the topic messages received from an origin. */
-  readonly forgetsSeen?: boolean;
-  /** A restored broker keeps its old incarnation. */
-  readonly keepsIncarnation?: boolean;
-  /** Only the master knows the interests of other brokers. */
-  readonly forgetsInterests?: boolean;
-}
+import type { Bugs } from './model-broker.ts';
 
 interface Pending {
   readonly command: Command;

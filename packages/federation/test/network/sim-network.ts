@@ -1,6 +1,5 @@
 import type { LinkFilterOptions, LinkInput, LinkMessage } from '../../src/index.ts';
 import type { Mail } from './commands.ts';
-import type { SimBroker } from './sim-broker.ts';
 import type { World } from './world.ts';
 
 export interface LinkPlan {
@@ -14,17 +13,27 @@ export interface LinkPlan {
   readonly detourMs: number;
 }
 
+/** A broker, as the network sees it. */
+export interface LinkEnd {
+  readonly name: string;
+  readonly master: {
+    hear(link: string, connection: Connection, input: LinkInput<Mail>): void;
+    command(link: string, type: 'pause' | 'resume'): void;
+    unreachable(link: string): void;
+  } | null;
+}
+
 /** A connection between two masters, which delivers messages in order until it ends. */
 export class Connection {
   readonly link: string;
   readonly #network: Network;
-  readonly #ends: readonly [SimBroker, SimBroker];
-  readonly #open = new Set<SimBroker>();
+  readonly #ends: readonly [LinkEnd, LinkEnd];
+  readonly #open = new Set<LinkEnd>();
   /** By receiver, the time at which its latest message arrives. */
-  readonly #arrivesMs = new Map<SimBroker, number>();
+  readonly #arrivesMs = new Map<LinkEnd, number>();
   #isCut = false;
 
-  constructor(network: Network, link: string, ends: readonly [SimBroker, SimBroker]) {
+  constructor(network: Network, link: string, ends: readonly [LinkEnd, LinkEnd]) {
     this.#network = network;
     this.link = link;
     this.#ends = ends;
@@ -32,7 +41,7 @@ export class Connection {
     for (const end of ends) this.#deliver(end, { type: 'connected' }, 0);
   }
 
-  send(from: SimBroker, message: LinkMessage<Mail>): void {
+  send(from: LinkEnd, message: LinkMessage<Mail>): void {
     if (!this.#open.has(from)) return;
     const to = this.#other(from);
     if (message.type === 'handOver') this.#network.passed(message.message, from, to);
@@ -40,13 +49,13 @@ export class Connection {
   }
 
   /** Closes the connection from this side. The other side is notified after all earlier messages. */
-  close(from: SimBroker): void {
+  close(from: LinkEnd): void {
     if (!this.#open.delete(from)) return;
     this.#deliver(this.#other(from), { type: 'disconnected', reason: 'closed by the far side', refused: null }, 1);
   }
 
   /** Resets the connection from this side. Some of the messages on their way are lost. */
-  break(from: SimBroker): void {
+  break(from: LinkEnd): void {
     if (!this.#open.delete(from)) return;
     this.#network.world.after(this.#network.world.random.between(0, 6), () =>
       this.#tell(this.#other(from), { type: 'disconnected', reason: 'connection reset', refused: null }),
@@ -64,11 +73,11 @@ export class Connection {
     }
   }
 
-  #other(end: SimBroker): SimBroker {
+  #other(end: LinkEnd): LinkEnd {
     return end === this.#ends[0] ? this.#ends[1] : this.#ends[0];
   }
 
-  #deliver(to: SimBroker, input: LinkInput<Mail>, delayMs: number): void {
+  #deliver(to: LinkEnd, input: LinkInput<Mail>, delayMs: number): void {
     const { world } = this.#network;
     const atMs = Math.max(world.nowMs + delayMs, this.#arrivesMs.get(to) ?? 0);
     this.#arrivesMs.set(to, atMs);
@@ -77,7 +86,7 @@ export class Connection {
     });
   }
 
-  #tell(to: SimBroker, input: LinkInput<Mail>): void {
+  #tell(to: LinkEnd, input: LinkInput<Mail>): void {
     if (!this.#open.has(to)) return;
     if (input.type === 'disconnected') this.#open.delete(to);
     to.master?.hear(this.link, this, input);
@@ -85,15 +94,15 @@ export class Connection {
 }
 
 /** Brokers, the links between them, and the faults of these links. */
-export class Network {
+export class Network<Broker extends LinkEnd = LinkEnd> {
   readonly world: World;
   readonly plans: readonly LinkPlan[];
   readonly queues: readonly string[];
   readonly topics: readonly string[];
-  readonly brokers: Map<string, SimBroker> = new Map();
+  readonly brokers: Map<string, Broker> = new Map();
   readonly networkTtl: number;
   readonly preferLocal: boolean;
-  readonly passed: (mail: Mail, from: SimBroker, to: SimBroker) => void;
+  readonly passed: (mail: Mail, from: LinkEnd, to: LinkEnd) => void;
   /** Faults are enabled. */
   isFaulty = false;
   readonly #down = new Set<string>();
@@ -108,7 +117,7 @@ export class Network {
       readonly networkTtl: number;
       readonly preferLocal: boolean;
     },
-    passed: (mail: Mail, from: SimBroker, to: SimBroker) => void,
+    passed: (mail: Mail, from: LinkEnd, to: LinkEnd) => void,
   ) {
     this.world = world;
     this.plans = plans;
@@ -123,7 +132,7 @@ export class Network {
     return this.plans.filter(({ from, to }) => from === broker || to === broker);
   }
 
-  connect(link: string, from: SimBroker): void {
+  connect(link: string, from: LinkEnd): void {
     const plan = this.plans.find(({ name }) => name === link)!;
     const to = this.brokers.get(plan.to)!;
     const { master } = from;

@@ -8,7 +8,7 @@ import type { Network } from './sim-network.ts';
 /** The clients of a run, which send and consume messages at random brokers. */
 export class Workload {
   readonly #scenario: Scenario;
-  readonly #network: Network;
+  readonly #network: Network<SimBroker>;
   readonly #judge: Judge;
   readonly #brokers: readonly SimBroker[];
   #left: number;
@@ -16,7 +16,7 @@ export class Workload {
   /** By destination, the brokers that have had a consumer or subscriber. */
   readonly wantedAt: Map<string, Set<string>> = new Map();
 
-  constructor(scenario: Scenario, network: Network, judge: Judge) {
+  constructor(scenario: Scenario, network: Network<SimBroker>, judge: Judge) {
     this.#scenario = scenario;
     this.#network = network;
     this.#judge = judge;

@@ -1,5 +1,5 @@
 import { quoteForError } from './frame-error.ts';
-import type { StompVersion } from '../codec/index.ts';
+import type { StompVersion } from '../codec/escaping.ts';
 import type { FrameError } from './frame-error.ts';
 
 const VERSIONS: readonly StompVersion[] = ['1.2', '1.1', '1.0'];

@@ -1,7 +1,6 @@
 import type { ConsumerDetails, DispatchDetails, HolderDetails } from '../../model/status.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
-import type { QueueDispatch } from './queue-dispatch.ts';
+import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /** The state of a message, and the consumer that holds or settles it; null: no consumer does, or it is gone. */
 export interface MessageHolder {

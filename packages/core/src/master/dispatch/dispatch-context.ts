@@ -3,32 +3,31 @@ import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Timers } from '../../time/timers.ts';
 import type { AwaitedLinks } from './awaited-links.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
-import type { QueueDispatch } from './queue-dispatch.ts';
+import type { Consumer, ConsumerQueue } from './consumer.ts';
 import type { SelectorScan } from './selector-scan.ts';
 
 /** The parts that all queues of one mastership share. */
-export interface DispatchContext {
+export interface DispatchContext<Queue extends ConsumerQueue> {
   /** Returns the next delivery number. */
   nextDelivery(): number;
   /** Once it is spent, nothing more is delivered; the dispatcher calls again in the next turn. */
   readonly turnBudget: Pick<TurnBudget, 'isSpent' | 'spend'>;
   /** Returns the consumer that holds or settles a message with that `QueueMessages.holder`. */
-  findConsumer(holder: number): DispatchConsumer | undefined;
+  findConsumer(holder: number): Consumer | undefined;
   /** See `BrokerOptions.filterOf`. */
   filterOf(selector: string): MessageFilter;
-  readonly inspection: SelectorScan<QueueDispatch>;
+  readonly inspection: SelectorScan<Queue>;
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
   readonly awaitedLinks: AwaitedLinks;
   /** The message that the queue's list has found becomes a dead letter. */
-  reportDeadLetter(queue: QueueDispatch, dead: DeadLetters, count: number): void;
+  reportDeadLetter(queue: Queue, dead: DeadLetters, count: number): void;
   /** Queues that may have room for more messages from other brokers. Null: not recorded. */
   readonly changedCapacity: Set<string> | null;
   /** The queue may have messages to deliver. */
-  wake(queue: QueueDispatch): void;
+  wake(queue: Queue): void;
   /** The queue has no consumers and no in-flight messages. */
-  removeIdleQueue(queue: QueueDispatch): void;
+  removeIdleQueue(queue: Queue): void;
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
   readonly timers: Timers;

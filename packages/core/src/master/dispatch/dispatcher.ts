@@ -13,14 +13,13 @@ import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from './awaited-links.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
-import { linkSelectorPrefix } from './link-consumers.ts';
-import type { LinkConsumers } from './link-consumers.ts';
 import { DeliveryTimes } from './delivery-times.ts';
 import { SelectorScan } from './selector-scan.ts';
-import { DispatchConsumer } from './dispatch-consumer.ts';
-import type { ConsumerNode } from './dispatch-consumer.ts';
+import { Consumer } from './consumer.ts';
+import type { ConsumerNode } from './consumer.ts';
 import { consumerIdOf, isSettling, nextHolderId, setAside } from './message-holder.ts';
 import { QueueDispatch } from './queue-dispatch.ts';
+import type { DispatchConsumer } from './queue-dispatch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { SharedPrefetchWindows } from './shared-prefetch-windows.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';
@@ -28,6 +27,12 @@ import { DispatchBudget } from './dispatch-budget.ts';
 
 /** Messages that a master delivers in one turn of the event loop, to the clients of all nodes. */
 const deliveriesPerTurn = 500;
+
+/** The selector of a link's consumer is this prefix and the link's name. No client's selector starts with it. */
+export const linkSelectorPrefix = '\0';
+
+/** The receiver of the consumers that represent linked brokers. */
+type LinkReceiver = ConsumerNode & { filterOf(link: string): MessageFilter };
 
 export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'monotonicMs' | 'records'> {
   readonly timers: Timers;
@@ -43,7 +48,7 @@ export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'mon
 /**
  * Delivers messages to consumers on all nodes. It exists only on the master, for one mastership, and persists nothing.
  */
-export class Dispatcher implements DispatchContext {
+export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly #state: ReplicatedState;
   readonly canDispatch: (queue: string) => boolean;
   readonly #options: DispatcherOptions;
@@ -55,7 +60,7 @@ export class Dispatcher implements DispatchContext {
   readonly #consumers = new Map<number, DispatchConsumer>();
   #awakeQueues: QueueDispatch[] = [];
   #lastHolderId = 0;
-  #linkConsumers: LinkConsumers | null = null;
+  #linkConsumers: LinkReceiver | null = null;
   /** Destinations that gained or lost a consumer; the reader clears the set. Null: not recorded. */
   changedDestinations: Set<string> | null = null;
   /** Queues that were created or deleted; the reader clears the set. Null: not recorded. */
@@ -96,7 +101,7 @@ export class Dispatcher implements DispatchContext {
 
   /** Adds a consumer, which receives nothing before `QueueDispatch.setServed`. */
   subscribe(receiver: ConsumerNode, request: ConsumerRequest): DispatchConsumer {
-    const consumer = this.#addConsumer(receiver, request, this.#windows);
+    const consumer = this.#addConsumer(receiver, request, (added) => this.#windows.windowOf(added, request));
     const { ackTimeoutMs } = consumer.attributes;
     if (ackTimeoutMs > 0) {
       const onTimeout = (): void => this.#options.onAckTimeout(consumer);
@@ -107,9 +112,9 @@ export class Dispatcher implements DispatchContext {
   }
 
   /** Like `subscribe`, for the consumers that represent linked brokers. */
-  subscribeLink(receiver: LinkConsumers, request: ConsumerRequest, window: PrefetchWindow): DispatchConsumer {
+  subscribeLink(receiver: LinkReceiver, request: ConsumerRequest, window: PrefetchWindow): DispatchConsumer {
     this.#linkConsumers = receiver;
-    const consumer = this.#addConsumer(receiver, request, { windowOf: () => window });
+    const consumer = this.#addConsumer(receiver, request, () => window);
     consumer.queue.linkConsumers++;
     return consumer;
   }
@@ -117,11 +122,11 @@ export class Dispatcher implements DispatchContext {
   #addConsumer(
     receiver: ConsumerNode,
     request: ConsumerRequest,
-    windows: Pick<SharedPrefetchWindows, 'windowOf'>,
+    windowOf: (consumer: DispatchConsumer) => PrefetchWindow,
   ): DispatchConsumer {
     const queue = this.#getOrCreateQueue(request.destination);
     this.#lastHolderId = nextHolderId(this.#lastHolderId, this.#consumers);
-    const consumer = new DispatchConsumer(request.consumer, receiver, queue, this.#lastHolderId, request, windows);
+    const consumer = new Consumer(receiver, queue, this.#lastHolderId, request, windowOf);
     this.#consumers.set(consumer.holderId, consumer);
     queue.add(consumer);
     return consumer;
@@ -215,7 +220,7 @@ export class Dispatcher implements DispatchContext {
     return this.#queues.get(destination)?.settling ?? 0;
   }
 
-  /** Records that deliveries from now on happen at `nowMs` or later, for `facts`. */
+  /** Records that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
   recordTime(nowMs: number): void {
     this.#deliveryTimes.record(this.#lastDelivery + 1, nowMs);
   }

@@ -1,14 +1,14 @@
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 
 /** Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive. */
 export class ExclusiveConsumer {
-  readonly #consumers: ReadonlySet<DispatchConsumer>;
+  readonly #consumers: ReadonlySet<Consumer>;
   /** Consumers that ask to be exclusive. */
   #candidates = 0;
-  #exclusive: DispatchConsumer | null = null;
+  #exclusive: Consumer | null = null;
 
   /** `consumers`: all consumers of the queue; the caller keeps the set current. */
-  constructor(consumers: ReadonlySet<DispatchConsumer>) {
+  constructor(consumers: ReadonlySet<Consumer>) {
     this.#consumers = consumers;
   }
 
@@ -23,24 +23,24 @@ export class ExclusiveConsumer {
   }
 
   /** The consumer receives nothing, because another consumer is or will be exclusive. */
-  excludes(consumer: DispatchConsumer): boolean {
+  excludes(consumer: Consumer): boolean {
     return this.#candidates > 0 && consumer !== this.#exclusive;
   }
 
   /** Like `excludes`, for display: no consumer is on standby before the exclusive one is chosen. */
-  isStandby(consumer: DispatchConsumer): boolean {
+  isStandby(consumer: Consumer): boolean {
     return this.#exclusive !== null && consumer !== this.#exclusive;
   }
 
   /** Adds a consumer of the queue. One with a higher priority than the exclusive consumer causes a new choice. */
-  add({ attributes: { exclusive, priority } }: DispatchConsumer): void {
+  add({ attributes: { exclusive, priority } }: Consumer): void {
     if (!exclusive) return;
     this.#candidates++;
     if (priority > (this.#exclusive?.attributes.priority ?? 0)) this.#exclusive = null;
   }
 
   /** Removes a consumer of the queue. */
-  remove(consumer: DispatchConsumer): void {
+  remove(consumer: Consumer): void {
     if (!consumer.attributes.exclusive) return;
     this.#candidates--;
     if (this.#exclusive === consumer) this.#exclusive = null;
@@ -51,7 +51,7 @@ export class ExclusiveConsumer {
    * the previous master.
    */
   assign(): void {
-    let first: DispatchConsumer | null = null;
+    let first: Consumer | null = null;
     for (const consumer of this.#consumers) {
       if (consumer.attributes.exclusive && (first === null || takesPrecedence(consumer, first))) first = consumer;
     }
@@ -60,7 +60,7 @@ export class ExclusiveConsumer {
 }
 
 /** Compares two exclusive consumers, of which `later` subscribed later. */
-function takesPrecedence(later: DispatchConsumer, earlier: DispatchConsumer): boolean {
+function takesPrecedence(later: Consumer, earlier: Consumer): boolean {
   const difference = later.attributes.priority - earlier.attributes.priority;
   return difference > 0 || (difference === 0 && earlier.window.messages === 0 && later.window.messages > 0);
 }

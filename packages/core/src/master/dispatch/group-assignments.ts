@@ -1,14 +1,14 @@
 import { AnnotatedPlaces } from './queue-places.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 
 /** A message group that is assigned to a consumer or has in-flight messages. */
 export interface MessageGroup {
   /** See `groupKeyOf`; always even. */
   readonly key: number;
   /** Null: the owner is gone, and its messages are being returned. */
-  owner: DispatchConsumer | null;
+  owner: Consumer | null;
   /** Becomes the owner as soon as no message of the group is in flight. */
-  nextOwner: DispatchConsumer | null;
+  nextOwner: Consumer | null;
   /** Messages of the group that are unacknowledged or being settled. */
   inFlight: number;
   /** Positions of messages that are being returned. Nothing else of the group is delivered before they are back. */
@@ -42,14 +42,14 @@ interface ConsumerGroups {
 
 /** Records which consumer owns which groups. */
 export class GroupAssignments {
-  readonly #byConsumer = new Map<DispatchConsumer, ConsumerGroups>();
+  readonly #byConsumer = new Map<Consumer, ConsumerGroups>();
 
-  of(consumer: DispatchConsumer): ConsumerGroups | undefined {
+  of(consumer: Consumer): ConsumerGroups | undefined {
     return this.#byConsumer.get(consumer);
   }
 
   /** Assigns the group to that consumer; null: to none. */
-  assign(group: MessageGroup, consumer: DispatchConsumer | null): void {
+  assign(group: MessageGroup, consumer: Consumer | null): void {
     this.#remove(group.nextOwner ?? group.owner, group);
     group.owner = consumer;
     group.nextOwner = null;
@@ -68,7 +68,7 @@ export class GroupAssignments {
    * Moves each peer's groups beyond the equal share to the newcomer. It becomes their owner once nothing of them is in
    * flight.
    */
-  claim(newcomer: DispatchConsumer, peers: readonly DispatchConsumer[]): readonly MessageGroup[] {
+  claim(newcomer: Consumer, peers: readonly Consumer[]): readonly MessageGroup[] {
     let total = this.#countOf(newcomer);
     for (const peer of peers) total += this.#countOf(peer);
     const fairShare = Math.floor(total / (peers.length + 1));
@@ -91,15 +91,15 @@ export class GroupAssignments {
   }
 
   /** Removes a consumer that has no groups. */
-  removeConsumer(consumer: DispatchConsumer): void {
+  removeConsumer(consumer: Consumer): void {
     this.#byConsumer.delete(consumer);
   }
 
-  #countOf(consumer: DispatchConsumer): number {
+  #countOf(consumer: Consumer): number {
     return this.#byConsumer.get(consumer)?.groups.size ?? 0;
   }
 
-  #getOrCreate(consumer: DispatchConsumer): ConsumerGroups {
+  #getOrCreate(consumer: Consumer): ConsumerGroups {
     let fairShare = this.#byConsumer.get(consumer);
     if (fairShare === undefined) {
       fairShare = { groups: new Set(), waiting: new AnnotatedPlaces(), leaving: new AnnotatedPlaces() };
@@ -108,7 +108,7 @@ export class GroupAssignments {
     return fairShare;
   }
 
-  #remove(consumer: DispatchConsumer | null, group: MessageGroup): void {
+  #remove(consumer: Consumer | null, group: MessageGroup): void {
     if (consumer === null) return;
     const fairShare = this.#byConsumer.get(consumer);
     fairShare?.groups.delete(group);

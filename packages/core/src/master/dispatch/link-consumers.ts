@@ -9,8 +9,10 @@ import type { ConsumerKey } from '../../stream/messages.ts';
 import type { Timers } from '../../time/timers.ts';
 import { linkPatienceMs } from './awaited-links.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import type { DispatchConsumer, ConsumerNode } from './dispatch-consumer.ts';
+import type { ConsumerNode } from './consumer.ts';
+import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
+import { linkSelectorPrefix } from './dispatcher.ts';
 
 /** Lower than every client's priority, so that all local consumers with capacity are served first. */
 const lowestPriority = -1_000_000_000;
@@ -20,9 +22,6 @@ const exclusivePriority = Number.MAX_SAFE_INTEGER;
 const retryMs = 1000;
 /** Compiled selectors that are cached. Request/reply traffic uses a new selector for each request. */
 const filtersMax = 1000;
-
-/** These consumers' selectors are this prefix and the link's name. No client's selector starts with it. */
-export const linkSelectorPrefix = '\0';
 
 /** A queue message that was assigned to a link. */
 export interface ForwardedQueueMessage extends ChosenLinkCredit {

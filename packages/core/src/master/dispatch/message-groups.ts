@@ -2,7 +2,7 @@ import type { QueueMessages } from '../../state/queue-messages.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
 import type { QueuePlaces } from './queue-places.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { SelectorView, SelectorViews } from './selector-views.ts';
 
@@ -19,9 +19,9 @@ const stalePositionsMax = 64;
 export interface MessageGroupsPorts {
   readonly list: QueueMessages;
   readonly views: SelectorViews;
-  readonly consumers: ReadonlySet<DispatchConsumer>;
+  readonly consumers: ReadonlySet<Consumer>;
   /** The consumer receives messages whenever it has capacity. */
-  readonly isActive: (consumer: DispatchConsumer) => boolean;
+  readonly isActive: (consumer: Consumer) => boolean;
   /** Returns whether the view selects the message that the list has found; the list still points to it afterwards. */
   readonly selects: (view: SelectorView) => 1 | 2 | 3;
   /** False: the view has examined enough messages for this round. */
@@ -43,7 +43,7 @@ export class MessageGroups {
   }
 
   /** Makes the list find the first message that waits for the consumer; false: none does. */
-  findFirst(consumer: DispatchConsumer): boolean {
+  findFirst(consumer: Consumer): boolean {
     return this.#findFirstIn(consumer, false);
   }
 
@@ -51,7 +51,7 @@ export class MessageGroups {
    * Like `findFirst`, for groups that are to go to another consumer. Their messages are delivered only if nothing else
    * is available.
    */
-  findReassigned(consumer: DispatchConsumer): boolean {
+  findReassigned(consumer: Consumer): boolean {
     return this.#findFirstIn(consumer, true);
   }
 
@@ -64,7 +64,7 @@ export class MessageGroups {
    * Decides about a group's message that the consumer's view has found. `pass`: it waits for the owner, or for messages
    * in flight.
    */
-  admit(consumer: DispatchConsumer): 1 | 2 | 3 {
+  admit(consumer: Consumer): 1 | 2 | 3 {
     const { list, isActive, selects } = this.#ports;
     const key = keyWithoutFlag(list.group);
     const group = this.#groups.get(key);
@@ -92,7 +92,7 @@ export class MessageGroups {
    * Records that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
    * is in flight.
    */
-  recordInFlight(consumer: DispatchConsumer | null): void {
+  recordInFlight(consumer: Consumer | null): void {
     const { list } = this.#ports;
     const { position, group: value } = list;
     const key = keyWithoutFlag(value);
@@ -137,7 +137,7 @@ export class MessageGroups {
   }
 
   /** Gives a newly served consumer its fair share of the groups; it owns those without in-flight messages at once. */
-  addConsumer(consumer: DispatchConsumer): void {
+  addConsumer(consumer: Consumer): void {
     const { consumers, isActive } = this.#ports;
     const peers = [...consumers].filter(
       (candidate) =>
@@ -152,7 +152,7 @@ export class MessageGroups {
   }
 
   /** Gives the consumer a group that it had under the previous master, unless another consumer has it by now. */
-  restore(consumer: DispatchConsumer, key: number): void {
+  restore(consumer: Consumer, key: number): void {
     if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
   }
 
@@ -171,20 +171,20 @@ export class MessageGroups {
     }
   }
 
-  removeConsumer(consumer: DispatchConsumer): void {
+  removeConsumer(consumer: Consumer): void {
     this.releaseInactive();
     this.#shares.removeConsumer(consumer);
   }
 
   /** The owner of the group of the message that the list has found, if the group is reserved for it. */
-  findOwner(): DispatchConsumer | null {
+  findOwner(): Consumer | null {
     const { group } = this.#ports.list;
     const found = group === 0 ? undefined : this.#groups.get(keyWithoutFlag(group));
     return found === undefined || found.isClosed ? null : found.owner;
   }
 
   /** Counts the free messages that wait for the consumer. */
-  countReserved(consumer: DispatchConsumer): number {
+  countReserved(consumer: Consumer): number {
     let reserved = 0;
     for (const { owner, key } of this.#groups.values()) {
       const waiting = owner === consumer ? consumer.view.waiting.get(key) : undefined;
@@ -201,7 +201,7 @@ export class MessageGroups {
     return list.find(position) && list.holder === 0;
   }
 
-  #findFirstIn(consumer: DispatchConsumer, leaving: boolean): boolean {
+  #findFirstIn(consumer: Consumer, leaving: boolean): boolean {
     const share = this.#shares.of(consumer);
     if (share === undefined) return false;
     const places = leaving ? share.leaving : share.waiting;
@@ -241,7 +241,7 @@ export class MessageGroups {
     return cursorDecision.pass;
   }
 
-  #assign(group: MessageGroup, consumer: DispatchConsumer): 1 {
+  #assign(group: MessageGroup, consumer: Consumer): 1 {
     this.#shares.assign(group, consumer);
     group.isClosed = false;
     group.isWanted = false;

@@ -3,7 +3,7 @@ import type { MessageList } from '../../state/message-list.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import type { SelectorScan, InspectionClient } from './selector-scan.ts';
 import { MessageGroups } from './message-groups.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { ExamineMessage } from './queue-cursors.ts';
 import { SelectorViews } from './selector-views.ts';
@@ -12,9 +12,9 @@ import type { SelectorView } from './selector-views.ts';
 export interface MessagePickerPorts<T extends InspectionClient> {
   readonly inspection: SelectorScan<T>;
   readonly filterOf: (selector: string) => MessageFilter;
-  readonly consumers: ReadonlySet<DispatchConsumer>;
+  readonly consumers: ReadonlySet<Consumer>;
   /** The consumer receives messages whenever it has capacity. */
-  readonly isActive: (consumer: DispatchConsumer) => boolean;
+  readonly isActive: (consumer: Consumer) => boolean;
   /**
    * Checks a message that has a delivery time or an expiry. False: `views.ready` is called if it becomes available
    * later.
@@ -36,7 +36,7 @@ export class MessagePicker<T extends InspectionClient> {
   /**
    * The consumer for which `#examine` decides, and the first message that already waits for it; priority -1: none does.
    */
-  #consumer: DispatchConsumer | null = null;
+  #consumer: Consumer | null = null;
   #firstPriority = -1;
   #firstPosition = -1;
 
@@ -61,7 +61,7 @@ export class MessagePicker<T extends InspectionClient> {
    * `take`: the list has found the consumer's next message, which must be delivered to it. `none`: no message is
    * available. `wait`: not known in this round.
    */
-  find(consumer: DispatchConsumer): 0 | 1 | 3 {
+  find(consumer: Consumer): 0 | 1 | 3 {
     this.#consumer = consumer;
     const { view } = consumer;
     const groups = this.#groups;
@@ -82,7 +82,7 @@ export class MessagePicker<T extends InspectionClient> {
   /**
    * Searches the messages reserved for the consumer by their groups. They may have changed since they were examined.
    */
-  #findWaiting(groups: MessageGroups, consumer: DispatchConsumer): 0 | 1 | 3 {
+  #findWaiting(groups: MessageGroups, consumer: Consumer): 0 | 1 | 3 {
     while (groups.findFirst(consumer) || groups.findReassigned(consumer)) {
       const selected = this.#select(consumer.view);
       if (selected !== cursorDecision.pass) return selected;
@@ -95,7 +95,7 @@ export class MessagePicker<T extends InspectionClient> {
    * Records that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
    * is in flight.
    */
-  recordInFlight(consumer: DispatchConsumer | null): void {
+  recordInFlight(consumer: Consumer | null): void {
     if (this.#list.group !== 0) this.#getOrCreateGroups.recordInFlight(consumer);
   }
 
@@ -115,12 +115,12 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   /** Records that the consumer is served from now on. */
-  addConsumer(consumer: DispatchConsumer): void {
+  addConsumer(consumer: Consumer): void {
     this.#groups?.addConsumer(consumer);
   }
 
   /** See `MessageGroups.restore`. */
-  restoreGroup(consumer: DispatchConsumer, key: number): void {
+  restoreGroup(consumer: Consumer, key: number): void {
     this.#getOrCreateGroups.restore(consumer, key);
   }
 
@@ -130,18 +130,18 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   /** Records that the consumer is gone. */
-  removeConsumer(consumer: DispatchConsumer): void {
+  removeConsumer(consumer: Consumer): void {
     this.#groups?.removeConsumer(consumer);
     this.views.leave(consumer.view);
   }
 
   /** The owner of the group of the message that the list has found; null: none. */
-  groupOwner(): DispatchConsumer | null {
+  groupOwner(): Consumer | null {
     return this.#groups?.findOwner() ?? null;
   }
 
   /** Counts the messages reserved for the consumer by their groups. */
-  countReserved(consumer: DispatchConsumer): number {
+  countReserved(consumer: Consumer): number {
     return this.#groups?.countReserved(consumer) ?? 0;
   }
 

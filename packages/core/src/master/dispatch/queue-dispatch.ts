@@ -11,8 +11,10 @@ import { isSettling, setAside, settledByOther } from './message-holder.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
 import { MessagePicker } from './message-picker.ts';
 import { cursorDecision } from './queue-cursors.ts';
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 import type { SelectorView } from './selector-views.ts';
+
+export type DispatchConsumer = Consumer<QueueDispatch>;
 
 /**
  * Delivers one queue's messages, always the first one without a holder (`QueueCursors`). A returned message keeps its
@@ -20,7 +22,7 @@ import type { SelectorView } from './selector-views.ts';
  */
 export class QueueDispatch implements QueueListener {
   readonly queue: Queue;
-  readonly #context: DispatchContext;
+  readonly #context: DispatchContext<QueueDispatch>;
   readonly #picker: MessagePicker<QueueDispatch>;
   readonly #readyConsumers = new ReadyConsumers();
   readonly consumers: Set<DispatchConsumer> = new Set();
@@ -34,7 +36,7 @@ export class QueueDispatch implements QueueListener {
   /** Set while the queue is in the dispatcher's list of queues with work. */
   isAwake = false;
 
-  constructor(queue: Queue, context: DispatchContext) {
+  constructor(queue: Queue, context: DispatchContext<QueueDispatch>) {
     this.queue = queue;
     this.#context = context;
     this.#picker = new MessagePicker(this, {
@@ -85,7 +87,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** The consumer receives nothing, because another one is exclusive. */
-  isStandby(consumer: DispatchConsumer): boolean {
+  isStandby(consumer: Consumer): boolean {
     return this.#exclusive.isStandby(consumer);
   }
 
@@ -96,11 +98,11 @@ export class QueueDispatch implements QueueListener {
 
   /** The consumer for which the message found by the list is reserved by its group. */
   groupOwner(): DispatchConsumer | null {
-    return this.#picker.groupOwner();
+    return this.#picker.groupOwner() as DispatchConsumer | null;
   }
 
   /** Counts free messages that are reserved for the consumer. Examines each of them, so it is for display only. */
-  countReserved(consumer: DispatchConsumer): number {
+  countReserved(consumer: Consumer): number {
     return this.#picker.countReserved(consumer);
   }
 
@@ -118,7 +120,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** Gives a link's consumer a new rank, and offers it all messages again. It keeps its groups. */
-  update(consumer: DispatchConsumer, attributes: ConsumerAttributes): void {
+  update(consumer: Consumer, attributes: ConsumerAttributes): void {
     const wasExclusive = consumer.attributes.exclusive;
     this.#exclusive.remove(consumer);
     consumer.attributes = attributes;
@@ -129,12 +131,12 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** See `MessageGroups.restore`. */
-  restoreGroup(consumer: DispatchConsumer, key: number): void {
+  restoreGroup(consumer: Consumer, key: number): void {
     this.#picker.restoreGroup(consumer, key);
   }
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
-  setServed(consumer: DispatchConsumer, served: boolean): void {
+  setServed(consumer: Consumer, served: boolean): void {
     const wasServed = consumer.isServed;
     consumer.isServed = served && !consumer.isClosing;
     // A consumer on standby must not get groups, because their messages would wait for it.
@@ -144,7 +146,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** Serves the consumer only when no other has capacity, until it settles a message. */
-  serveLast(consumer: DispatchConsumer): void {
+  serveLast(consumer: Consumer): void {
     this.#readyConsumers.setPriority(consumer, -Infinity);
   }
 
@@ -152,7 +154,7 @@ export class QueueDispatch implements QueueListener {
    * Makes the consumer's unacknowledged messages equal to those that its node reports. Messages that another consumer
    * holds or that are being settled do not change.
    */
-  replaceUnacknowledged(consumer: DispatchConsumer, positions: readonly number[]): void {
+  replaceUnacknowledged(consumer: Consumer, positions: readonly number[]): void {
     const { list } = this.queue;
     const reported = new Set(positions);
     for (const position of consumer.unacknowledged(list)) {
@@ -221,18 +223,18 @@ export class QueueDispatch implements QueueListener {
     }
   }
 
-  #nextReadyConsumer(): DispatchConsumer | undefined {
+  #nextReadyConsumer(): Consumer | undefined {
     return this.#readyConsumers.next(this.#mayReceive);
   }
 
   /** The consumer receives messages whenever it has capacity. */
-  readonly #isActive = (consumer: DispatchConsumer): boolean =>
+  readonly #isActive = (consumer: Consumer): boolean =>
     !consumer.isGone && consumer.isServed && !this.#exclusive.excludes(consumer);
 
-  readonly #mayReceive = (consumer: DispatchConsumer): boolean => this.#isActive(consumer) && consumer.window.admits();
+  readonly #mayReceive = (consumer: Consumer): boolean => this.#isActive(consumer) && consumer.window.admits();
 
   /** Delivers the message that the list has found. */
-  #deliver(consumer: DispatchConsumer): void {
+  #deliver(consumer: Consumer): void {
     const { queue } = this;
     const { found } = queue.list;
     const counts = packDelivery(found.count + 1, queue.foundWasDelivered);
@@ -278,7 +280,7 @@ export class QueueDispatch implements QueueListener {
    * Returns false, without any change, if another consumer holds the message, if it is being settled, or if it was
    * removed. `comesBack`: the message is returned, and no other message of its group may overtake it.
    */
-  startSettlement(consumer: DispatchConsumer | null, position: number, comesBack: boolean): boolean {
+  startSettlement(consumer: Consumer | null, position: number, comesBack: boolean): boolean {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
       if (comesBack) this.#picker.recordReturning();
@@ -305,7 +307,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** Makes those of the messages ready again that the consumer still holds. */
-  release(consumer: DispatchConsumer, positions: readonly number[]): void {
+  release(consumer: Consumer, positions: readonly number[]): void {
     const { list } = this.queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
@@ -319,7 +321,7 @@ export class QueueDispatch implements QueueListener {
    * Handles a delivery that failed on the consumer's node. If the consumer still holds the message, it is set aside:
    * no consumer gets it until the next mastership, which may be able to read it.
    */
-  handleUndeliverable(consumer: DispatchConsumer, position: number): void {
+  handleUndeliverable(consumer: Consumer, position: number): void {
     const { list } = this.queue;
     if (consumer.isGone || !list.find(position) || list.holder !== consumer.holderId) return;
     list.recordDelivery(setAside, list.deliveryNumber);
@@ -376,7 +378,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** Records that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
-  #recordInFlight(consumer: DispatchConsumer | null): void {
+  #recordInFlight(consumer: Consumer | null): void {
     this.#inFlight++;
     this.#picker.recordInFlight(consumer);
   }
@@ -404,7 +406,7 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** Lists the consumer as ready if it has capacity. */
-  #listIfReady(consumer: DispatchConsumer): void {
+  #listIfReady(consumer: Consumer): void {
     this.#context.changedCapacity?.add(this.queue.name);
     if (consumer.isServed && consumer.window.admits()) this.#readyConsumers.add(consumer);
     if (this.hasWork) this.#context.wake(this);

@@ -1,12 +1,12 @@
-import type { DispatchConsumer } from './dispatch-consumer.ts';
+import type { Consumer } from './consumer.ts';
 
-/** The ready consumers of one priority, linked through `DispatchConsumer.previous` and `next`. */
+/** The ready consumers of one priority, linked through `Consumer.previous` and `next`. */
 class PriorityLevel {
   readonly priority: number;
-  #first: DispatchConsumer | null = null;
-  #last: DispatchConsumer | null = null;
+  #first: Consumer | null = null;
+  #last: Consumer | null = null;
   /** The next consumer to ask in this round; null: all were asked. */
-  #next: DispatchConsumer | null = null;
+  #next: Consumer | null = null;
 
   constructor(priority: number) {
     this.priority = priority;
@@ -20,7 +20,7 @@ class PriorityLevel {
     this.#next = this.#first;
   }
 
-  next(mayReceive: (consumer: DispatchConsumer) => boolean): DispatchConsumer | undefined {
+  next(mayReceive: (consumer: Consumer) => boolean): Consumer | undefined {
     for (let consumer = this.#next; consumer !== null; consumer = this.#next) {
       if (mayReceive(consumer)) return consumer;
       this.leave(consumer);
@@ -28,11 +28,11 @@ class PriorityLevel {
     return undefined;
   }
 
-  skip({ next }: DispatchConsumer): void {
+  skip({ next }: Consumer): void {
     this.#next = next;
   }
 
-  join(consumer: DispatchConsumer): void {
+  join(consumer: Consumer): void {
     consumer.isListedReady = true;
     consumer.previous = this.#last;
     if (this.#last === null) this.#first = consumer;
@@ -41,7 +41,7 @@ class PriorityLevel {
     this.#next ??= consumer;
   }
 
-  leave(consumer: DispatchConsumer): void {
+  leave(consumer: Consumer): void {
     const { previous, next } = consumer;
     if (previous === null) this.#first = next;
     else previous.next = next;
@@ -72,7 +72,7 @@ export class ReadyConsumers {
   }
 
   /** Appends the consumer to its priority level. Does nothing if it is listed already. */
-  add(consumer: DispatchConsumer): void {
+  add(consumer: Consumer): void {
     if (!consumer.isListedReady) this.#levelOf(consumer).join(consumer);
   }
 
@@ -83,7 +83,7 @@ export class ReadyConsumers {
   }
 
   /** Returns the next consumer of this round that may receive a message, and removes those before it that may not. */
-  next(mayReceive: (consumer: DispatchConsumer) => boolean): DispatchConsumer | undefined {
+  next(mayReceive: (consumer: Consumer) => boolean): Consumer | undefined {
     if (this.#levels === null) return this.#defaultLevel.next(mayReceive);
     for (const level of this.#levels) {
       const consumer = level.next(mayReceive);
@@ -93,24 +93,24 @@ export class ReadyConsumers {
   }
 
   /** Skips `consumer`, the last result of `next`, until `restart`: it selects none of the available messages. */
-  skip(consumer: DispatchConsumer): void {
+  skip(consumer: Consumer): void {
     this.#levelOf(consumer).skip(consumer);
   }
 
   /** `consumer` must be listed. */
-  remove(consumer: DispatchConsumer): void {
+  remove(consumer: Consumer): void {
     this.#levelOf(consumer).leave(consumer);
   }
 
   /** Changes the priority by which the consumer is listed. */
-  setPriority(consumer: DispatchConsumer, priority: number): void {
+  setPriority(consumer: Consumer, priority: number): void {
     const { isListedReady } = consumer;
     if (isListedReady) this.remove(consumer);
     consumer.currentPriority = priority;
     if (isListedReady) this.add(consumer);
   }
 
-  #levelOf({ currentPriority: priority }: DispatchConsumer): PriorityLevel {
+  #levelOf({ currentPriority: priority }: Consumer): PriorityLevel {
     if (priority === 0) return this.#defaultLevel;
     const levels = (this.#levels ??= [this.#defaultLevel]);
     const index = levels.findIndex((level) => level.priority <= priority);

@@ -1,5 +1,6 @@
 import type { ConsumerRequest } from '../../stream/messages.ts';
-import type { DispatchConsumer, ConsumerNode } from './dispatch-consumer.ts';
+import type { ConsumerNode } from './consumer.ts';
+import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 
 interface WindowOwner {

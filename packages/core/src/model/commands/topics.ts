@@ -1,5 +1,6 @@
 import { encodeText } from '@lockstep/kernel';
-import type { Binding, BindingOptions } from '../../state/bindings.ts';
+import type { Binding } from '../../state/bindings.ts';
+import type { BindingOptions } from '../destinations/records.ts';
 import type { Publication } from '../../stream/messages.ts';
 import { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';

@@ -1,4 +1,4 @@
-import type { BindingOptions } from '../../state/bindings.ts';
+import type { BindingOptions } from './records.ts';
 
 /** The queue declaration in the SUBSCRIBE frames of RabbitMQ's clients. */
 export interface QueueDeclaration {

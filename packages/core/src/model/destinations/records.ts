@@ -1,6 +1,18 @@
-// Three kinds of facts about queues are stored as bindings under a name that no queue has. Removing such a record
+// Three properties of queues are stored as bindings under a name that no queue has. Removing such a record
 // therefore deletes no message.
-import type { BindingOptions } from '../../state/bindings.ts';
+
+/**
+ * The messages that a bound queue receives from a topic. For declared queues it stores the declaration
+ * (`declared-queue.ts`).
+ */
+export interface BindingOptions {
+  /** `/topic/…`, possibly with wildcards, or a composite of topics. */
+  readonly topic: string;
+  /** Only matching messages enter the queue; empty: all do. The selector was validated before. */
+  readonly selector: string;
+  /** Client-id whose messages are excluded; empty: none. */
+  readonly notFrom: string;
+}
 
 const ownerPrefix = '/owner/';
 const collectorPrefix = '/collector/';

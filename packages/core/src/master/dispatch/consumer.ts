@@ -3,10 +3,9 @@ import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerKey, ConsumerRequest } from '../../stream/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
-import type { QueueDispatch } from './queue-dispatch.ts';
 import type { SelectorView } from './selector-views.ts';
-import type { SharedPrefetchWindows } from './shared-prefetch-windows.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';
+import type { InspectionClient } from './selector-scan.ts';
 
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
@@ -16,6 +15,11 @@ export interface ConsumerNode {
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
 }
 
+/** A `QueueDispatch`, of which its own parts need to know no more. */
+export interface ConsumerQueue extends InspectionClient {
+  joinView(selector: string): SelectorView;
+}
+
 /** Overdue messages returned at a time. */
 const overdueMax = 4096;
 
@@ -23,10 +27,10 @@ const overdueMax = 4096;
  * One subscription to a queue, as the master sees it. Each message names its own holder (`QueueMessages.holder`), so a
  * consumer's list of deliveries may contain messages that it no longer holds.
  */
-export class DispatchConsumer {
+export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly key: ConsumerKey;
   readonly receiver: ConsumerNode;
-  readonly queue: QueueDispatch;
+  readonly queue: Queue;
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
@@ -36,8 +40,8 @@ export class DispatchConsumer {
   readonly view: SelectorView;
   /** Listed among its queue's ready consumers, which maintain the links. */
   isListedReady = false;
-  previous: DispatchConsumer | null = null;
-  next: DispatchConsumer | null = null;
+  previous: Consumer | null = null;
+  next: Consumer | null = null;
   /** It may receive messages: its node is attached, and all replicas know that it may hold messages of this queue. */
   isServed = false;
   /** It receives nothing more, and stays only until its settlements are applied. */
@@ -53,18 +57,17 @@ export class DispatchConsumer {
   #head = 0;
 
   constructor(
-    key: ConsumerKey,
     receiver: ConsumerNode,
-    queue: QueueDispatch,
+    queue: Queue,
     holderId: number,
     request: ConsumerRequest,
-    windows: Pick<SharedPrefetchWindows, 'windowOf'>,
+    windowOf: (consumer: Consumer<Queue>) => PrefetchWindow,
   ) {
-    this.key = key;
+    this.key = request.consumer;
     this.receiver = receiver;
     this.queue = queue;
     this.holderId = holderId;
-    this.window = windows.windowOf(this, request);
+    this.window = windowOf(this);
     this.attributes = request.attributes ?? noConsumerAttributes;
     this.currentPriority = this.attributes.priority;
     this.view = queue.joinView(this.attributes.selector);
