@@ -148,8 +148,7 @@ export class Broker {
     this.#effects = effects;
     const isDone = this.#replica.apply(position, command, records, this.#listener);
     if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
-    if (this.#master?.isOver() === true) this.resign();
-    this.#master?.handleApplied(command);
+    if (this.#master?.handleApplied(command) === false) this.resign();
   }
 
   readonly #listener: StreamListener = {
@@ -195,12 +194,14 @@ export class Broker {
 
   /**
    * Ends a turn, for edge and master: proposes what was gathered and delivers messages. `dispatch`: a majority has
-   * answered recently, so the master may dispatch.
+   * answered recently, so the master may dispatch. `sendToMaster` is called between edge and master, so that one call
+   * usually suffices.
    */
-  flush(effects: BrokerEffect[], dispatch: boolean): void {
+  flush(effects: BrokerEffect[], dispatch: boolean, sendToMaster?: () => unknown): void {
     this.#masterPorts.timers.run();
     this.status.updateTime();
     this.edge.flush(effects);
+    sendToMaster?.();
     this.#master?.flush(dispatch);
   }
 }

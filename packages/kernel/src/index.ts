@@ -29,6 +29,7 @@ export type { Random } from './random.ts';
 export { runInTurns, sortInSteps, stepCostPerTurn, TurnBudget, TurnQueue } from './turn-budget.ts';
 export type { Steps } from './turn-budget.ts';
 export { TurnList } from './turn-list.ts';
+export type { TurnTask } from './turn-list.ts';
 export { escapeControls, escapeControlsInJson, escapeControlsInLines, withoutCredentials } from './shown-text.ts';
 export { compareNames, decodeText, decodeTextStrictly, encodeText } from './text.ts';
 export { suggestName } from './suggest-name.ts';

@@ -73,7 +73,7 @@ export class BrokerNode implements RunningNode {
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log,
-      onTurnEnd: (isMaster) => this.#services?.linking.links.processTurn(isMaster),
+      checksTurnLists: options.checksTurnLists ?? false,
     });
     access?.useDirectory(createDestinationDirectory(this.#broker.replica));
     this.#clients = new ClientServer(options, {
@@ -285,10 +285,10 @@ export class BrokerNode implements RunningNode {
   async #transferMastership(to: NodeId | null): Promise<void> {
     // Requests in flight are answered. Frames that clients send from now on stay unread until the next master accepts
     // them.
-    this.#host.pauseSends(true);
+    this.#host.masterService.pauseSends(true);
     const moved = await this.log.transferLeadership(to);
     this.#options.log.info(moved ? 'transferred mastership' : 'no other member could become master');
-    if (!this.#stopping) this.#host.pauseSends(false);
+    if (!this.#stopping) this.#host.masterService.pauseSends(false);
   }
 
   async #openLog(): Promise<void> {
@@ -338,9 +338,9 @@ export class BrokerNode implements RunningNode {
     this.#log.onRemoved(() => this.#updateListeners());
     this.#log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.linking.links.accept(connection);
-      else this.#host.acceptChannel(connection, from);
+      else this.#host.masterService.accept(connection, from);
     });
-    this.#log.dead.onDeath((member) => this.#host.handleNodeDeath(member));
+    this.#log.dead.onDeath((member) => this.#host.masterService.handleNodeDeath(member));
     this.#updateListeners();
   }
 

@@ -1,93 +1,289 @@
-import type { AdvisoryEvent, Broker, BrokerEffect } from '@lockstep/core';
-import type { Logger } from '@lockstep/kernel';
+import { toDelivery } from '@lockstep/core';
+import type { Broker, BrokerEffect, Effect, SlowSubscriber, StoredDelivery } from '@lockstep/core';
+import type { LogPosition, Logger } from '@lockstep/kernel';
+import type { PayloadRead } from '@lockstep/raft-log';
 
 import type { ClientSessions } from './client-sessions.ts';
-import type { SessionOutbox } from './session-outbox.ts';
-import { logSlowSubscriber } from './slow-subscriber.ts';
-import { StoredDeliveries } from './stored-deliveries.ts';
-import type { DeliveryRecordSource, StoredDeliveriesOptions } from './stored-deliveries.ts';
+import type { SessionEffect, SessionOutbox, WaitingEffect } from './session-outbox.ts';
 import type { Traffic } from './watch/traffic.ts';
 
+/** Provides the records of stored messages. */
+export interface DeliveryRecordSource {
+  /** Returns the record at once if it is in memory, otherwise null. */
+  payload(position: LogPosition): Uint8Array | null;
+  readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]>;
+}
+
 export interface EffectDeliveryParts {
-  readonly broker: Broker;
+  readonly edge: Broker['edge'];
   readonly records: () => DeliveryRecordSource;
   readonly log: Logger;
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
-  readonly publishAdvisory: (event: AdvisoryEvent) => void;
   /** Requests a turn. */
   readonly wake: () => void;
 }
 
+export interface StoredDeliveriesOptions {
+  /**
+   * Bytes of stored messages of all sessions that are being read, or have been read and not yet received by their
+   * clients. Above it a session gets more messages only below its own share.
+   */
+  readonly heldBytesMax: number;
+  /**
+   * The part of `heldBytesMax` that may be read from the disk at the same time. These reads delay the log's own writes.
+   */
+  readonly askedBytesMax: number;
+  /** Guaranteed to each session. More than a connection accepts before `Connection.write` reports back pressure. */
+  readonly sessionShareBytes: number;
+}
+
+export const defaultStoredDeliveriesOptions: StoredDeliveriesOptions = {
+  heldBytesMax: 64 * 1024 * 1024,
+  askedBytesMax: 8 * 1024 * 1024,
+  sessionShareBytes: 256 * 1024,
+};
+
+/** Maximum for one call of `readPayloads`, so that the first records need not wait for all later ones. */
+const readBytesMax = 512 * 1024;
+
+const unreadableReasons = {
+  lost: 'its record is damaged on this node and on every member that could be asked',
+  gone: 'the log has removed its record',
+} as const;
+
+const slowConsequences = {
+  disconnect: 'it is disconnected',
+  'drop-oldest': 'it misses the oldest messages',
+  'drop-newest': 'it misses the newest messages',
+} as const;
+
+/** Records that are read together, and the effects that wait for them. */
+class Batch {
+  readonly positions: LogPosition[] = [];
+  readonly waiting: WaitingEffect[] = [];
+  readonly outboxes = new Set<SessionOutbox>();
+  bytes = 0;
+}
+
 /**
- * Delivers the broker's effects to the sessions, with message bodies from the log. Each session writes once per turn.
+ * Passes effects to sessions, with the bodies of stored messages. A record in memory is delivered at once. Records on
+ * the disk are collected during a turn and read together; meanwhile only the sessions concerned wait, each with all its
+ * later effects. Each session writes once per turn.
  */
 export class EffectDelivery {
   readonly #parts: EffectDeliveryParts;
-  readonly #deliveries: StoredDeliveries;
+  readonly #options: StoredDeliveriesOptions;
+  /** Sum over all sessions. */
+  #heldBytes = 0;
+  #requestedBytes = 0;
+  /** Outboxes that may have effects to deliver or records to request. */
+  #activeOutboxes = new Set<SessionOutbox>();
+  /** Outboxes that have records to request but no capacity. */
+  readonly #blockedOutboxes = new Set<SessionOutbox>();
   readonly #outboxesToFlush = new Set<SessionOutbox>();
+  #batch = new Batch();
 
-  constructor(parts: EffectDeliveryParts, options?: StoredDeliveriesOptions) {
+  constructor(parts: EffectDeliveryParts, options: StoredDeliveriesOptions = defaultStoredDeliveriesOptions) {
     this.#parts = parts;
-    const { broker, records, log, traffic, wake } = parts;
-    this.#deliveries = new StoredDeliveries(
-      {
-        ...{ records, log, wake },
-        confirmDelivery: (delivery, record) => broker.edge.confirmDelivery(delivery, record),
-        handleUndeliverable: (delivery) => broker.edge.handleUndeliverable(delivery),
-        passEffect: (outbox, effect) => {
-          outbox.endpoint.handleEffect(effect);
-          traffic.countEffect(outbox, effect);
-        },
-        onDelivered: (outbox) => this.#outboxesToFlush.add(outbox),
-      },
-      options,
-    );
+    this.#options = options;
   }
 
-  /** The sessions may produce new effects in response. */
+  /** Passes on the effects, and the messages whose records have been read. The sessions may produce new effects. */
   deliver(effects: readonly BrokerEffect[]): void {
-    for (const effect of effects) this.#deliverOne(effect);
-    this.#deliveries.advance();
+    for (const effect of effects) {
+      const outbox = this.#parts.sessions.outboxes.get(effect.session);
+      if (effect.type === 'slowSubscriber') this.#reportSlowSubscriber(effect, outbox);
+      // The session ended before the effect reached it.
+      else if (outbox === undefined) continue;
+      else if (effect.type === 'closeSession' || effect.type === 'abandonSession') this.#endSession(outbox, effect);
+      else this.#passOrQueue(outbox, effect);
+    }
+    if (this.#activeOutboxes.size > 0) this.#advanceAll();
   }
 
   /** Lets the sessions write their output. */
   flush(): void {
     for (const outbox of this.#outboxesToFlush) {
       outbox.endpoint.flush();
-      this.#deliveries.handleOutputSent(outbox);
+      this.handleOutputSent(outbox);
     }
-    this.#outboxesToFlush.clear();
+    if (this.#outboxesToFlush.size > 0) this.#outboxesToFlush.clear();
   }
 
-  /** The client has received part of its output, so more messages may fit. */
+  /** The client's output has been sent, or the client has received some of it, so there may be capacity for more. */
   handleOutputSent(outbox: SessionOutbox): void {
-    this.#deliveries.handleOutputSent(outbox);
+    if (outbox.hasEnded) return;
+    this.#addHeldBytes(outbox, outbox.requestedBytes + outbox.endpoint.unsentBytes - outbox.heldBytes);
+    if (this.#blockedOutboxes.has(outbox) && this.#hasCapacity(outbox)) this.#activate(outbox);
+    this.#activateBlocked();
   }
 
-  /** Discards the undelivered effects of a session that has ended. */
+  /** The session is over: discards its remaining effects. */
   removeSession(outbox: SessionOutbox): void {
-    this.#deliveries.removeSession(outbox);
+    if (outbox.hasEnded) return;
+    outbox.hasEnded = true;
+    outbox.clear();
+    this.#activeOutboxes.delete(outbox);
+    this.#blockedOutboxes.delete(outbox);
+    this.#addRequestedBytes(outbox, -outbox.requestedBytes);
+    this.#addHeldBytes(outbox, -outbox.heldBytes);
+    this.#activateBlocked();
   }
 
-  #deliverOne(effect: BrokerEffect): void {
-    const { sessions, log, publishAdvisory } = this.#parts;
-    const outbox = sessions.outboxes.get(effect.session);
-    if (effect.type === 'slowSubscriber') {
-      logSlowSubscriber(log, effect, outbox?.endpoint.client);
-      const { session, subscription, destination, whenSlow, waitingBytes, droppedMessages } = effect;
-      const details = { session, subscription, whenSlow, waitingBytes, droppedMessages };
-      return publishAdvisory({ kind: 'SlowConsumer', destination, details });
+  /** Passes the effect to the outbox's session, or queues it behind the effects that wait there. */
+  #passOrQueue(outbox: SessionOutbox, effect: SessionEffect): void {
+    if (!outbox.isWaiting) {
+      if (effect.type !== 'deliverStored') return this.#pass(outbox, effect);
+      const record = this.#hasCapacity(outbox) ? this.#parts.records().payload(effect.position) : null;
+      if (record !== null) {
+        if (!this.#parts.edge.confirmDelivery(effect, record)) return this.#parts.wake();
+        this.#addHeldBytes(outbox, effect.size);
+        return this.#pass(outbox, toDelivery(effect, record));
+      }
     }
-    // The session ended before the effect reached it.
-    if (outbox === undefined) return;
-    if (effect.type !== 'closeSession' && effect.type !== 'abandonSession') {
-      return this.#deliveries.deliver(outbox, effect);
-    }
-    // The session is over. Deliveries that it has not received yet have returned to their queues.
-    sessions.remove(effect.session);
-    if (effect.type === 'abandonSession') return outbox.endpoint.abandon();
+    outbox.push(effect);
+    this.#activeOutboxes.add(outbox);
+  }
+
+  #pass(outbox: SessionOutbox, effect: Effect): void {
     outbox.endpoint.handleEffect(effect);
+    this.#parts.traffic.countEffect(outbox, effect);
     this.#outboxesToFlush.add(outbox);
+  }
+
+  /** Deliveries that the session has not received yet have returned to their queues. */
+  #endSession(outbox: SessionOutbox, effect: Extract<BrokerEffect, { type: 'closeSession' | 'abandonSession' }>): void {
+    this.#parts.sessions.remove(outbox.session);
+    if (effect.type === 'abandonSession') outbox.endpoint.abandon();
+    else this.#pass(outbox, effect);
+  }
+
+  #reportSlowSubscriber(effect: SlowSubscriber, outbox: SessionOutbox | undefined): void {
+    const { log, edge, wake } = this.#parts;
+    const { session, subscription, destination, whenSlow, waitingBytes, droppedMessages } = effect;
+    const text = `a subscriber of ${destination} does not keep up: ${slowConsequences[whenSlow]}`;
+    log.warn(text, { session, client: outbox?.endpoint.client ?? null, waitingBytes, droppedMessages });
+    const details = { session, subscription, whenSlow, waitingBytes, droppedMessages };
+    edge.publishAdvisory({ kind: 'SlowConsumer', destination, details });
+    wake();
+  }
+
+  /** Delivers what is available and requests the records that are missing. */
+  #advanceAll(): void {
+    const outboxes = this.#activeOutboxes;
+    this.#activeOutboxes = new Set();
+    for (const outbox of outboxes) this.#advance(outbox);
+    this.#read();
+    this.#activateBlocked();
+  }
+
+  #advance(outbox: SessionOutbox): void {
+    this.#requestRecords(outbox);
+    for (let first = outbox.first; first !== undefined && !outbox.hasEnded; first = outbox.first) {
+      const { effect, record } = first;
+      if (effect.type !== 'deliverStored') this.#pass(outbox, effect);
+      else if (record === null) return;
+      else this.#deliver(outbox, effect, record);
+      // An effect may end the session.
+      if (outbox.hasEnded) return;
+      outbox.shift();
+      this.#outboxesToFlush.add(outbox);
+    }
+  }
+
+  #deliver(outbox: SessionOutbox, effect: StoredDelivery, record: PayloadRead): void {
+    this.#addRequestedBytes(outbox, -effect.size);
+    if (typeof record !== 'string' && this.#parts.edge.confirmDelivery(effect, record)) {
+      this.#pass(outbox, toDelivery(effect, record));
+      return;
+    }
+    this.#addHeldBytes(outbox, -effect.size);
+    // The consumer may get another message instead.
+    this.#parts.wake();
+    if (typeof record !== 'string') return;
+    if (!this.#parts.edge.handleUndeliverable(effect)) return;
+    const { position, destination, session } = effect;
+    this.#parts.log.error(
+      `message ${position} in ${destination} can't be read: ${unreadableReasons[record]}. It stays in its queue and is not delivered until there is a new master`,
+      { message: position, destination, session },
+    );
+  }
+
+  /** Takes the records of waiting deliveries from memory, and notes which ones have to be read from the disk. */
+  #requestRecords(outbox: SessionOutbox): void {
+    // Effects behind a record that has to be read wait for it anyway, and their records are mostly on the disk too.
+    let isReading = false;
+    for (let next = outbox.nextToRequest; next !== undefined; next = outbox.nextToRequest) {
+      const { effect } = next;
+      if (effect.type === 'deliverStored') {
+        if (!this.#hasCapacity(outbox)) {
+          this.#blockedOutboxes.add(outbox);
+          return;
+        }
+        this.#addRequestedBytes(outbox, effect.size);
+        this.#addHeldBytes(outbox, effect.size);
+        if (!isReading) next.record = this.#parts.records().payload(effect.position);
+        if (next.record === null) {
+          isReading = true;
+          this.#addToBatch(outbox, next, effect);
+        }
+      }
+      outbox.markRequested();
+    }
+    this.#blockedOutboxes.delete(outbox);
+  }
+
+  #addToBatch(outbox: SessionOutbox, waiting: WaitingEffect, { position, size }: StoredDelivery): void {
+    const batch = this.#batch;
+    batch.positions.push(position);
+    batch.waiting.push(waiting);
+    batch.outboxes.add(outbox);
+    batch.bytes += size;
+    if (batch.bytes >= readBytesMax) this.#read();
+  }
+
+  #read(): void {
+    const batch = this.#batch;
+    if (batch.positions.length === 0) return;
+    this.#batch = new Batch();
+    void this.#parts
+      .records()
+      .readPayloads(batch.positions)
+      .then((records) => this.#storeRecords(batch, records));
+  }
+
+  #storeRecords({ waiting, outboxes }: Batch, records: readonly PayloadRead[]): void {
+    for (const [i, waitingEffect] of waiting.entries()) waitingEffect.record = records[i]!;
+    for (const outbox of outboxes) if (!outbox.hasEnded) this.#activate(outbox);
+  }
+
+  #activate(outbox: SessionOutbox): void {
+    this.#activeOutboxes.add(outbox);
+    this.#parts.wake();
+  }
+
+  #activateBlocked(): void {
+    if (this.#blockedOutboxes.size === 0 || !this.#hasSharedCapacity()) return;
+    for (const outbox of this.#blockedOutboxes) this.#activate(outbox);
+    this.#blockedOutboxes.clear();
+  }
+
+  #hasCapacity({ heldBytes }: SessionOutbox): boolean {
+    return heldBytes < this.#options.sessionShareBytes || this.#hasSharedCapacity();
+  }
+
+  #hasSharedCapacity(): boolean {
+    return this.#heldBytes < this.#options.heldBytesMax && this.#requestedBytes < this.#options.askedBytesMax;
+  }
+
+  #addRequestedBytes(outbox: SessionOutbox, bytes: number): void {
+    outbox.requestedBytes += bytes;
+    this.#requestedBytes += bytes;
+  }
+
+  #addHeldBytes(outbox: SessionOutbox, bytes: number): void {
+    outbox.heldBytes += bytes;
+    this.#heldBytes += bytes;
   }
 }

@@ -26,8 +26,12 @@ export class PausedReaders {
     this.#waitingForQueue.set(destination, waiting.add(endpoint));
   }
 
-  /** Resumes the connections whose frames can be accepted. Call it at the end of each turn. */
-  resume(): void {
+  get hasWork(): boolean {
+    return this.#waitingForAccepting.size > 0 || this.#waitingForQueue.size > 0;
+  }
+
+  /** Resumes the connections whose frames can be accepted. */
+  flush(): void {
     if (this.#waitingForAccepting.size > 0) this.#resumeWhileAccepting();
     if (this.#waitingForQueue.size > 0) this.#resumeForQueues();
   }

@@ -6,7 +6,8 @@ import type {
   DestinationSendStatus,
   Request,
 } from '@lockstep/core';
-import type { Clock, Connection, LogPosition, Logger, NodeId, SessionId } from '@lockstep/kernel';
+import { TurnList } from '@lockstep/kernel';
+import type { Clock, LogPosition, Logger, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
 import type {
   CommittedCommand,
   LeadershipState,
@@ -24,7 +25,7 @@ import { MasterService } from './master-service.ts';
 import type { MasterLog } from './master-service.ts';
 import { MasterOutage } from './master-outage.ts';
 import { MasterConnection } from './master-connection.ts';
-import type { DeliveryRecordSource, StoredDeliveriesOptions } from './stored-deliveries.ts';
+import type { DeliveryRecordSource, StoredDeliveriesOptions } from './effect-delivery.ts';
 import { StallDetector } from './stall-detector.ts';
 import { PausedReaders } from './paused-readers.ts';
 import { TurnScheduler } from './turn-scheduler.ts';
@@ -58,8 +59,8 @@ export interface SessionHostOptions {
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
   readonly deliveries?: StoredDeliveriesOptions;
-  /** Called at the end of each turn, after the broker has done its work. Lets the master run other periodic work. */
-  readonly onTurnEnd?: (isMaster: boolean) => void;
+  /** See `BrokerOptions.checksTurnLists`. */
+  readonly checksTurnLists?: boolean;
 }
 
 /**
@@ -73,10 +74,10 @@ export interface SessionHostOptions {
 export class SessionHost implements BrokerPort {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
+  readonly masterService: MasterService;
   readonly #options: SessionHostOptions;
   readonly #broker: Broker;
   readonly #delivery: EffectDelivery;
-  readonly #masterService: MasterService;
   readonly #masterConnection: MasterConnection;
   readonly #stallDetector: StallDetector;
   #effects: BrokerEffect[] = [];
@@ -88,12 +89,24 @@ export class SessionHost implements BrokerPort {
     isAccepting: () => this.isAccepting,
     isFull: (destination) => this.sendStatusOf(destination)?.isFull === true,
   });
+  /** Callers of `waitUntilAnswered`. */
   readonly #idleCallbacks: (() => void)[] = [];
+  readonly #idleWaiters = {
+    hasWork: false,
+    flush: (): void => {
+      if (this.#broker.edge.outstanding === 0) for (const callback of this.#idleCallbacks.splice(0)) callback();
+      this.#idleWaiters.hasWork = this.#idleCallbacks.length > 0;
+    },
+  };
+  /** The parts with work for the end of a turn. */
+  readonly #turnEnd: TurnList;
 
   constructor(options: SessionHostOptions) {
     this.#options = options;
     const { clock, broker, log, logger, channelLimits, deliveries } = options;
     this.#broker = broker;
+    this.#turnEnd = new TurnList(options.checksTurnLists ?? false);
+    this.#turnEnd.setOrder([this.#pausedReaders, this.#idleWaiters]);
     this.traffic = new Traffic({ clock, timeMs: () => broker.time.now() });
     this.#scheduler = new TurnScheduler(
       clock,
@@ -111,7 +124,7 @@ export class SessionHost implements BrokerPort {
       onRemoved: (outbox) => this.#delivery.removeSession(outbox),
       publishAdvisory,
     });
-    this.#masterService = new MasterService({ ...options, limits: channelLimits, wake });
+    this.masterService = new MasterService({ ...options, limits: channelLimits, wake });
     this.#masterConnection = new MasterConnection({
       ...options,
       limits: channelLimits,
@@ -124,7 +137,7 @@ export class SessionHost implements BrokerPort {
       },
     });
     const { sessions, traffic } = this;
-    const parts = { broker, records: log, log: logger, sessions, traffic, publishAdvisory, wake };
+    const parts = { edge: broker.edge, records: log, log: logger, sessions, traffic, wake };
     this.#delivery = new EffectDelivery(parts, deliveries);
     this.#stallDetector = new StallDetector({
       clock,
@@ -173,7 +186,7 @@ export class SessionHost implements BrokerPort {
 
   callWhenAccepting(endpoint: SessionEndpoint): void {
     this.#pausedReaders.waitForAccepting(endpoint);
-    this.wake();
+    this.wakeFor(this.#pausedReaders);
   }
 
   get appliedPosition(): number {
@@ -196,6 +209,7 @@ export class SessionHost implements BrokerPort {
 
   callWhenNotFull(endpoint: SessionEndpoint, destination: string): void {
     this.#pausedReaders.waitForQueue(endpoint, destination);
+    this.#turnEnd.add(this.#pausedReaders);
   }
 
   /** How long this node has been without a connection to a master; null while it has one. */
@@ -203,34 +217,14 @@ export class SessionHost implements BrokerPort {
     return this.#masterConnection.isOpen ? null : this.#masterOutage.wait;
   }
 
-  /** On the master: see `NodeLeases.remainingMs`. */
-  leaseLeftMs(node: string): number | null {
-    return this.#masterService.leaseLeftMs(node);
-  }
-
-  /** See `MasterService.pauseSends`. */
-  pauseSends(isPaused: boolean): void {
-    this.#masterService.pauseSends(isPaused);
-  }
-
   /**
    * On the master: sets how many bytes of one node's SENDs may be in flight, and the reason for a reduced limit. An
    * empty reason means the normal limit.
    */
   limitWindow(bytes: number, reason: string): void {
-    this.#masterService.limitWindow(bytes, reason);
+    this.masterService.limitWindow(bytes, reason);
     const event = reason === '' ? 'stopped' : 'started';
     this.publishAdvisory({ kind: 'FULL', destination: null, details: { event, usageName: 'disk', reason } });
-  }
-
-  /** Another node has opened a channel to this one. */
-  acceptChannel(connection: Connection, from: NodeId): void {
-    this.#masterService.accept(connection, from);
-  }
-
-  /** See `ReplicatedLog.dead`. */
-  handleNodeDeath(node: NodeId): void {
-    this.#masterService.handleNodeDeath(node);
   }
 
   /**
@@ -266,9 +260,10 @@ export class SessionHost implements BrokerPort {
   }
 
   leadershipChanged(leadership: Pick<LeadershipState, 'leading' | 'leader'>): void {
-    if (!leadership.leading) this.#masterService.resign();
-    else if (!this.#broker.isMaster) this.#masterService.lead();
+    if (!leadership.leading) this.masterService.resign();
+    else if (!this.#broker.isMaster) this.masterService.lead();
     this.#masterConnection.leadershipChanged(leadership);
+    this.#turnEnd.addAll();
     this.wake();
   }
 
@@ -285,7 +280,7 @@ export class SessionHost implements BrokerPort {
         timer.cancel();
         resolve();
       });
-      this.wake();
+      this.wakeFor(this.#idleWaiters);
     });
   }
 
@@ -303,7 +298,7 @@ export class SessionHost implements BrokerPort {
   close(): void {
     for (const session of [...this.sessions.outboxes.keys()]) this.sessions.close(session);
     this.#masterConnection.close();
-    this.#masterService.resign();
+    this.masterService.resign();
     // The closed connection begins an outage, whose timer would keep the process alive.
     this.#masterOutage.end();
     this.#scheduler.cancel();
@@ -320,7 +315,7 @@ export class SessionHost implements BrokerPort {
   #handleMasterLost(): void {
     this.#broker.edge.detach(this.#effects);
     this.#stallDetector.reset();
-    this.#masterService.handleNodeDetached(this.#options.node);
+    this.masterService.handleNodeDetached(this.#options.node);
     this.#masterOutage.begin();
     this.wake();
   }
@@ -348,30 +343,40 @@ export class SessionHost implements BrokerPort {
   }
 
   /** Publishes an advisory to its subscribers. */
-  publishAdvisory(fact: AdvisoryEvent): void {
-    this.#broker.edge.publishAdvisory(fact);
+  publishAdvisory(event: AdvisoryEvent): void {
+    this.#broker.edge.publishAdvisory(event);
     this.wake();
   }
 
-  /** Requests a turn because there is new input for the broker or for `onTurnEnd`. */
+  /** Requests a turn because there is new input for the broker. */
   wake(): void {
     this.#scheduler.schedule();
+  }
+
+  /** Requests a turn, at whose end the part does its work. */
+  wakeFor(part: TurnTask): void {
+    this.#turnEnd.add(part);
+    this.#scheduler.schedule();
+  }
+
+  /** Names the node's links, which do their work after the broker's. */
+  setLinks(links: TurnTask): void {
+    this.#turnEnd.setOrder([links, this.#pausedReaders, this.#idleWaiters]);
   }
 
   #runTurn(): void {
     // An entry of another master has been applied, so this node is no longer the master, even if Raft has not reported
     // it yet.
-    if (this.#masterService.isDeposed) this.leadershipChanged({ leading: false, leader: null });
-    const { master } = this.#broker;
+    if (this.masterService.isDeposed) this.leadershipChanged({ leading: false, leader: null });
+    const broker = this.#broker;
+    const { master } = broker;
     const leading = master !== null && this.#options.log().leading;
-    const needsRecheck = master !== null && this.#masterService.updateWindow(master, leading);
-    // The master gets this node's SENDs first, so that one flush usually suffices.
-    if (this.#masterConnection.isHere) this.#sendToMaster();
+    const needsRecheck = master !== null && this.masterService.updateWindow(master, leading);
     // A session may make new requests when it receives effects, for example to settle what it has written. Repeat until
     // there are no more effects.
     do {
-      this.#broker.flush(this.#effects, leading);
-      while (this.#exchangeMessages()) this.#broker.flush(this.#effects, leading);
+      do broker.flush(this.#effects, leading, this.#sendToMaster);
+      while (this.#sendToNodes());
       const effects = this.#effects;
       this.#effects = this.#spareEffects;
       this.#delivery.deliver(effects);
@@ -380,44 +385,38 @@ export class SessionHost implements BrokerPort {
     } while (this.#effects.length > 0);
     this.#delivery.flush();
     this.traffic.endTurn();
-    this.#options.onTurnEnd?.(this.#broker.isMaster);
-    this.#masterConnection.flush();
-    this.#masterService.flush();
+    if (master === null) this.#masterConnection.flush();
+    else this.masterService.flush();
+    this.#turnEnd.run();
     this.#stallDetector.startChecks();
-    this.#pausedReaders.resume();
-    if (this.#broker.edge.outstanding === 0) for (const callback of this.#idleCallbacks.splice(0)) callback();
-    if (this.#broker.needsTurn) this.#scheduler.scheduleNext();
+    if (broker.needsTurn) this.#scheduler.scheduleNext();
     if (needsRecheck) this.#scheduler.scheduleRecheck();
-    this.#scheduler.scheduleIn(this.#broker.nextTimerMs);
+    this.#scheduler.scheduleIn(broker.nextTimerMs);
   }
 
-  /**
-   * Passes messages between this node and the master, and between the master and the other nodes. Returns true if the
-   * master is this node and messages were passed, so that more may follow.
-   */
-  #exchangeMessages(): boolean {
-    const { node } = this.#options;
-    let hasMoved = this.#sendToMaster();
-    for (const [to, messages] of this.#broker.master?.takeMessages() ?? []) {
-      if (to !== node) this.#masterService.send(to, messages);
+  /** Passes on the master's messages. Returns true if this node has answered them, so that the master has new work. */
+  #sendToNodes(): boolean {
+    const { edge, master } = this.#broker;
+    if (master === null) return false;
+    let hasReceived = false;
+    for (const [to, messages] of master.takeMessages()) {
+      if (to !== this.#options.node) this.masterService.send(to, messages);
       else if (this.#masterConnection.isHere) {
-        hasMoved = true;
-        for (const message of messages) this.#broker.edge.handleMasterMessage(message, this.#effects);
+        hasReceived = true;
+        for (const message of messages) edge.handleMasterMessage(message, this.#effects);
       }
     }
-    return hasMoved;
+    if (hasReceived) edge.flush(this.#effects);
+    return hasReceived && this.#sendToMaster();
   }
 
-  /** Returns true if the master is this node and has got messages. */
-  #sendToMaster(): boolean {
+  /** Returns true if there were messages for the master. */
+  readonly #sendToMaster = (): boolean => {
     const messages = this.#broker.edge.takeMessages();
     if (messages.length === 0) return false;
-    if (!this.#masterConnection.isHere) {
-      this.#masterConnection.send(messages);
-      return false;
-    }
-    if (!messages.every((message) => this.#masterService.handleNodeMessage(this.#options.node, message)))
+    if (!this.#masterConnection.isHere) this.#masterConnection.send(messages);
+    else if (!messages.every((message) => this.masterService.handleNodeMessage(this.#options.node, message)))
       this.#masterConnection.reset();
     return true;
-  }
+  };
 }

@@ -8,8 +8,8 @@ import type { SessionEndpoint } from '@lockstep/stomp-server';
 import { SimWorld } from '@lockstep/testkit';
 
 import { SessionHost } from '../src/session-host.ts';
-import { defaultStoredDeliveriesOptions } from '../src/stored-deliveries.ts';
-import type { StoredDeliveriesOptions } from '../src/stored-deliveries.ts';
+import { defaultStoredDeliveriesOptions } from '../src/effect-delivery.ts';
+import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
 
 /** A session's connection that records its effects and calls. */
 export class Endpoint implements SessionEndpoint {

@@ -20,10 +20,10 @@ t.test(
       };
       readers.waitForQueue({ resume } as SessionEndpoint, '/queue/full');
     }
-    readers.resume();
+    readers.flush();
     t.equal(checks, 1);
     room = 3;
-    readers.resume();
+    readers.flush();
     t.same(resumed, [0, 1, 2]);
   },
 );

@@ -165,7 +165,7 @@ t.test('holding SENDs stops reading, but commands in flight still get their repl
   const bench = await HostBench.start();
   const endpoint = bench.attach('s');
   bench.send('s', 1);
-  bench.host.pauseSends(true);
+  bench.host.masterService.pauseSends(true);
   await bench.turn();
   t.notOk(bench.host.isAccepting);
   await bench.commit();

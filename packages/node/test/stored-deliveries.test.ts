@@ -1,7 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
-import type { StoredDeliveriesOptions } from '../src/stored-deliveries.ts';
+import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
 import { HostBench } from './host-bench.ts';
 
 const kib = 1024;

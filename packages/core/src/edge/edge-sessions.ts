@@ -4,8 +4,6 @@ import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
-import { isComposite } from '../model/destinations/composite.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import { isJob } from '../schedule/job.ts';
 import { InFlightTransaction, InFlightSettlements } from './in-flight-commands.ts';
 import type { InFlightCommand } from './in-flight-commands.ts';
@@ -196,15 +194,16 @@ export class EdgeSessions {
 
   #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
     const { token, destination, message, canWait = false } = request;
+    const kind = this.#limits.kindOf(destination);
     const refusal =
       this.#limits.refusalOf(destination, message) ??
-      (isComposite(destination) ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
+      (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
       this.#refusalInAdvance(session, destination);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
-    } else if (isComposite(destination) || this.#mustFollowThroughLog(session, destination)) {
+    } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, destination))) {
       this.#carryOut(session, token, [{ destination, message }], [], effects);
-    } else if (isTopic(destination) && !isJob(destination, message.attributes)) {
+    } else if (kind === 'topic' && !isJob(destination, message.attributes)) {
       this.#publishSteps(session, token, [{ destination, message }], effects);
     } else {
       if (session.hasBatchedSettlements) this.#settlements.propose();
@@ -221,7 +220,7 @@ export class EdgeSessions {
    * would overtake it.
    */
   #mustFollowThroughLog({ hasNoPendingRequests }: EdgeSession, destination: string): boolean {
-    return !hasNoPendingRequests && isTopic(destination) && this.#parts.state().bindings.of(destination).size > 0;
+    return !hasNoPendingRequests && this.#parts.state().bindings.of(destination).size > 0;
   }
 
   #settle(session: EdgeSession, request: SettleRequest, effects: BrokerEffect[]): void {

@@ -1,5 +1,5 @@
 import type { DestinationNames } from '../model/commands/destination-names.ts';
-import { splitComposite } from '../model/destinations/composite.ts';
+import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
 import { isSendable, isTopic } from './destination-kind.ts';
@@ -9,20 +9,32 @@ import { messageCommandBytesMax } from './proposal-stream.ts';
 /** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
 const addedBytesMax = 64 * 1024;
 
+type SendKind = 'queue' | 'topic' | 'composite' | 'invalid';
+
 /** Checks the destinations and sizes of messages that clients send. */
 export class RequestLimits {
   readonly #names: DestinationNames;
   readonly #options: EdgeSessionsOptions;
+  /** The last result of `kindOf`. Consecutive messages mostly have the same destination. */
+  #last: { readonly destination: string; readonly kind: SendKind } = { destination: '', kind: 'invalid' };
 
   constructor(names: DestinationNames, options: EdgeSessionsOptions) {
     this.#names = names;
     this.#options = options;
   }
 
+  kindOf(destination: string): SendKind {
+    if (destination !== this.#last.destination) {
+      const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
+      this.#last = { destination, kind: isSendable(destination, this.#names) ? kind : 'invalid' };
+    }
+    return this.#last.kind;
+  }
+
   /** Null: the message is acceptable. */
   refusalOf(destination: string, message: NewMessage): Refusal | null {
     const { headerBlock, body } = message;
-    if (!isSendable(destination, this.#names)) return badDestination(destination);
+    if (this.kindOf(destination) === 'invalid') return badDestination(destination);
     const bytes = headerBlock.length + body.length;
     const { messageBytesMax, commandBytesMax } = this.#options;
     if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);

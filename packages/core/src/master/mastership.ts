@@ -31,8 +31,8 @@ export class Mastership {
   /** The parts are told whether the master may dispatch. */
   readonly #turns: TurnList<boolean>;
   readonly #handler: NodeMessageHandler;
-  /** Entries from before this mastership have lower positions. */
-  readonly #firstPosition: number;
+  /** Starts of masterships up to this position are earlier ones or its own. */
+  #checkedPosition: number;
   /** Nodes with messages that wait until the log accepts more proposals or has applied more. */
   readonly #waiting = new Set<EdgeConnection>();
   readonly #waitingNodes = {
@@ -47,7 +47,7 @@ export class Mastership {
 
   constructor(ports: MastershipPorts) {
     const { state, options } = ports;
-    this.#firstPosition = state.applied + 1;
+    this.#checkedPosition = state.applied;
     this.#hasQueueLimits = options.hasQueueLimits;
     this.#turns = new TurnList(options.checksTurnLists);
     this.#parts = createMastershipParts(ports, this.#turns);
@@ -99,12 +99,6 @@ export class Mastership {
     return this.#parts.attachments.awaited;
   }
 
-  /** Another master has started, so this mastership is over, even if its node has not been notified. */
-  isOver(): boolean {
-    const { mastershipStart } = this.#parts.state;
-    return mastershipStart.position >= this.#firstPosition && !this.#parts.starts.includes(mastershipStart);
-  }
-
   /**
    * Handles a node's message. False: this or an earlier message was invalid. The caller must close the node's channel
    * (`handleNodeDetached`); the node may attach again.
@@ -154,9 +148,15 @@ export class Mastership {
     this.#parts.topicBacklogs.collectors.invalidate();
   }
 
-  /** Updates the limits after a command has been applied. */
-  handleApplied(command: Uint8Array): void {
-    this.#parts.limits.recordApplied(command);
+  /** False: another master has started, so this mastership is over, even if its node has not been notified. */
+  handleApplied(command: Uint8Array): boolean {
+    const { state, starts, limits } = this.#parts;
+    if (state.mastershipStart.position > this.#checkedPosition) {
+      if (!starts.includes(state.mastershipStart)) return false;
+      this.#checkedPosition = state.mastershipStart.position;
+    }
+    limits.recordApplied(command);
+    return true;
   }
 
   /** Handles applied marks of the stream's node. */

@@ -10,6 +10,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { isTopicBacklog, readNotedTopic, readRouteTopic } from './destinations/topic-route.ts';
 
 const input = new ByteReader();
+const noHeaders = new Uint8Array(0);
 const letterT = 't'.charCodeAt(0);
 const noteEnd = '!'.charCodeAt(0);
 
@@ -66,7 +67,7 @@ class StoredMessage implements Message {
   }
 
   get headerBlock(): Uint8Array {
-    return this.#record.subarray(this.#headerFrom, this.#headerTo);
+    return this.#headerFrom === this.#headerTo ? noHeaders : this.#record.subarray(this.#headerFrom, this.#headerTo);
   }
 
   get body(): Uint8Array {

@@ -3,7 +3,7 @@ import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
-import type { DeliveryRecordSource } from '../stored-deliveries.ts';
+import type { DeliveryRecordSource } from '../effect-delivery.ts';
 
 /** A scheduled message, as an item of `GET /api/v1/jobs`. */
 export interface JobView {

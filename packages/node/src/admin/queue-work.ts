@@ -5,7 +5,7 @@ import type { Clock, Steps } from '@lockstep/kernel';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
-import type { DeliveryRecordSource } from '../stored-deliveries.ts';
+import type { DeliveryRecordSource } from '../effect-delivery.ts';
 import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
 
 export interface QueueWorkPorts {

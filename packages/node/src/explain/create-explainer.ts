@@ -44,7 +44,7 @@ export function createExplainer(explained: ExplainerHost): Explainer {
     waiting: () => status().waiting ?? null,
     isStalled: () => host.isStalled,
     client: (session) => host.sessions.client(session),
-    leaseLeftMs: (member) => host.leaseLeftMs(member),
+    leaseLeftMs: (member) => host.masterService.leaseLeftMs(member),
     intake: () => ({
       storeBytes: broker.replica.storeBytes,
       storeBytesMax: journal.hardLimitBytes ?? Infinity,

@@ -3,7 +3,7 @@ import type { RemoteBacklog } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 
-import type { DeliveryRecordSource } from '../stored-deliveries.ts';
+import type { DeliveryRecordSource } from '../effect-delivery.ts';
 import type { NodeLinks } from './node-links.ts';
 
 /** What this broker keeps for another one that can't be reached. */

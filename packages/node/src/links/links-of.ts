@@ -52,19 +52,21 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     storeOf: (link) => localStore(broker, link),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
   });
-  const links = new NodeLinks(linkOptions?.settings ?? [], {
+  const links: NodeLinks = new NodeLinks(linkOptions?.settings ?? [], {
     broker: options.broker,
     clock,
     logger,
     open: (networkOptions, connections) =>
       openLinks(broker, { broker: options.broker, random }, networkOptions, connections),
+    isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
     dial: (link) => connector.connect(link),
     bridges: connector,
     advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
-    wake: () => host.wake(),
+    wake: () => host.wakeFor(links),
   });
+  host.setLinks(links);
   const listener = new LinkListener({
     logger,
     master,

@@ -29,6 +29,7 @@ export interface NodeLinksPorts {
   readonly broker: string;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly isMaster: () => boolean;
   /** The links of this mastership; null: this node is not the master, or can't write yet. */
   readonly open: (options: BrokerLinksOptions, host: ConnectionHost) => BrokerLinks | null;
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
@@ -40,7 +41,7 @@ export interface NodeLinksPorts {
   readonly advise: (advisoryEvent: AdvisoryEvent) => void;
   /** See `MessageLocatorPorts`. */
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
-  /** An event has arrived: call `processTurn` at the end of this turn of the event loop. */
+  /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
 }
 
@@ -177,13 +178,19 @@ export class NodeLinks implements ConnectionHost {
     this.#ports.wake();
   }
 
-  /** Call it at the end of each turn of the event loop in which anything has happened, after the broker's own work. */
-  processTurn(isMaster: boolean): void {
-    if (!isMaster) {
+  /** A master with links has work in each turn of the event loop in which anything has happened. */
+  get hasWork(): boolean {
+    if (this.#links !== null || this.#unnamed.size > 0) return true;
+    return this.#ports.isMaster() && (this.#settings.size > 0 || this.#ports.hasLinked());
+  }
+
+  /** Runs after the broker's own work. */
+  flush(): void {
+    if (!this.#ports.isMaster()) {
       if (this.#links !== null || this.#unnamed.size > 0) this.end('the master has changed');
       return;
     }
-    if (this.#links === null) this.#openLinks();
+    if (this.#links === null && this.hasWork) this.#openLinks();
     if (this.#links === null) return;
     this.#links.processTurn();
     for (const connection of this.#connections.values()) connection.flush();
@@ -254,7 +261,6 @@ export class NodeLinks implements ConnectionHost {
   }
 
   #openLinks(): void {
-    if (this.#settings.size === 0 && this.#unnamed.size === 0 && !this.#ports.hasLinked()) return;
     const settings = [...this.#settings.values()];
     this.#links = this.#ports.open(networkOptions(settings), this);
     if (this.#links === null) return;

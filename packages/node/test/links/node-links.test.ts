@@ -102,6 +102,7 @@ class Bench {
   readonly dials: (Connection | Error)[] = [];
   readonly links: NodeLinks;
   host: ConnectionHost | null = null;
+  #isMaster = false;
 
   constructor(settings: readonly LinkSettings[]) {
     const line = (message: string, _fields?: LogFields): void => void this.lines.push(message);
@@ -115,6 +116,7 @@ class Bench {
         this.masterships.push(new FakeLinks());
         return this.masterships.at(-1)!;
       },
+      isMaster: () => this.#isMaster,
       hasLinked: () => false,
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
@@ -127,6 +129,11 @@ class Bench {
     });
   }
 
+  turn(isMaster: boolean): void {
+    this.#isMaster = isMaster;
+    this.links.flush();
+  }
+
   /** Returns the calls for the links of this mastership since the last time. */
   get calls(): readonly string[] {
     return this.masterships.at(-1)!.calls.splice(0);
@@ -136,7 +143,7 @@ class Bench {
   async connect(name: string): Promise<void> {
     this.host!.connect(name);
     for (let i = 0; i < 5; i++) await Promise.resolve();
-    this.links.processTurn(true);
+    this.turn(true);
   }
 }
 
@@ -145,9 +152,9 @@ const heardHello = Buffer.from(`MESSAGE\ndestination:/link\n\n${JSON.stringify(h
 
 t.test('configured links run on the master and end with its mastership', async (t) => {
   const bench = new Bench([link('north')]);
-  bench.links.processTurn(false);
+  bench.turn(false);
   t.equal(bench.masterships.length, 0);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add north']);
   const connection = new FakeConnection();
   bench.dials.push(connection);
@@ -156,19 +163,19 @@ t.test('configured links run on the master and end with its mastership', async (
   t.same(bench.calls, ['north: connected', 'north: hello']);
   bench.host!.send('north', { type: 'taken', upTo: 3, refused: [] });
   t.equal(connection.written.length, 0, 'messages are written at the end of the turn');
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.match(Buffer.from(connection.take()).toString(), /^SEND\ndestination:\/link\n[^]*"upTo":3/);
-  bench.links.processTurn(false);
+  bench.turn(false);
   t.same(bench.calls, ['close']);
   t.match(Buffer.from(connection.take()).toString(), /^ERROR\nmessage:the master has changed/);
   t.ok(connection.ended);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add north'], 'the next mastership starts the links again');
 });
 
 t.test('the log reports once that a link is down, with the reason, and once that it is up', async (t) => {
   const bench = new Bench([link('north')]);
-  bench.links.processTurn(true);
+  bench.turn(true);
   for (let i = 0; i < 3; i++) await bench.connect('north');
   t.same(bench.lines, ['link north is down: nobody is there']);
   t.same(bench.advisories, [], 'a link that was never up causes no advisory');
@@ -176,9 +183,9 @@ t.test('the log reports once that a link is down, with the reason, and once that
   bench.dials.push(connection);
   await bench.connect('north');
   connection.receive(heardHello);
-  bench.links.processTurn(true);
+  bench.turn(true);
   connection.break();
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.lines.slice(1), [
     'link north: connected with broker far',
     'link north is down: the connection was lost',
@@ -191,12 +198,12 @@ t.test('the log reports once that a link is down, with the reason, and once that
 
 t.test('an incoming link is named after its broker, and a newer connection replaces the older one', async (t) => {
   const bench = new Bench([]);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.equal(bench.masterships.length, 0, 'nothing is opened for a broker without links');
   const [older, newer] = [new FakeConnection(), new FakeConnection()];
   bench.links.accept(older);
   older.receive(saidHello);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add lyon/hub guest false true', 'lyon/hub: connected', 'lyon/hub: hello']);
   bench.links.accept(newer);
   newer.receive(saidHello);
@@ -223,7 +230,7 @@ t.test('a second broker with the same id cannot take over the link of the first'
   const [first, second] = [new FakeConnection(), new FakeConnection()];
   for (const connection of [first, second]) bench.links.accept(connection);
   first.receive(saidHello);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.equal(bench.calls.length, 3);
   second.receive(Buffer.from(saidHello.toString().replace(/"incarnation":\d+/, '"incarnation":99')));
   t.match(Buffer.from(second.take()).toString(), /^ERROR\nmessage:[^\n]*a different broker with the same id/);
@@ -232,7 +239,7 @@ t.test('a second broker with the same id cannot take over the link of the first'
 
 t.test('a reload starts new links, ends removed links and keeps unchanged links', async (t) => {
   const bench = new Bench([link('north'), link('south'), link('west')]);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add north', 'add south', 'add west']);
   bench.links.reload([link('north'), link('south', { duplex: false }), link('east')]);
   t.same(bench.calls, ['remove west', 'remove south', 'add south', 'add east']);
@@ -243,10 +250,10 @@ t.test('a reload starts new links, ends removed links and keeps unchanged links'
 t.test('a paused link stays paused when another node becomes the master', async (t) => {
   const bench = new Bench([link('north')]);
   bench.links.pause('north', true);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add north', 'north: pause']);
-  bench.links.processTurn(false);
+  bench.turn(false);
   bench.links.pause('north', false);
-  bench.links.processTurn(true);
+  bench.turn(true);
   t.same(bench.calls, ['add north']);
 });

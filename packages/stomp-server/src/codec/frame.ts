@@ -103,11 +103,12 @@ export class Frame {
   /**
    * The first header of that name, decoded; undefined if absent (STOMP 1.2, Repeated Header Entries). In 1.0 a header
    * must have a value (Augmented BNF): an empty one counts as absent, because no answer could repeat it.
+   * `usual`: a value that is likely, and is then returned without decoding.
    */
-  header(name: string): string | undefined {
+  header(name: string, usual?: string): string | undefined {
     const line = this.#findLine(name);
     if (line < 0) return undefined;
-    const value = this.#valueAt(line);
+    const value = this.#valueAt(line, usual);
     return value === '' && this.rule === '1.0' ? undefined : value;
   }
 
@@ -137,7 +138,7 @@ export class Frame {
     return this.#decode(bytes, base + lines[line]!, base + lines[line + 1]!);
   }
 
-  #valueAt(line: number): string {
+  #valueAt(line: number, usual?: string): string {
     const { bytes, base, lines } = this.head;
     let start = base + lines[line + 1]! + 1;
     let end = base + lines[line + 2]!;
@@ -147,7 +148,8 @@ export class Frame {
       while (start < end && bytes[start] === BLANK) start++;
       while (start < end && bytes[end - 1] === BLANK) end--;
     }
-    return this.#decode(bytes, start, end);
+    const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
+    return mayBeUsual && matchesAscii(bytes, start, usual) && isAscii(usual) ? usual : this.#decode(bytes, start, end);
   }
 
   #decode(bytes: Buffer, start: number, end: number): string {

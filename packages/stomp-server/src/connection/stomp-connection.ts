@@ -305,7 +305,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #flushAtTurnEnd(): void {
-    if (this.#isFlushScheduled) return;
+    if (this.#isFlushScheduled || this.#writer.pendingBytes === 0) return;
     this.#isFlushScheduled = true;
     this.#options.clock.atTurnEnd(() => {
       this.#isFlushScheduled = false;

@@ -19,13 +19,13 @@ export class Deliveries {
   readonly #temporary: TemporaryDestinations;
   readonly #byId = new Map<string, Subscription>();
   readonly #byNumber = new Map<number, Subscription>();
-  /** Unacknowledged messages by `ack` id. Unused in 1.1, where frames name the subscription. */
-  readonly #heldByAckId = new Map<string, UnacknowledgedMessage>();
+  /** The unacknowledged messages. The subscriptions maintain it. */
+  readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
   readonly #deliveredIds = new DeliveredIds();
   readonly #appliedPosition: () => number;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have written, unsettled messages. */
-  #withUnsettled = new Set<Subscription>();
+  readonly withWritten: Set<Subscription> = new Set();
   #order = 0;
 
   /** `appliedPosition`: see `BrokerPort`. */
@@ -82,8 +82,8 @@ export class Deliveries {
     this.#byId.delete(subscription.id);
     this.#endedIds.add(subscription.id);
     this.#byNumber.delete(subscription.number);
-    this.#withUnsettled.delete(subscription);
-    for (const held of subscription.all()) this.removeUnacknowledged(held);
+    this.withWritten.delete(subscription);
+    subscription.close();
   }
 
   /**
@@ -99,9 +99,8 @@ export class Deliveries {
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
-      subscription.writtenTags.push(delivery.tag);
-      this.#withUnsettled.add(subscription);
-    } else ackId = this.#hold(subscription, messageId, delivery.tag);
+      if (subscription.writtenTags.push(delivery.tag) === 1) this.withWritten.add(subscription);
+    } else ackId = subscription.hold(messageId, delivery.tag, ++this.#order).ackId;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const destination = this.#temporary.toClientName(delivery.message.destination);
     writeMessageFrame(
@@ -129,52 +128,6 @@ export class Deliveries {
     );
   }
 
-  #hold(subscription: Subscription, messageId: string, tag: number): string {
-    let ackId = messageId;
-    const other = this.#heldByAckId.get(messageId);
-    this.#order++;
-    const before = subscription.find(messageId);
-    // A redelivery has the same tag; the same message from another destination has a different one.
-    const isOtherCopy = before !== undefined && before.tag !== tag;
-    // Message ids contain no dot, so the suffix makes the ack id unique.
-    if (other !== undefined && (isOtherCopy || other.subscription !== subscription))
-      ackId = `${messageId}.${this.#order}`;
-    const key = isOtherCopy ? `${messageId}.${this.#order}` : messageId;
-    const repeated = before !== undefined && !isOtherCopy;
-    const held: UnacknowledgedMessage = {
-      subscription,
-      messageId,
-      key,
-      ackId,
-      tag,
-      order: this.#order,
-      repeated,
-      transaction: null,
-    };
-    if (this.#writer.version !== '1.1') this.#heldByAckId.set(ackId, held);
-    subscription.addUnacknowledged(held);
-    return ackId;
-  }
-
-  /** Removes a settled or returned message. Later ACKs of it have no effect. */
-  removeUnacknowledged(held: UnacknowledgedMessage): void {
-    if (this.#heldByAckId.get(held.ackId) === held) this.#heldByAckId.delete(held.ackId);
-  }
-
-  /**
-   * For `ack:auto`: returns the tags of messages that have been written to the socket and can be settled. Returns each
-   * tag once.
-   */
-  takeWritten(): [subscription: Subscription, tags: number[]][] {
-    const written: [Subscription, number[]][] = [];
-    for (const subscription of this.#withUnsettled) {
-      written.push([subscription, subscription.writtenTags]);
-      subscription.writtenTags = [];
-    }
-    if (written.length > 0) this.#withUnsettled = new Set();
-    return written;
-  }
-
   /**
    * The message that an ACK or NACK names: by `id` in 1.2, by `message-id` and `subscription` in 1.1, and by
    * `message-id` in 1.0. Other headers are ignored, since stompit sends all three. Some 1.1 clients omit
@@ -186,7 +139,7 @@ export class Deliveries {
     const name = version === '1.2' ? 'id' : 'message-id';
     const id = frame.header(name);
     if (id === undefined) return missingHeader(command, name, version);
-    let held = this.#heldByAckId.get(id);
+    let held = this.byAckId.get(id);
     if (version === '1.1') {
       const named = frame.header('subscription');
       const subscription = named === undefined ? undefined : this.#byId.get(named);

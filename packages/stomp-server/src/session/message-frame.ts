@@ -84,14 +84,15 @@ export function writeMessageFrame(
 ): void {
   const { message } = delivery;
   const { version } = writer;
+  // A stored message creates a view at each access.
+  const { body } = message;
   writer.begin('MESSAGE');
   writer.header('message-id', messageId);
   writer.header('subscription', subscriptionId);
   if (ackId !== null) writer.header('ack', ackId);
   writer.header('destination', destination);
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
-  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0)
-    writer.number('content-length', message.body.length);
+  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number('content-length', body.length);
   writer.headerBlock(deliveryLines(delivery));
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
@@ -107,7 +108,7 @@ export function writeMessageFrame(
     message.attributes === null && job === 0 ? null : copyOfHeader(delivery, messageId, sentVersion, isBrowser);
   if (copyOf !== null) writer.header('lockstep-copy-of', copyOf);
   writer.headerBlock(transcodeHeaderBlock(message.headerBlock, sentVersion, version));
-  writer.end(message.body);
+  writer.end(body);
 }
 
 /** Writes the MESSAGE that ends a browse, with ActiveMQ's header. */

@@ -5,13 +5,16 @@ import { routingHeaders } from '../headers/send-headers.ts';
 import { resolveDestinations, toSendDestination } from './composite.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
 import { refuseJobCommand } from './job-command.ts';
-import { readNewMessage } from './new-message.ts';
 import { findForbidden } from './permission.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { ReplySubscriptions } from './reply-subscriptions.ts';
 import type { SessionContext } from './session-context.ts';
+import { stripHeaders } from '../codec/index.ts';
+import { envelopeOfSend } from './message-frame.ts';
+import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './special-headers.ts';
+import type { NewMessage } from '@lockstep/core';
 
 /** Handles SEND (STOMP 1.2, SEND). */
 export class SendHandler {
@@ -23,6 +26,7 @@ export class SendHandler {
   #lastResolved = '';
   /** The generation of the permissions with which the cached destination was checked. */
   #lastGeneration = 0;
+  #isJobCommand = false;
 
   constructor(context: SessionContext, replies: ReplySubscriptions) {
     this.#context = context;
@@ -43,7 +47,7 @@ export class SendHandler {
   }
 
   send(frame: Frame): FrameError | null {
-    const written = frame.header('destination');
+    const written = frame.header('destination', this.#lastWritten);
     if (written === undefined) return missingHeader('SEND', 'destination', this.#context.version);
     const { access } = this.#context;
     const routing = routingOf(frame, written);
@@ -57,9 +61,10 @@ export class SendHandler {
       this.#lastRouting = routing;
       this.#lastResolved = toSendDestination(parts);
       this.#lastGeneration = access.generation;
+      this.#isJobCommand = this.#lastResolved.includes(jobCommandTopic);
     }
     const destination = this.#lastResolved;
-    const refused = destination.includes(jobCommandTopic) ? refuseJobCommand(frame, destination) : null;
+    const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
     if (refused !== null) return refused;
     const sender = frame.header('user-id');
     if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
@@ -76,15 +81,14 @@ export class SendHandler {
         'Send it to each destination separately.',
       );
     }
+    const bytes = message.headerBlock.length + message.body.length;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {
-      const bytes = message.headerBlock.length + message.body.length;
       const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);
       if (!(transaction instanceof Transaction)) return transaction;
       transaction.addSend(destination, message);
       return this.#context.writeReceipt(frame);
     }
-    const bytes = message.headerBlock.length + message.body.length;
     const receipt = frame.header('receipt');
     const token = this.#context.addSendRequest('SEND', destination, receipt, bytes);
     const canWait = receipt === undefined;
@@ -127,7 +131,7 @@ export class SendHandler {
 
 /** The routing type, which applies only to a destination without a prefix. */
 function routingOf(frame: Frame, written: string): string | undefined {
-  return written.startsWith('/') ? undefined : frame.header('destination-type');
+  return written[0] === '/' ? undefined : frame.header('destination-type');
 }
 
 function forgedSender(sender: string, user: string | null): FrameError {
@@ -136,4 +140,17 @@ function forgedSender(sender: string, user: string | null): FrameError {
     message: `SEND: user-id ${quoteForError(sender)}, but the sender is ${who}`,
     hint: 'user-id identifies the sender, so it must be the login of CONNECT. Leave it out, or use another header.',
   };
+}
+
+/** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
+function readNewMessage(
+  frame: Frame,
+  replies: ReplySubscriptions,
+  declare: (frame: Frame) => FrameError | null,
+): NewMessage | FrameError {
+  const attributes = readSendHeaders(frame, declare);
+  if (attributes !== null && 'message' in attributes) return attributes;
+  const notStored = attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES;
+  const headerBlock = stripHeaders(frame, notStored);
+  return replies.resolveReplyTo(frame, { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes });
 }

@@ -1,7 +1,11 @@
 import { writeError } from '../codec/index.ts';
 import { readConnect } from './connect.ts';
 import { ConnectHandler } from './connect-handler.ts';
-import { FrameHandlers } from './frame-handlers.ts';
+import { ReplySubscriptions } from './reply-subscriptions.ts';
+import { SendHandler } from './send-handler.ts';
+import { SettleHandler } from './settle-handler.ts';
+import { SubscribeHandler } from './subscribe-handler.ts';
+import { TransactionHandler } from './transaction-handler.ts';
 import { blockedTooLong, idleTransaction, invalidFrame, refusedByBroker } from './request-errors.ts';
 import { findForbidden } from './permission.ts';
 import { SessionContext } from './session-context.ts';
@@ -53,7 +57,10 @@ export class Session {
   readonly #unanswered: PendingBrokerRequests;
   readonly #transactions: OpenTransactions;
   readonly #connecting: ConnectHandler;
-  readonly #handlers: FrameHandlers;
+  readonly #sending: SendHandler;
+  readonly #subscribing: SubscribeHandler;
+  readonly #settling: SettleHandler;
+  readonly #transacting: TransactionHandler;
   #phase = CONNECTING;
   #isAttached = false;
   #ending: Ending | null = null;
@@ -87,7 +94,10 @@ export class Session {
       onRefused: (fault, receipt) => this.#finish({ fault, receipt, how: 'clean' }),
       onUnavailable: () => this.leave(),
     });
-    this.#handlers = new FrameHandlers(context);
+    this.#subscribing = new SubscribeHandler(context);
+    this.#sending = new SendHandler(context, new ReplySubscriptions(context, this.#subscribing));
+    this.#settling = new SettleHandler(context);
+    this.#transacting = new TransactionHandler(context);
   }
 
   /** The version for parsing the next frames. */
@@ -169,14 +179,15 @@ export class Session {
     return true;
   }
 
-  /** See `FrameHandlers.destinationsOf`. */
+  /** The destinations of the messages that the frame sends; empty if the frame is invalid. */
   destinationsOf(frame: Frame): readonly string[] {
-    return this.#handlers.destinationsOf(frame);
+    if (frame.command === 'SEND') return this.#sending.destinationsOf(frame);
+    return frame.command === 'COMMIT' ? this.#transacting.destinationsOf(frame) : [];
   }
 
   /** See `SettleHandler.mayOvertake`. */
   mayOvertake(frame: Frame): boolean {
-    return this.#handlers.mayOvertake(frame);
+    return this.#settling.mayOvertake(frame);
   }
 
   /**
@@ -193,7 +204,7 @@ export class Session {
   }
 
   submitPendingAcks(): void {
-    this.#handlers.submitPendingAcks();
+    this.#settling.submitPendingAcks();
   }
 
   /** Receives the result of the credentials check. */
@@ -256,7 +267,7 @@ export class Session {
    * (STOMP 1.2, SUBSCRIBE ack Header).
    */
   settleWritten(): void {
-    if (this.#phase !== OVER) this.#handlers.settleWritten();
+    if (this.#phase !== OVER) this.#settling.settleWritten();
   }
 
   /** Handles an effect of the broker for this session. */
@@ -368,8 +379,34 @@ export class Session {
   }
 
   #handleConnected(frame: Frame): FrameError | null {
-    if (frame.command !== 'DISCONNECT') return this.#handlers.handle(frame);
-    this.#finish({ fault: null, receipt: frame.header('receipt'), how: 'clean' });
-    return null;
+    switch (frame.command) {
+      case 'SEND':
+        return this.#sending.send(frame);
+      case 'ACK':
+        return this.#settling.ack(frame);
+      case 'NACK':
+        return this.#settling.nack(frame);
+      case 'SUBSCRIBE':
+        return this.#subscribing.subscribe(frame);
+      case 'UNSUBSCRIBE':
+        return this.#subscribing.unsubscribe(frame);
+      case 'BEGIN':
+        return this.#transacting.begin(frame);
+      case 'COMMIT':
+        return this.#transacting.commit(frame);
+      case 'ABORT':
+        return this.#transacting.abort(frame);
+      case 'DISCONNECT':
+        this.#finish({ fault: null, receipt: frame.header('receipt'), how: 'clean' });
+        return null;
+      case 'CONNECT':
+      case 'STOMP':
+        return { message: `${frame.command}: already connected` };
+      case 'CONNECTED':
+      case 'MESSAGE':
+      case 'RECEIPT':
+      case 'ERROR':
+        return { message: `${frame.command}: only the broker sends such a frame` };
+    }
   }
 }

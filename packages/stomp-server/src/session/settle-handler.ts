@@ -72,7 +72,6 @@ export class SettleHandler {
       transaction.addSettled(action, settled);
       return this.#context.writeReceipt(frame);
     }
-    for (const one of settled) this.#context.deliveries.removeUnacknowledged(one);
     const receipt = frame.header('receipt');
     if (action.outcome === 'ack' && receipt === undefined) return this.#addPendingAcks(subscription, settled);
     this.submitPendingAcks();
@@ -111,8 +110,15 @@ export class SettleHandler {
 
   /** Settles the written messages of `ack:auto` subscriptions, after the network has accepted them. */
   settleWritten(): void {
-    for (const [subscription, tags] of this.#context.deliveries.takeWritten()) {
-      const settlement: Settlement = { subscription: subscription.number, outcome: 'ack', tags };
+    const { withWritten } = this.#context.deliveries;
+    for (const subscription of withWritten) {
+      const settlement: Settlement = {
+        subscription: subscription.number,
+        outcome: 'ack',
+        tags: subscription.writtenTags,
+      };
+      subscription.writtenTags = [];
+      withWritten.delete(subscription);
       this.#submitSettle('SUBSCRIBE', subscription.destination, undefined, settlement);
     }
   }

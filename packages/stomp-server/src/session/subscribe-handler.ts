@@ -86,7 +86,8 @@ export class SubscribeHandler {
     const fault = this.#findForbidden(request);
     if (fault !== null) return fault;
     const subscription = ++this.#lastNumber;
-    const added = new Subscription(subscription, id, destination, mode, prefetchBytes, options?.browser);
+    const { byAckId } = this.#context.deliveries;
+    const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, options?.browser);
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
     if (options?.declares?.isExclusive === true) this.#context.temporary.ensureRegistered('SUBSCRIBE', destination);

@@ -4,8 +4,6 @@ import type { AckMode } from '@lockstep/core';
 export interface UnacknowledgedMessage {
   readonly subscription: Subscription;
   readonly messageId: string;
-  /** Unique within the subscription: the message id, with a suffix if the message has come from two destinations. */
-  readonly key: string;
   /** Unique within the session: the `ack` header of the MESSAGE. */
   readonly ackId: string;
   readonly tag: number;
@@ -18,12 +16,17 @@ export interface UnacknowledgedMessage {
   readonly repeated: boolean;
   /** The id of the open transaction in which it was acknowledged, or null. */
   transaction: string | null;
+  /** It has been settled, or delivered again: no ACK finds it. */
+  isRemoved: boolean;
+  /** Its neighbours in the subscription's order of delivery. */
+  previous: UnacknowledgedMessage | null;
+  next: UnacknowledgedMessage | null;
 }
 
-/** The number of settled entries in `#deliveries` above which they are removed. */
-const SETTLED_DELIVERIES_MAX = 1024;
-
-/** One SUBSCRIBE with its unacknowledged messages. */
+/**
+ * One SUBSCRIBE with its unacknowledged messages. It knows what is needed to check an ACK and to find its tags; the
+ * ledger that decides a message's fate is in the broker.
+ */
 export class Subscription {
   /** The id in requests to the broker. */
   readonly number: number;
@@ -35,20 +38,18 @@ export class Subscription {
   readonly isBrowser: boolean;
   /** For `ack:auto`: tags of messages that have been written and not settled. */
   writtenTags: number[] = [];
-  /** Unacknowledged messages that belong to no transaction, by key. */
-  readonly #unacknowledged = new Map<string, UnacknowledgedMessage>();
-  /** Messages acknowledged in an open transaction, by key. */
-  readonly #inTransaction = new Map<string, UnacknowledgedMessage>();
-  /**
-   * For `ack:client`: all unacknowledged deliveries in order, with some that have been settled. All before
-   * `#deliveriesStart` are settled or in a transaction.
-   */
-  #deliveries: UnacknowledgedMessage[] = [];
-  #deliveriesStart = 0;
-  /** Whether a message has come from two destinations. */
-  #hasDuplicateIds = false;
+  /** The unacknowledged messages of the whole session. */
+  readonly #byAckId: Map<string, UnacknowledgedMessage>;
+  /** Its messages whose `ack` id has a suffix, by message id. */
+  readonly #copies = new Map<string, UnacknowledgedMessage[]>();
+  #first: UnacknowledgedMessage | null = null;
+  #last: UnacknowledgedMessage | null = null;
+  /** All messages before this one are acknowledged in transactions. */
+  #firstFree: UnacknowledgedMessage | null = null;
+  #inTransaction = 0;
 
   constructor(
+    byAckId: Map<string, UnacknowledgedMessage>,
     number: number,
     id: string,
     destination: string,
@@ -56,6 +57,7 @@ export class Subscription {
     prefetchBytes: number,
     isBrowser: boolean = false,
   ) {
+    this.#byAckId = byAckId;
     this.number = number;
     this.id = id;
     this.destination = destination;
@@ -64,95 +66,117 @@ export class Subscription {
     this.isBrowser = isBrowser;
   }
 
-  addUnacknowledged(held: UnacknowledgedMessage): void {
-    this.#unacknowledged.set(held.key, held);
-    if (held.key !== held.messageId) this.#hasDuplicateIds = true;
-    if (this.mode !== 'client') return;
-    this.#deliveries.push(held);
-    if (this.#deliveries.length > 2 * (this.#unacknowledged.size + this.#inTransaction.size) + SETTLED_DELIVERIES_MAX)
-      this.#removeSettled();
+  /** Records a delivery. A redelivery has the same tag; the same message from another destination has a different one. */
+  hold(messageId: string, tag: number, order: number): UnacknowledgedMessage {
+    const other = this.#byAckId.get(messageId);
+    const isSame = other?.subscription === this && other.tag === tag;
+    const before = isSame ? other : this.#copiesOf(messageId)?.find((copy) => copy.tag === tag);
+    if (before !== undefined) {
+      this.#removeId(before);
+      if (before.transaction === null) this.#unlink(before);
+    }
+    // Message ids contain no dot, so the suffix makes the ack id unique.
+    const ackId = before?.ackId ?? (other === undefined ? messageId : `${messageId}.${order}`);
+    const held: UnacknowledgedMessage = {
+      subscription: this,
+      messageId,
+      ackId,
+      tag,
+      order,
+      repeated: before !== undefined,
+      transaction: null,
+      isRemoved: false,
+      previous: this.#last,
+      next: null,
+    };
+    if (this.#last === null) this.#first = held;
+    else this.#last.next = held;
+    this.#last = held;
+    this.#firstFree ??= held;
+    this.#byAckId.set(ackId, held);
+    if (ackId !== messageId && this.#copies.get(messageId)?.push(held) === undefined)
+      this.#copies.set(messageId, [held]);
+    return held;
   }
 
   find(messageId: string): UnacknowledgedMessage | undefined {
-    const held = this.#unacknowledged.get(messageId) ?? this.#inTransaction.get(messageId);
-    if (held !== undefined || !this.#hasDuplicateIds) return held;
-    for (const one of this.all()) if (one.messageId === messageId) return one;
-    return undefined;
+    const held = this.#byAckId.get(messageId);
+    return held?.subscription === this && held.messageId === messageId ? held : this.#copiesOf(messageId)?.[0];
   }
 
   /** All unacknowledged messages, including those in transactions. */
   *all(): Iterable<UnacknowledgedMessage> {
-    yield* this.#unacknowledged.values();
-    yield* this.#inTransaction.values();
+    for (let held = this.#first; held !== null; held = held.next) yield held;
   }
 
   get hasUnacknowledged(): boolean {
-    return this.#unacknowledged.size > 0 || this.#inTransaction.size > 0;
+    return this.#first !== null;
   }
 
   get hasUnacknowledgedInTransaction(): boolean {
-    return this.#inTransaction.size > 0;
+    return this.#inTransaction > 0;
   }
 
   /**
    * Removes the messages that an ACK or NACK of `held` settles, and returns them, oldest first: with `ack:client` all
-   * earlier ones outside transactions, too (STOMP 1.2, SUBSCRIBE ack Header). With a transaction they are kept, so that
-   * they can be returned.
+   * earlier ones outside transactions, too (STOMP 1.2, SUBSCRIBE ack Header). With a transaction they are kept until
+   * `endTransaction`.
    */
   settleUpTo(held: UnacknowledgedMessage, transaction: string | null): UnacknowledgedMessage[] {
-    const taken: UnacknowledgedMessage[] = [];
-    if (this.mode === 'client') {
-      for (; this.#deliveriesStart < this.#deliveries.length; this.#deliveriesStart++) {
-        const older = this.#deliveries[this.#deliveriesStart]!;
-        if (older.order > held.order) break;
-        if (this.#unacknowledged.get(older.key) === older) taken.push(older);
-      }
-    } else taken.push(held);
+    const taken = this.mode === 'client' ? this.#takeFreeUpTo(held) : [held];
+    if (transaction !== null) this.#inTransaction += taken.length;
     for (const one of taken) {
-      this.#unacknowledged.delete(one.key);
-      if (transaction === null) continue;
       one.transaction = transaction;
-      this.#inTransaction.set(one.key, one);
+      if (transaction !== null) continue;
+      this.#removeId(one);
+      this.#unlink(one);
     }
     return taken;
   }
 
-  /** Removes a message after its transaction has been committed. */
-  commitSettled(taken: UnacknowledgedMessage): void {
-    this.#inTransaction.delete(taken.key);
+  /** Removes the message if its transaction was committed. Otherwise it is unacknowledged again, in its old place. */
+  endTransaction(held: UnacknowledgedMessage, isCommitted: boolean): void {
+    this.#inTransaction--;
+    held.transaction = null;
+    if (isCommitted) this.#removeId(held);
+    if (held.isRemoved) this.#unlink(held);
+    else if (held.order < (this.#firstFree?.order ?? Infinity)) this.#firstFree = held;
   }
 
-  /**
-   * Restores messages, in their original order, after their transaction has been aborted. The cost depends only on
-   * their number.
-   */
-  restoreAborted(taken: readonly UnacknowledgedMessage[]): void {
-    let oldest = Infinity;
-    for (const one of taken) {
-      one.transaction = null;
-      this.#inTransaction.delete(one.key);
-      this.#unacknowledged.set(one.key, one);
-      oldest = Math.min(oldest, one.order);
-    }
-    this.#deliveriesStart = Math.min(this.#deliveriesStart, this.#findDelivery(oldest));
+  /** The subscription has ended: later ACKs of its messages have no effect. */
+  close(): void {
+    for (const held of this.all()) this.#removeId(held);
   }
 
-  /** The index of the first delivery with at least that order number. */
-  #findDelivery(order: number): number {
-    let low = 0;
-    let high = this.#deliveries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#deliveries[middle]!.order < order) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+  #takeFreeUpTo(held: UnacknowledgedMessage): UnacknowledgedMessage[] {
+    const taken: UnacknowledgedMessage[] = [];
+    for (let older = this.#firstFree; older !== null && older.order <= held.order; older = older.next)
+      if (older.transaction === null) taken.push(older);
+    this.#firstFree = held.next;
+    return taken;
   }
 
-  /** Removes settled deliveries. */
-  #removeSettled(): void {
-    const from = this.#deliveries[this.#deliveriesStart]?.order ?? Infinity;
-    this.#deliveries = this.#deliveries.filter((held) => this.find(held.key) === held);
-    this.#deliveriesStart = this.#findDelivery(from);
+  #copiesOf(messageId: string): UnacknowledgedMessage[] | undefined {
+    return this.#copies.size === 0 ? undefined : this.#copies.get(messageId);
+  }
+
+  #removeId(held: UnacknowledgedMessage): void {
+    if (held.isRemoved) return;
+    held.isRemoved = true;
+    this.#byAckId.delete(held.ackId);
+    if (held.ackId === held.messageId) return;
+    const copies = this.#copies.get(held.messageId)!;
+    if (copies.length === 1) this.#copies.delete(held.messageId);
+    else copies.splice(copies.indexOf(held), 1);
+  }
+
+  #unlink(held: UnacknowledgedMessage): void {
+    const { previous, next } = held;
+    if (previous === null) this.#first = next;
+    else previous.next = next;
+    if (next === null) this.#last = previous;
+    else next.previous = previous;
+    if (this.#firstFree === held) this.#firstFree = next;
+    held.previous = held.next = null;
   }
 }

@@ -43,12 +43,7 @@ export class TransactionHandler {
     }
     const { sends } = transaction;
     const settlements = transaction.settlements();
-    for (const [subscription, taken] of transaction.groupBySubscription()) {
-      for (const held of taken) {
-        subscription.commitSettled(held);
-        this.#context.deliveries.removeUnacknowledged(held);
-      }
-    }
+    transaction.endSettlements(true);
     const where = `transaction ${transaction.id}`;
     const token = this.#context.addSendRequest('COMMIT', where, frame.header('receipt'), transaction.bytes);
     this.#context.sink.submit({ type: 'commit', session: this.#context.id, token, sends, settlements });
@@ -60,10 +55,7 @@ export class TransactionHandler {
     const transaction = this.#findNamed(frame);
     if (!(transaction instanceof Transaction)) return transaction;
     this.#context.transactions.end(transaction);
-    for (const [subscription, taken] of transaction.groupBySubscription()) {
-      // An ended subscription has no unacknowledged messages.
-      if (this.#context.deliveries.findById(subscription.id) === subscription) subscription.restoreAborted(taken);
-    }
+    transaction.endSettlements(false);
     return this.#context.writeReceipt(frame);
   }
 

@@ -1,6 +1,6 @@
 import type { NewMessage, Settlement } from '@lockstep/core';
 import type { SettlementAction } from './nack-action.ts';
-import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
+import type { UnacknowledgedMessage } from './subscription.ts';
 
 /** An open transaction: the messages that COMMIT sends, and the acknowledgements that ABORT reverts. */
 export class Transaction {
@@ -43,17 +43,9 @@ export class Transaction {
     return this.sends.length === 0 && this.#settled.length === 0;
   }
 
-  /** All messages acknowledged in the transaction, by subscription. */
-  groupBySubscription(): Map<Subscription, UnacknowledgedMessage[]> {
-    const groups = new Map<Subscription, UnacknowledgedMessage[]>();
-    for (const { held } of this.#settled) {
-      for (const one of held) {
-        const group = groups.get(one.subscription);
-        if (group === undefined) groups.set(one.subscription, [one]);
-        else group.push(one);
-      }
-    }
-    return groups;
+  /** Tells the subscriptions the outcome for the messages that were acknowledged in the transaction. */
+  endSettlements(isCommitted: boolean): void {
+    for (const { held } of this.#settled) for (const one of held) one.subscription.endTransaction(one, isCommitted);
   }
 
   /** One settlement for each combination of subscription and action. */

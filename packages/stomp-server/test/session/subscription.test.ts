@@ -3,18 +3,8 @@ import t from 'tap';
 import { Subscription } from '../../src/session/subscription.ts';
 import type { UnacknowledgedMessage } from '../../src/session/subscription.ts';
 
-function unacknowledged(subscription: Subscription, number: number): UnacknowledgedMessage {
-  const messageId = String(number);
-  return {
-    subscription,
-    messageId,
-    key: messageId,
-    ackId: messageId,
-    tag: number,
-    order: number,
-    repeated: false,
-    transaction: null,
-  };
+function hold(subscription: Subscription, number: number): UnacknowledgedMessage {
+  return subscription.hold(String(number), number, number);
 }
 
 function ids(messages: Iterable<UnacknowledgedMessage>): string[] {
@@ -28,7 +18,7 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
-      const subscription = new Subscription(1, 's', '/queue/a', 'client', 0);
+      const subscription = new Subscription(new Map(), 1, 's', '/queue/a', 'client', 0);
       let orders = 0;
       let free: UnacknowledgedMessage[] = [];
       const open = new Map<string, UnacknowledgedMessage[]>([
@@ -37,18 +27,14 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
       ]);
       for (const { what, which } of steps) {
         if (what === 'hold') {
-          const one = unacknowledged(subscription, ++orders);
-          subscription.addUnacknowledged(one);
+          const one = hold(subscription, ++orders);
           free.push(one);
         } else if (what === 'abort' || what === 'commit') {
           const id = which % 2 === 0 ? 't' : 'u';
           const taken = open.get(id)!;
           open.set(id, []);
-          if (what === 'commit') for (const one of taken) subscription.commitSettled(one);
-          else {
-            subscription.restoreAborted(taken);
-            free = [...free, ...taken].sort((a, b) => a.order - b.order);
-          }
+          for (const one of taken) subscription.endTransaction(one, what === 'commit');
+          if (what === 'abort') free = [...free, ...taken].sort((a, b) => a.order - b.order);
         } else if (free.length > 0) {
           const index = which % free.length;
           const transaction = what === 'ack' ? null : what.slice(3);
@@ -73,21 +59,37 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
 for (const mode of ['client', 'client-individual'] as const) {
   // A client needs only thirty bytes for a round. If a round took time for each unacknowledged message, the node would be busy for minutes.
   t.test(`${mode}: the time to restore a message does not depend on the number of messages`, async () => {
-    const subscription = new Subscription(1, 's', '/queue/a', mode, 0);
-    const first = unacknowledged(subscription, 0);
-    subscription.addUnacknowledged(first);
-    for (let i = 1; i < 65_000; i++) subscription.addUnacknowledged(unacknowledged(subscription, i));
-    for (let round = 0; round < 20_000; round++) subscription.restoreAborted(subscription.settleUpTo(first, 't'));
+    const subscription = new Subscription(new Map(), 1, 's', '/queue/a', mode, 0);
+    const first = hold(subscription, 0);
+    for (let i = 1; i < 65_000; i++) hold(subscription, i);
+    for (let round = 0; round < 20_000; round++)
+      subscription.endTransaction(subscription.settleUpTo(first, 't')[0]!, false);
     t.same(ids(subscription.settleUpTo(first, null)), ['0']);
   });
 }
 
 t.test('a subscription keeps no settled messages', async () => {
-  const subscription = new Subscription(1, 's', '/queue/a', 'client', 0);
+  const subscription = new Subscription(new Map(), 1, 's', '/queue/a', 'client', 0);
   for (let i = 0; i < 100_000; i++) {
-    const one = unacknowledged(subscription, i);
-    subscription.addUnacknowledged(one);
+    const one = hold(subscription, i);
     if (subscription.settleUpTo(one, null).length !== 1) t.fail(`${i} was not settled`);
   }
   t.notOk(subscription.hasUnacknowledged);
+});
+
+t.test('a redelivery keeps its ack id and replaces the earlier delivery, also in a transaction', async (t) => {
+  const byAckId = new Map<string, UnacknowledgedMessage>();
+  const first = new Subscription(byAckId, 1, 'a', '/topic/t', 'client-individual', 0);
+  const second = new Subscription(byAckId, 2, 'b', '/topic/t', 'client-individual', 0);
+  first.hold('7', 1, 1);
+  const earlier = second.hold('7', 1, 2);
+  second.settleUpTo(earlier, 't');
+  const again = second.hold('7', 1, 3);
+  t.same([again.ackId, again.repeated], ['7.2', true]);
+  second.endTransaction(earlier, false);
+  t.equal(second.find('7'), again);
+  second.settleUpTo(again, null);
+  t.notOk(second.hasUnacknowledged);
+  first.close();
+  t.equal(byAckId.size, 0);
 });
