@@ -165,6 +165,16 @@ const styleCases: readonly Case[] = [
     code: "import { a } from './cycle-a.ts';\nexport const b: unknown = a;",
     rule: 'import(no-cycle)',
   },
+  {
+    file: 'packages/core/src/type-cycle-a.ts',
+    code: "import type { B } from './type-cycle-b.ts';\nexport type A = readonly B[];",
+    rule: 'import(no-cycle)',
+  },
+  {
+    file: 'packages/core/src/type-cycle-b.ts',
+    code: "import type { A } from './type-cycle-a.ts';\nexport type B = readonly A[];",
+    rule: 'import(no-cycle)',
+  },
   { file: 'packages/core/src/default.ts', code: 'export default 1;', rule: 'import(no-default-export)' },
   { file: 'packages/core/src/camelCase.ts', code: 'export const x: number = 1;', rule: 'unicorn(filename-case)' },
   { file: 'packages/core/src/long.ts', code: longFunction, rule: 'eslint(max-lines-per-function)' },
