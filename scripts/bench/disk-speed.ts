@@ -12,13 +12,13 @@ export async function diskSpeed(seconds: number): Promise<number> {
   const file = await open(join(directory, 'written'), 'w');
   try {
     const block = randomBytes(blockBytes);
-    const begunMs = performance.now();
+    const startMs = performance.now();
     let bytes = 0;
-    for (; performance.now() - begunMs < seconds * 1000; bytes += blockBytes) {
+    for (; performance.now() - startMs < seconds * 1000; bytes += blockBytes) {
       await file.write(block, 0, blockBytes, bytes);
       await file.datasync();
     }
-    return Math.round(bytes / (performance.now() - begunMs) / 1000);
+    return Math.round(bytes / (performance.now() - startMs) / 1000);
   } finally {
     await file.close();
     await rm(directory, { recursive: true });

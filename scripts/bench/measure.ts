@@ -120,12 +120,12 @@ function figures(
 ): Figures {
   const receipts = merged(results.filter(({ role }) => role === 'producers'));
   const deliveries = merged(results.filter(({ role }) => role === 'consumers'));
-  const load = results.reduce((sum, { cpuSeconds: own }) => sum + own, 0);
-  const cpu = cpuOf.reduce((sum, own) => sum + own, 0);
+  const load = results.reduce((sum, { cpuSeconds: part }) => sum + part, 0);
+  const cpu = cpuOf.reduce((sum, part) => sum + part, 0);
   return {
     messagesPerSecond: Math.round(deliveries.totalCount / seconds),
     cpuMicrosPerMessage: Math.round((cpu * 1e7) / Math.max(1, deliveries.totalCount)) / 10,
-    cores: cpuOf.map((own) => Math.round((own / seconds) * 1000) / 1000),
+    cores: cpuOf.map((part) => Math.round((part / seconds) * 1000) / 1000),
     receiptMs: percentiles(receipts),
     endToEndMs: percentiles(deliveries),
     loadCores: Math.round((load / lifeSeconds) * 100) / 100,

@@ -16,7 +16,7 @@ export interface Measured {
 
 /** User and system time of all nodes. */
 export async function cpuSeconds(cluster: Measured): Promise<number> {
-  return (await cpuOfNodes(cluster)).reduce((sum, own) => sum + own, 0);
+  return (await cpuOfNodes(cluster)).reduce((sum, seconds) => sum + seconds, 0);
 }
 
 /** User and system time of each node. */

@@ -10,8 +10,10 @@ export function ratios({ results }: Report): readonly string[] {
   const isOwn = ({ system }: Compared): boolean => system.startsWith('Lockstep');
   const rows = compared.flatMap((peer) => {
     if (isOwn(peer) || peer.system === relayName) return [];
-    const own = compared.find((one) => isOwn(one) && one.nodes === peer.nodes && nameOf(one) === nameOf(peer));
-    return own === undefined ? [] : [`| ${own.system} | ${peer.system} | ${nameOf(peer)} | ${ratiosOf(own, peer)} |`];
+    const lockstep = compared.find((one) => isOwn(one) && one.nodes === peer.nodes && nameOf(one) === nameOf(peer));
+    return lockstep === undefined
+      ? []
+      : [`| ${lockstep.system} | ${peer.system} | ${nameOf(peer)} | ${ratiosOf(lockstep, peer)} |`];
   });
   const head = ['', 'how many times as much Lockstep does, and how many times less it takes', ''];
   return rows.length === 0 ? [] : [...head, '| | beside | scenario | |', '| --- | --- | --- | --- |', ...rows];
@@ -21,26 +23,26 @@ function nameOf(result: Compared): string {
   return result.kind === 'flow' ? result.scenario : result.kind;
 }
 
-function ratiosOf(own: Compared, peer: Compared): string {
-  if (own.kind === 'flow' && peer.kind === 'flow') {
+function ratiosOf(lockstep: Compared, peer: Compared): string {
+  if (lockstep.kind === 'flow' && peer.kind === 'flow') {
     const p99 = (of: FlowResult): number => medianOf(of.runs, (run) => run.receiptMs.p99);
     const rate = (of: FlowResult): number => medianOf(of.runs, (run) => run.messagesPerSecond);
     const cpu = (of: FlowResult): number => medianOf(of.runs, (run) => run.cpuMicrosPerMessage);
-    const first = hasFixedRate(own.scenario)
-      ? `receipt p99 ${formatRatio(p99(peer), p99(own))}`
-      : `msg/s ${formatRatio(rate(own), rate(peer))}`;
-    return `${first}, CPU a message ${formatRatio(cpu(peer), cpu(own))}`;
+    const first = hasFixedRate(lockstep.scenario)
+      ? `receipt p99 ${formatRatio(p99(peer), p99(lockstep))}`
+      : `msg/s ${formatRatio(rate(lockstep), rate(peer))}`;
+    return `${first}, CPU a message ${formatRatio(cpu(peer), cpu(lockstep))}`;
   }
-  if (own.kind === 'backlog' && peer.kind === 'backlog') {
+  if (lockstep.kind === 'backlog' && peer.kind === 'backlog') {
     const [fill, drain] = [
-      formatRatio(own.fillPerSecond, peer.fillPerSecond),
-      formatRatio(own.drainPerSecond, peer.drainPerSecond),
+      formatRatio(lockstep.fillPerSecond, peer.fillPerSecond),
+      formatRatio(lockstep.drainPerSecond, peer.drainPerSecond),
     ];
     const most = ({ memoryMB }: BacklogResult): number => Math.max(...memoryMB.most);
-    return `filled ${fill}, drained ${drain}, memory ${formatRatio(most(peer), most(own))}`;
+    return `filled ${fill}, drained ${drain}, memory ${formatRatio(most(peer), most(lockstep))}`;
   }
-  if (own.kind === 'idle' && peer.kind === 'idle') {
-    return `memory a connection ${formatRatio(peer.kilobytesEach, own.kilobytesEach)}`;
+  if (lockstep.kind === 'idle' && peer.kind === 'idle') {
+    return `memory a connection ${formatRatio(peer.kilobytesEach, lockstep.kilobytesEach)}`;
   }
   return '';
 }

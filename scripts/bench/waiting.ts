@@ -33,7 +33,7 @@ export async function measureBacklog(system: System, messages: number): Promise<
  * start.
  */
 export async function measureIdle(system: System, connections: number, seconds: number): Promise<IdleResult> {
-  const total = async (): Promise<number> => (await memory(system)).now.reduce((sum, own) => sum + own, 0);
+  const total = async (): Promise<number> => (await memory(system)).now.reduce((sum, megabytes) => sum + megabytes, 0);
   const target = `destination:/queue/bench-idle\n${system.dialect.queue}`;
   await makeQueue(system, system.dialect, target);
   const early = Math.ceil(connections / 4);

@@ -139,7 +139,7 @@ export class Brokers {
     await until('the clients to leave', async () => {
       const all = await Promise.all(this.nodes.map(async ({ node }) => readMetrics(node).catch(() => null)));
       const connections = all.map((metrics) => metrics?.get('lockstep_connections') ?? Infinity);
-      return connections.reduce((sum, own) => sum + own, 0) <= count;
+      return connections.reduce((sum, ofNode) => sum + ofNode, 0) <= count;
     });
   }
 

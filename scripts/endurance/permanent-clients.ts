@@ -21,9 +21,9 @@ export class PermanentClients {
   constructor(context: Omit<ClientContext, 'history'>, count: number) {
     this.#count = count;
     const plan = { destination: permanentQueue, channel: 'permanent', first: 0 };
-    const own = { ...context, history: this.#history };
-    this.#consumer = new Consumer(own, { ...plan, name: 'permanent-consumer', isSlow: true });
-    this.#producer = new Producer(own, {
+    const clientContext = { ...context, history: this.#history };
+    this.#consumer = new Consumer(clientContext, { ...plan, name: 'permanent-consumer', isSlow: true });
+    this.#producer = new Producer(clientContext, {
       ...plan,
       name: 'permanent-producer',
       paceMs: 1000,

@@ -81,8 +81,8 @@ const onResult = (result: Result): void => {
 };
 for (const nodes of options.nodes === 'both' ? [1, 3] : [Number(options.nodes)]) {
   const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
-  const own = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
-  await runOn([...own, ...peers], { runs, seconds, messages, connections, wants, onResult });
+  const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
+  await runOn([...setups, ...peers], { runs, seconds, messages, connections, wants, onResult });
 }
 if (options.json) print(JSON.stringify(report));
 else for (const line of ['', ...compareWithMachine(report), ...ratios(report)]) print(line);

@@ -27,10 +27,15 @@ const producers = 4;
 /** Resolves when the node has the whole state and takes part again. */
 async function joined(cluster: ProcessCluster, node: ProcessNode, master: ProcessNode): Promise<void> {
   for (;;) {
-    const [own, asSeen] = await Promise.all([cluster.status(node), cluster.status(master)]);
+    const [nodeStatus, asSeen] = await Promise.all([cluster.status(node), cluster.status(master)]);
     const member = asSeen?.members.find(({ id }) => id === node.id);
     // Under load it is always a little behind.
-    if (own?.role === 'slave' && member !== undefined && member.lagEntries !== null && member.lagEntries < 10_000)
+    if (
+      nodeStatus?.role === 'slave' &&
+      member !== undefined &&
+      member.lagEntries !== null &&
+      member.lagEntries < 10_000
+    )
       return;
     await pause(100);
   }

@@ -28,12 +28,12 @@ interface Plan {
 
 /** Keeps up to `livingMax` messages, and releases a random one for each further message. */
 class Lifetimes implements StateMachine {
-  readonly #livingMax: number;
+  readonly #liveMax: number;
   readonly #live: LogPosition[] = [];
   readonly #applied: (position: number) => void;
 
-  constructor(livingMax: number, applied: (position: number) => void) {
-    this.#livingMax = livingMax;
+  constructor(liveMax: number, applied: (position: number) => void) {
+    this.#liveMax = liveMax;
     this.#applied = applied;
   }
 
@@ -41,7 +41,7 @@ class Lifetimes implements StateMachine {
     for (const { position } of commands) {
       records.retain(position);
       this.#live.push(position);
-      if (this.#live.length > this.#livingMax) {
+      if (this.#live.length > this.#liveMax) {
         const drawn = Math.floor(Math.random() * this.#live.length);
         records.release(this.#live[drawn]!);
         this.#live[drawn] = this.#live.at(-1)!;
@@ -113,11 +113,11 @@ async function round(directory: string, plan: Plan, compaction: boolean): Promis
     if (proposedAtMs.size < 2000) sent += propose(log, body, 1000, proposedAtMs);
     await pause(intervalMs);
   }
-  const begun = performance.now();
+  const startMs = performance.now();
   const unmeasuredMs = (plan.seconds * 1000) / 2;
-  for (let sent = 0, now = begun; now - begun < plan.seconds * 1000 + unmeasuredMs; now = performance.now()) {
-    measuring ||= now - begun > unmeasuredMs;
-    const due = Math.floor(((now - begun) / 1000) * plan.rate) - sent;
+  for (let sent = 0, now = startMs; now - startMs < plan.seconds * 1000 + unmeasuredMs; now = performance.now()) {
+    measuring ||= now - startMs > unmeasuredMs;
+    const due = Math.floor(((now - startMs) / 1000) * plan.rate) - sent;
     if (due > 0) sent += propose(log, body, due, proposedAtMs);
     await pause(intervalMs);
   }

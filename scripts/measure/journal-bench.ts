@@ -19,13 +19,13 @@ function measureDisk(directory: string, groupBytes: number, sampleMs: number): n
   const path = join(directory, 'bare');
   const bytes = Buffer.alloc(groupBytes, 'x');
   const file = openSync(path, 'w');
-  const begun = performance.now();
+  const startMs = performance.now();
   let groups = 0;
-  for (; performance.now() - begun < sampleMs; groups++) {
+  for (; performance.now() - startMs < sampleMs; groups++) {
     writeSync(file, bytes, 0, bytes.length, groups * bytes.length);
     fdatasyncSync(file);
   }
-  const seconds = (performance.now() - begun) / 1000;
+  const seconds = (performance.now() - startMs) / 1000;
   closeSync(file);
   rmSync(path);
   return groups / seconds;
@@ -49,7 +49,7 @@ async function measureJournal(
     fsync: 'always',
   });
   const body = new Uint8Array(bodyBytes).fill(120);
-  const begun = performance.now();
+  const startMs = performance.now();
   let groups = 0;
   let index = 1;
   const make = (): Entry[] => Array.from({ length: records }, () => makeEntry(index++, 1, entryKind.command, body));
@@ -62,13 +62,13 @@ async function measureJournal(
       storage.write({ hardState: null, entries }, () => {
         clearImmediate(gathering);
         groups++;
-        if (performance.now() - begun >= sampleMs) resolve();
+        if (performance.now() - startMs >= sampleMs) resolve();
         else write(next ?? make());
       });
     };
     write(make());
   });
-  const seconds = (performance.now() - begun) / 1000;
+  const seconds = (performance.now() - startMs) / 1000;
   await storage.close();
   rmSync(root, { recursive: true });
   return groups / seconds;

@@ -49,14 +49,14 @@ async function round(cluster: ProcessCluster, count: number): Promise<void> {
   const idle = await openAll(slaves, count);
   const senders = await Promise.all(slaves.map(async ({ stompPort }) => RawClient.connected(stompPort)));
   const probed = idle.filter((_, i) => i % Math.ceil(count / probes) === 0);
-  const begun = performance.now();
+  const startMs = performance.now();
   void cluster.kill(master);
   for (const [i, { queue }] of probed.entries())
     senders[i % senders.length]!.say(`SEND\ndestination:${queue}\nreceipt:${i}\n\nprobe\0`);
   await Promise.race(senders.map(async (sender) => sender.frame('RECEIPT')));
-  const receiptMs = performance.now() - begun;
+  const receiptMs = performance.now() - startMs;
   await until('the probes at their consumers', () => probed.every(({ client }) => client.count('MESSAGE') >= 2));
-  const lastMs = performance.now() - begun;
+  const lastMs = performance.now() - startMs;
   const ended = idle.filter(({ client }) => client.ended).length;
   const twice = idle.filter(({ client }) => client.count('MESSAGE') > 2).length;
   const figures = { sessions: count, receiptMs: Math.round(receiptMs), lastMs: Math.round(lastMs), ended, twice };

@@ -12,7 +12,7 @@ import { bundleFolder, isBundleCurrent } from '../../packages/broker/bin/find-pr
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
 if (!isBundleCurrent()) {
-  const begun = new Date();
+  const startTime = new Date();
   const target = fileURLToPath(bundleFolder);
   // Built elsewhere, so that no process loads an incomplete bundle. (`mkdtemp` would hide it from other users.)
   const folder = join(root, `build/program-${process.pid}`);
@@ -22,7 +22,7 @@ if (!isBundleCurrent()) {
   try {
     execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
     // A source file that has changed since makes it outdated.
-    utimesSync(join(folder, 'main.js'), begun, begun);
+    utimesSync(join(folder, 'main.js'), startTime, startTime);
     rmSync(target, { recursive: true, force: true });
     renameSync(folder, target);
   } finally {

@@ -52,9 +52,9 @@ export const isolatedModules: Plugin = {
   transform(code, id) {
     if (id === realGlobals) return null;
     // Zod shares its settings and its registry with every other copy in the process.
-    const own = code.includes('globalThis.__zod_') ? 'const globalThis = {};\n' : '';
+    const privateGlobal = code.includes('globalThis.__zod_') ? 'const globalThis = {};\n' : '';
     // The broker is loaded on demand, but the real timers must be saved before a test replaces them.
     const first = this.getModuleInfo(id)?.isEntry === true ? `import ${JSON.stringify(realGlobals)};\n` : '';
-    return first + own + code.replaceAll(/\binstanceof Error\b/g, 'instanceof ErrorOfAnyRealm');
+    return first + privateGlobal + code.replaceAll(/\binstanceof Error\b/g, 'instanceof ErrorOfAnyRealm');
   },
 };

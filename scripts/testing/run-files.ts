@@ -4,8 +4,8 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { cpus } from 'node:os';
 import { join } from 'node:path';
-import { IdleCores } from './idle-cores.ts';
 import { repeatPrefix } from './tap-report.ts';
 
 export interface RunOptions {
@@ -136,4 +136,27 @@ export function* asSubtests(group: readonly string[], { output, failure, ms }: E
   const isUnexplained = unfinished.length === 0 && ![...results.values()].includes('not ok');
   if (isUnexplained) yield* [`# Subtest: ${first}`, `    # ${failure}`, `not ok 1 - ${first} and the files after it`];
   yield `${repeatPrefix}node ${togetherProgram} ${group.join(' ')}`;
+}
+
+/** Tells how idle this machine's cores were. */
+class IdleCores {
+  #before = totals();
+
+  /** The idle share of all cores since the previous call, from 0 to 1. */
+  take(): number {
+    const before = this.#before;
+    this.#before = totals();
+    const passed = this.#before.all - before.all;
+    return passed === 0 ? 0 : (this.#before.idle - before.idle) / passed;
+  }
+}
+
+/** CPU time of all cores since the machine started, in milliseconds. */
+function totals(): { readonly idle: number; readonly all: number } {
+  let [idle, all] = [0, 0];
+  for (const { times } of cpus()) {
+    idle += times.idle;
+    all += times.user + times.nice + times.sys + times.irq + times.idle;
+  }
+  return { idle, all };
 }

@@ -50,13 +50,13 @@ export class Workload {
       name: string,
       options: Partial<ConstructorParameters<typeof ConsumerScript>[0]>,
     ): ConsumerScript => {
-      const own = random.fork(name);
-      const ackMode = own.pick(['client', 'client-individual'] as const);
-      const prefetch = own.pick([1, 10, 100]);
+      const forked = random.fork(name);
+      const ackMode = forked.pick(['client', 'client-individual'] as const);
+      const prefetch = forked.pick([1, 10, 100]);
       const { checker } = this;
       return start(
         name,
-        new ConsumerScript({ name, destination, checker, random: own, ackMode, prefetch, ...options }),
+        new ConsumerScript({ name, destination, checker, random: forked, ackMode, prefetch, ...options }),
       );
     };
     const producers = ['p1', 'p2', 'p3'].slice(0, load.producers).map((name) => produce(name, {}));

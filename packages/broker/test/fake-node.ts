@@ -295,8 +295,8 @@ export class FakeNode implements RunningNode {
     return this.outcome;
   }
 
-  publishAdvisory(fact: AdvisoryEvent): void {
-    this.asked.push(JSON.stringify(fact));
+  publishAdvisory(event: AdvisoryEvent): void {
+    this.asked.push(JSON.stringify(event));
   }
 
   async transfer(to: NodeId | null): Promise<MemberChangeResult> {

@@ -9,21 +9,21 @@ export interface SharedQuota {
   /** The counts of all threads together. */
   readonly counts: BigInt64Array;
   /** What the thread that receives this object has reserved. */
-  readonly own: BigInt64Array;
+  readonly threadShare: BigInt64Array;
 }
 
 /** A limited amount of something, in whole units, from which all threads of a node can reserve. */
 export class Quota {
   readonly max: number;
   #counts: BigInt64Array;
-  readonly #own: BigInt64Array | null;
+  readonly #threadShare: BigInt64Array | null;
 
   /** `limit`: the maximum, or the result of `share` in another thread. */
   constructor(limit: number | SharedQuota) {
     const isNew = typeof limit === 'number';
     this.max = isNew ? limit : limit.max;
     this.#counts = isNew ? new BigInt64Array(2) : limit.counts;
-    this.#own = isNew ? null : limit.own;
+    this.#threadShare = isNew ? null : limit.threadShare;
   }
 
   get used(): number {
@@ -46,25 +46,25 @@ export class Quota {
         return false;
       }
     } while (Atomics.compareExchange(this.#counts, USED, used, used + more) !== used);
-    if (this.#own !== null) Atomics.add(this.#own, USED, more);
+    if (this.#threadShare !== null) Atomics.add(this.#threadShare, USED, more);
     return true;
   }
 
   release(amount: number): void {
     const less = BigInt(amount);
-    if (this.#own !== null) Atomics.sub(this.#own, USED, less);
+    if (this.#threadShare !== null) Atomics.sub(this.#threadShare, USED, less);
     assert(Atomics.sub(this.#counts, USED, less) >= less, 'more of a quota was released than reserved');
   }
 
   /** Lets one more thread use this quota. */
   share(): SharedQuota {
     if (!(this.#counts.buffer instanceof SharedArrayBuffer)) this.#counts = toShared(this.#counts);
-    return { max: this.max, counts: this.#counts, own: toShared(new BigInt64Array(1)) };
+    return { max: this.max, counts: this.#counts, threadShare: toShared(new BigInt64Array(1)) };
   }
 
   /** Releases what a thread had reserved when it ended. */
-  reclaim({ own }: SharedQuota): void {
-    this.release(Number(Atomics.exchange(own, USED, 0n)));
+  reclaim({ threadShare }: SharedQuota): void {
+    this.release(Number(Atomics.exchange(threadShare, USED, 0n)));
   }
 }
 

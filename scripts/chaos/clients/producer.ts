@@ -111,7 +111,7 @@ export class Producer {
     ];
     const { queue } = this.#context.dialect;
     const settings = destination.startsWith('/queue/') ? queue : '';
-    const own = this.#plan.headers ?? '';
-    this.#connection.say(`SEND\n${headers.join('\n')}\n${own}${settings}\n${bodyOf(id, bodyBytes)}\0`);
+    const planned = this.#plan.headers ?? '';
+    this.#connection.say(`SEND\n${headers.join('\n')}\n${planned}${settings}\n${bodyOf(id, bodyBytes)}\0`);
   }
 }

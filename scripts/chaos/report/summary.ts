@@ -69,12 +69,12 @@ export function listCounts(counts: Counts): string {
 /** All runs of a system together, in lines. */
 export function describeTotals(runs: readonly RunSummary[]): readonly string[] {
   return [...new Set(runs.map(({ system }) => system))].flatMap((system) => {
-    const own = runs.filter((run) => run.system === system);
+    const ofSystem = runs.filter((run) => run.system === system);
     return [
-      `${system}: ${own.length} runs, ${own.filter(({ isClean }) => !isClean).length} with violations`,
-      `  ${listCounts(sum(own.map(({ counts }) => counts)))}`,
-      `  faults: ${listCounts(sum(own.map(({ faults }) => faults)))}`,
-      `  violations: ${listCounts(sum(own.map(({ broken }) => broken)))}`,
+      `${system}: ${ofSystem.length} runs, ${ofSystem.filter(({ isClean }) => !isClean).length} with violations`,
+      `  ${listCounts(sum(ofSystem.map(({ counts }) => counts)))}`,
+      `  faults: ${listCounts(sum(ofSystem.map(({ faults }) => faults)))}`,
+      `  violations: ${listCounts(sum(ofSystem.map(({ broken }) => broken)))}`,
     ];
   });
 }

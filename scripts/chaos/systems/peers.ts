@@ -91,8 +91,8 @@ export async function startRabbitMq(): Promise<System> {
   const [mapper = 0, ...ports] = await freePorts(7);
   const names = [0, 1, 2].map((i) => `chaos${i}-${mapper}@localhost`);
   // The first one would wait for others that it knows.
-  const settingsOf = (own: string): string =>
-    [names[0]!, own]
+  const settingsOf = (nodeName: string): string =>
+    [names[0]!, nodeName]
       .map((node, i) => `cluster_formation.classic_config.nodes.${i + 1} = ${node}\n`)
       .join('cluster_formation.peer_discovery_backend = classic_config\n');
   const plans = names.map((node, i) => ({

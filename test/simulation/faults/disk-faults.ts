@@ -35,9 +35,9 @@ function wipeBesideLaggard(stage: FaultContext, member: SimNode, behind: SimNode
 
 /** Selects a file in which bits change, usually a journal file. */
 function drawFile(files: readonly SimFile[], random: SimRandom): SimFile | null {
-  const filled = files.filter(({ length }) => length > 0);
-  const journal = filled.filter(({ path }) => path.startsWith('journal/'));
-  const drawn = random.chance(0.7) && journal.length > 0 ? journal : filled;
+  const nonEmpty = files.filter(({ length }) => length > 0);
+  const journal = nonEmpty.filter(({ path }) => path.startsWith('journal/'));
+  const drawn = random.chance(0.7) && journal.length > 0 ? journal : nonEmpty;
   return drawn.length === 0 ? null : random.pick(drawn);
 }
 
@@ -164,10 +164,10 @@ export const storedFaults: Faults = {
     const { cluster, random, budget } = stage;
     const member = random.pick(cluster.nodes);
     const { device } = member.host;
-    const filled = device.files.filter(({ length }) => length > 0);
-    const records = filled.filter(({ path }) => path.startsWith('records/'));
+    const nonEmpty = device.files.filter(({ length }) => length > 0);
+    const records = nonEmpty.filter(({ path }) => path.startsWith('records/'));
     const below =
-      records.length > 0 && random.chance(0.7) ? records : filled.filter(({ path }) => path.startsWith('snapshot/'));
+      records.length > 0 && random.chance(0.7) ? records : nonEmpty.filter(({ path }) => path.startsWith('snapshot/'));
     if (below.length === 0 || !budget.allows(member)) return null;
     budget.recordDamage(member);
     const file = random.pick(below);

@@ -39,8 +39,8 @@ export class Expiry implements Feature {
       return null;
     };
     this.#consumers = ['passing1', 'passing2'].map((name) => {
-      const own = { headers: [['prefetch-count', '1']], holdMs: [0, 100, 900], check } as const;
-      return FeatureConsumer.start(context, name, { destination, checker, ...own });
+      const consumerOptions = { headers: [['prefetch-count', '1']], holdMs: [0, 100, 900], check } as const;
+      return FeatureConsumer.start(context, name, { destination, checker, ...consumerOptions });
     });
     const headersOf = (id: string): (readonly [string, string])[] => [
       duplicateIdHeader(id),

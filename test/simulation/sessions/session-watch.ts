@@ -283,10 +283,10 @@ class ObservedConnection implements ConnectionObserver {
   #subscriptionOf(frame: Frame): Subscription {
     const destination = frame.header('destination') ?? '';
     const name = frame.header('activemq.subscriptionName') ?? (frame.header('durable') === 'true' ? destination : null);
-    const own = name === null ? null : `${this.#clientId} ${name}`;
+    const durableQueue = name === null ? null : `${this.#clientId} ${name}`;
     return {
       ack: frame.header('ack') ?? 'auto',
-      queue: destination.startsWith('/queue/') ? destination : own,
+      queue: destination.startsWith('/queue/') ? destination : durableQueue,
       hasAckTimeout: frame.header('ack-timeout') !== undefined,
       unsettled: new Set(),
     };
@@ -352,9 +352,9 @@ class ObservedConnection implements ConnectionObserver {
   }
 
   #countTransaction(transaction: string): void {
-    const begun = this.#transactions.get(transaction);
+    const startedAt = this.#transactions.get(transaction);
     this.#transactions.delete(transaction);
-    if (begun !== undefined && begun < this.#watch.commands.openedAt)
+    if (startedAt !== undefined && startedAt < this.#watch.commands.openedAt)
       this.#watch.seen['transactions kept open during a fail-over']!++;
   }
 

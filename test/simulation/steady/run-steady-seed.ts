@@ -51,8 +51,8 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
       slowMember.name,
       names.filter((name) => name !== slowMember.name),
     );
-    const begunMs = simulation.nowMs;
-    const passed = (ms: number): string | null => (simulation.nowMs >= begunMs + ms ? null : 'the time has not passed');
+    const startMs = simulation.nowMs;
+    const passed = (ms: number): string | null => (simulation.nowMs >= startMs + ms ? null : 'the time has not passed');
     await step(() => passed(warmUpMs), Infinity);
     watch.begin();
     await step(() => passed(scenario.loadMs), Infinity);

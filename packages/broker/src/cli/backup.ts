@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { open, rename, unlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
 import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
@@ -7,7 +6,7 @@ import { adminUrlOf, readAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { formatCount } from './offline/texts.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
-import { isStandardOutput, jsonText, printError, printText, writeOutput } from './standard-output.ts';
+import { isStandardOutput, jsonText, printError, printText, writeOutput, writeOutputFile } from './standard-output.ts';
 
 export interface BackupFlags extends AdminFlags {
   readonly json?: boolean;
@@ -25,21 +24,9 @@ export async function backup(file: string, flags: BackupFlags): Promise<void> {
   const path = resolve(file);
   if (existsSync(path)) throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);
   const { body, from } = await requestBackup(flags);
-  const temporary = `${path}.part`;
-  let messages: number;
-  try {
-    const output = await open(temporary, 'wx', 0o600);
-    try {
-      messages = await copyChecked(body, (text) => output.writeFile(text));
-      await output.sync();
-    } finally {
-      await output.close();
-    }
-    await rename(temporary, path);
-  } catch (error) {
-    await unlink(temporary).catch(() => undefined);
+  const messages = await writeOutputFile(path, (write) => copyChecked(body, write)).catch((error: unknown) => {
     throw backupError(`${path} was not written`, error);
-  }
+  });
   if (flags.json === true) printText(jsonText({ file: path, messages, from }));
   else printText(`${formatCount(messages, 'message')} written to ${path}, from node ${from}`);
 }

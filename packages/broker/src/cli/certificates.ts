@@ -1,14 +1,15 @@
 import type { MutualTls } from '@lockstep/kernel';
+import { certifies } from '@lockstep/raft-log';
 
 import type { NodeSettings } from '../config/load-config.ts';
 import type { ClientTls } from '../ports/clients/client-network.ts';
+import { readCertificateNames } from '../ports/node-tls.ts';
 import { findDamage } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { readLinkTrust } from './link-dialler.ts';
 import type { LinkTrust } from './link-dialler.ts';
-import { readClusterTls } from './read-cluster-tls.ts';
-import { readPem } from './read-pem.ts';
+import { invalidPem, readPem } from './read-pem.ts';
 
 /** All configured certificates and keys, from a single read. */
 export interface Certificates {
@@ -68,4 +69,23 @@ export function filesOf(section: string, paths: Paths | null, contents: Contents
     files.push({ about: `${section}.ca`, path: paths.ca, pem: contents.ca, areAuthorities: true });
   }
   return files;
+}
+
+/**
+ * Reads and checks the files in `cluster.tls`. A node whose certificate the other members would refuse does not start.
+ * @throws CommandError with exit code 2
+ */
+function readClusterTls({
+  clusterTls,
+  broker,
+  node,
+}: Pick<NodeSettings, 'clusterTls' | 'broker' | 'node'>): MutualTls | null {
+  if (clusterTls === null) return null;
+  const { cert, key, ca } = readPem('cluster.tls', clusterTls);
+  const names = readCertificateNames(cert);
+  if (ca === null || !certifies(names, broker, node)) {
+    const rule = `must be for node ${node}, by common name or DNS name ${node}, or by the URI lockstep://${broker}/${node}`;
+    throw invalidPem('cluster.tls', 'cert', `${clusterTls.cert} is for ${names.join(', ') || 'no name'}: ${rule}`);
+  }
+  return { cert, key, ca };
 }

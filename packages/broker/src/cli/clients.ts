@@ -1,6 +1,7 @@
+import { escapeControls } from '@lockstep/kernel';
 import { missingMembersHeader } from '../admin/client-routes.ts';
-import type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
-import { formatByteCount, formatList } from '@lockstep/node';
+import type { Alarm, ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
+import { formatByteCount, formatList, formatTimestamp } from '@lockstep/node';
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import { showOrWatch } from './show-node-status.ts';
 import type { StatusFlags } from './show-node-status.ts';
@@ -21,7 +22,7 @@ export function listClients<Item>(
 }
 
 /** Prints the items at an admin path, and names the nodes that did not answer. `none` is the text for an empty list. */
-export async function showItems<Item>(
+async function showItems<Item>(
   flags: StatusFlags,
   path: string,
   none: string,
@@ -80,4 +81,20 @@ export async function closeConnection(id: string, flags: StatusFlags): Promise<v
   const answer = await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/connections/${encodeURIComponent(id)}`);
   const message = `connection ${id} is closed; its unacknowledged messages go to other consumers`;
   printText(flags.json === true ? jsonText(answer) : message);
+}
+
+function describeAlarm({ severity, code, about, node, sinceMs, reason, remedy }: Alarm): string {
+  const subject = about === null ? '' : ` (${about})`;
+  return [`${severity}: ${code}${subject}, node ${node}, since ${formatTimestamp(sinceMs)}`, reason, remedy]
+    .map(escapeControls)
+    .join('\n  ');
+}
+
+/** Shows the alarms of all nodes with their remedies, critical ones first. */
+export function showAlarms(flags: StatusFlags): Promise<void> {
+  return showItems<Alarm>(flags, 'alarms', 'there are no alarms', (items) => {
+    const critical = items.filter(({ severity }) => severity === 'critical');
+    const others = items.filter(({ severity }) => severity !== 'critical');
+    return [...critical, ...others].map(describeAlarm).join('\n');
+  });
 }

@@ -23,13 +23,13 @@ interface Completions {
 function completionsOf(command: Command, path: string): readonly Completions[] {
   const { commands } = command;
   const named = (all: readonly { readonly long?: string | null }[]): string[] => all.flatMap(({ long }) => long ?? []);
-  const own: Completions = {
+  const ofCommand: Completions = {
     path,
     commands: commands.map((inner) => inner.name()),
     options: [...named(command.options), '--help'],
     valued: named(command.options.filter(({ required, optional }) => required || optional)),
   };
-  return [own, ...commands.flatMap((inner) => completionsOf(inner, `${path} ${inner.name()}`.trim()))];
+  return [ofCommand, ...commands.flatMap((inner) => completionsOf(inner, `${path} ${inner.name()}`.trim()))];
 }
 
 /** Completes commands and options, and file names for values and arguments. */

@@ -31,6 +31,8 @@ interface StartFlags {
   readonly [name: string]: unknown;
 }
 
+const URI = 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://…,tcp://…)';
+
 function collectValues(value: string, before: string[] | undefined): string[] {
   return [...(before ?? []), value];
 }
@@ -155,7 +157,7 @@ function addClientCommands(program: Command): void {
   const send = program
     .command('send')
     .description('send messages, and wait for the broker to acknowledge them')
-    .argument('<uri>', 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://…,tcp://…)')
+    .argument('<uri>', URI)
     .argument('<destination>', '/queue/NAME or /topic/NAME')
     .argument('[body...]', 'one message for each body; without a body, one empty message')
     .option('--header <name:value>', 'a header of each message, may be repeated', collectValues, [])
@@ -169,7 +171,7 @@ function addClientCommands(program: Command): void {
   const receive = program
     .command('receive')
     .description('receive messages and print their bodies, each followed by a newline')
-    .argument('<uri>', 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://…,tcp://…)')
+    .argument('<uri>', URI)
     .argument('<destination>', '/queue/NAME or /topic/NAME')
     .option('--count <n>', 'stop after this many messages (default: 1; with --follow: no limit)')
     .option('--follow', 'keep receiving until stopped, also after a failover')
@@ -186,7 +188,7 @@ function addClientCommands(program: Command): void {
   const browse = program
     .command('browse')
     .description('print the bodies of the messages in a queue, each followed by a newline, without removing them')
-    .argument('<uri>', 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://…,tcp://…)')
+    .argument('<uri>', URI)
     .argument('<destination>', '/queue/NAME, also with wildcards')
     .option('--count <n>', 'stop after this many messages (default: all)')
     .option(
@@ -202,7 +204,7 @@ function addClientCommands(program: Command): void {
   const bench = program
     .command('bench')
     .description('measure throughput and latency, at full speed or at a given rate')
-    .argument('<uri>', 'tcp://HOST:PORT (or ssl://, ws://, wss://), or failover:(tcp://…,tcp://…)')
+    .argument('<uri>', URI)
     .option('--producers <n>', 'number of sending connections', '1')
     .option('--consumers <n>', 'number of receiving connections', '1')
     .option('--size <bytes>', 'size of each body', '256')

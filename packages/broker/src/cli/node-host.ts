@@ -99,7 +99,7 @@ export class NodeHost {
       output.flush();
     });
     try {
-      const logs = openLogs(settings, clock, output, (fact) => host.#node?.publishAdvisory(fact));
+      const logs = openLogs(settings, clock, output, (event) => host.#node?.publishAdvisory(event));
       const host: NodeHost = new NodeHost(settings, { secret, certificates, lock }, clock, logs);
       return host;
     } catch (error) {

@@ -26,7 +26,7 @@ export function openLogs(
   { broker, node, log: { level, auditFile: path } }: Pick<NodeSettings, 'broker' | 'node' | 'log'>,
   clock: Clock,
   { stream, flush }: LogOutput,
-  publish: (fact: AdvisoryEvent) => void,
+  publish: (event: AdvisoryEvent) => void,
 ): OpenLogs {
   const lastLines = new RecentLogLines(stream);
   const log = programLog({ level, broker, node, clock, output: lastLines });

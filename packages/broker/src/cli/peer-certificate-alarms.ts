@@ -10,17 +10,17 @@ import { readCertificateBlocks } from './certificate-blocks.ts';
  * outlive a reload, so without it the mistake would show only when they break.
  */
 export function peerCertificateAlarms(files: readonly CertificateFile[]): readonly AlarmCondition[] {
-  const own = files.find(({ about }) => about === 'cluster.tls');
+  const certificate = files.find(({ about }) => about === 'cluster.tls');
   const authorities = files.find(({ about }) => about === 'cluster.tls.ca');
-  if (own === undefined || authorities === undefined) return [];
-  if (findDamage(own) !== null || findDamage(authorities) !== null) return [];
-  if (isSignedBy(own.pem, authorities.pem)) return [];
+  if (certificate === undefined || authorities === undefined) return [];
+  if (findDamage(certificate) !== null || findDamage(authorities) !== null) return [];
+  if (isSignedBy(certificate.pem, authorities.pem)) return [];
   return [
     {
       code: 'certificate-untrusted',
       severity: 'critical',
-      about: own.about,
-      reason: `no authority in \`cluster.tls.ca\` (${authorities.path}) has signed the certificate of \`cluster.tls\` (${own.path}): members with the same authorities refuse new connections with this node`,
+      about: certificate.about,
+      reason: `no authority in \`cluster.tls.ca\` (${authorities.path}) has signed the certificate of \`cluster.tls\` (${certificate.path}): members with the same authorities refuse new connections with this node`,
       remedy:
         'add the authority that signed the certificate to `cluster.tls.ca` of all members, then send SIGHUP to them',
     },

@@ -16,7 +16,7 @@ function addClientCommands(program: Command): void {
     program.command('alarms').description('show the problems that the nodes report, with their remedies'),
   )
     .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./show-alarms.ts')).showAlarms(flags));
+    .action(async (flags: StatusFlags) => (await import('./clients.ts')).showAlarms(flags));
   withAdminAndJson(program.command('topics').description('show the topics that have subscribers'))
     .option('--watch', 'refresh every second')
     .action(async (flags: StatusFlags) => (await import('./clients.ts')).topics(flags));

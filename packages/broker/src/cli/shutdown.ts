@@ -23,15 +23,15 @@ export interface ShutdownOptions {
 /** Stops the process of a running node, on request or after a failure. */
 export class Shutdown {
   readonly #options: ShutdownOptions;
-  #begun = false;
-  #begunAtMs = 0;
+  #isStopping = false;
+  #stopRequestedAtMs = 0;
 
   constructor(options: ShutdownOptions) {
     this.#options = options;
   }
 
   get isStopping(): boolean {
-    return this.#begun;
+    return this.#isStopping;
   }
 
   /** Handles signals with a clean stop, and ends the process on uncaught errors. */
@@ -44,7 +44,7 @@ export class Shutdown {
   /** Stops the node when its parent process, which holds the other end of standard input, ends. */
   watchParent(): void {
     const onEnd = (): void => {
-      if (!this.#begun) this.stop('the program that started this node has ended');
+      if (!this.#isStopping) this.stop('the program that started this node has ended');
     };
     process.stdin.on('end', onEnd).on('close', onEnd).on('error', onEnd);
     process.stdin.resume();
@@ -53,13 +53,13 @@ export class Shutdown {
   /** The first call stops the node cleanly, a second one at once. */
   stop(why: string): void {
     const { log, steps } = this.#options;
-    if (this.#begun) {
-      if (performance.now() - this.#begunAtMs < SAME_REQUEST_MS) return;
+    if (this.#isStopping) {
+      if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
       log.warn('received a second request to stop: stopping at once');
       this.#exit(exitCodes.failed);
     }
-    this.#begun = true;
-    this.#begunAtMs = performance.now();
+    this.#isStopping = true;
+    this.#stopRequestedAtMs = performance.now();
     log.info('stopping', { why });
     setTimeout(() => {
       log.warn('did not stop in time: stopping at once', { afterMs: STOP_MS });
@@ -83,7 +83,7 @@ export class Shutdown {
   /** Ends the process after a failure. Its state is no longer reliable; the data on disk is. */
   fail(error: unknown): void {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
-    this.#begun = true;
+    this.#isStopping = true;
     this.#options.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#options.data), stack });
     this.#exit(exitCodes.failed);
   }

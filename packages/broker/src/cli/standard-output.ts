@@ -1,4 +1,5 @@
 import { fstatSync, writeFileSync } from 'node:fs';
+import { open, rename, unlink } from 'node:fs/promises';
 
 import { decodeText, encodeText, escapeControlsInJson, escapeControlsInLines } from '@lockstep/kernel';
 
@@ -69,4 +70,27 @@ export async function writeOutput(data: string | Uint8Array): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     process.stdout.write(data, (error) => (error ? reject(error) : resolve()));
   });
+}
+
+/** Creates a file that only its owner can read, and that appears when it is complete and on disk. */
+export async function writeOutputFile<T>(
+  path: string,
+  fill: (write: (text: string) => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const temporary = `${path}.part`;
+  try {
+    const output = await open(temporary, 'wx', 0o600);
+    let result: T;
+    try {
+      result = await fill((text) => output.writeFile(text));
+      await output.sync();
+    } finally {
+      await output.close();
+    }
+    await rename(temporary, path);
+    return result;
+  } catch (error) {
+    await unlink(temporary).catch(() => undefined);
+    throw error;
+  }
 }

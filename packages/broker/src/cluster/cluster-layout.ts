@@ -44,6 +44,6 @@ export function clusterUri(layout: readonly NodeLayout[]): string {
 /** Returns the arguments of a node for `lockstep`. */
 export function nodeArguments(node: NodeLayout, layout: readonly NodeLayout[], data: string): readonly string[] {
   const members = layout.map(({ id, peers }) => `${id}=${peers}`).join(',');
-  const own = ['--node', node.id, '--data', data, '--stomp', node.stomp, '--ws', node.ws, '--admin', node.admin];
-  return ['start', ...own, '--peer-listen', node.peers, '--members', members];
+  const nodeFlags = ['--node', node.id, '--data', data, '--stomp', node.stomp, '--ws', node.ws, '--admin', node.admin];
+  return ['start', ...nodeFlags, '--peer-listen', node.peers, '--members', members];
 }

@@ -11,7 +11,7 @@ import type {
 } from '@lockstep/node';
 import type { SecuritySettings } from '../security/security-settings.ts';
 import { listenerKinds } from './access-schema.ts';
-import { linkSettings } from './link-settings.ts';
+import { linkSettings } from './link-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues, TlsValues } from './access-schema.ts';
 import { ConfigError, formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
@@ -243,7 +243,7 @@ function settle(
     id: id as NodeId,
     address,
   }));
-  const own = members.find(({ id }) => id === node)?.address ?? DEFAULT_PEERS;
+  const memberAddress = members.find(({ id }) => id === node)?.address ?? DEFAULT_PEERS;
   return {
     broker: values.broker as BrokerId,
     node,
@@ -257,7 +257,7 @@ function settle(
     cluster: {
       members,
       // Other nodes may join a broker whose only member is this node.
-      listen: cluster.members === undefined ? null : (cluster.listen ?? own),
+      listen: cluster.members === undefined ? null : (cluster.listen ?? memberAddress),
       witness: cluster.witness,
       refusedMeansDead: cluster.refusedMeansDead,
       electionMs: cluster.electionMs,

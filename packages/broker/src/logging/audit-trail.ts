@@ -33,7 +33,7 @@ export interface AuditTrailPorts {
   readonly node: string;
   readonly clock: Clock;
   readonly write: (fields: LogFields) => void;
-  readonly publish: (fact: AdvisoryEvent) => void;
+  readonly publish: (event: AdvisoryEvent) => void;
 }
 
 /** Actions that programs can perform very often. */

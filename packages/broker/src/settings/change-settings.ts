@@ -147,11 +147,12 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
 /** `keys`: those that no member's own configuration may set. Returns warnings. @throws SettingsRefusal */
 async function checkMembers(node: SettingsNode, document: string, keys: ReadonlySet<string>): Promise<string[]> {
   const { items, missing } = await node.settings.check(document);
-  const problems = items.flatMap(({ node: id, problems: own, localKeys }) => {
+  const problems = items.flatMap(({ node: id, problems: nodeProblems, localKeys }) => {
     const twice = localKeys.filter((key) => keys.has(key)).map((key) => `\`${key}\``);
     const remedy =
       'delete that there and reload the node; `lockstep settings adopt` first copies the entries into the broker';
-    const lines = twice.length === 0 ? own : [...own, `its file still sets ${formatList(twice)}: ${remedy}`];
+    const lines =
+      twice.length === 0 ? nodeProblems : [...nodeProblems, `its file still sets ${formatList(twice)}: ${remedy}`];
     return lines.map((line) => `node ${id}: ${line}`);
   });
   if (problems.length > 0) throw new SettingsRefusal('refused', problems.join('\n'));

@@ -51,7 +51,8 @@ function isSameStart(one: TermStart, other: TermStart): boolean {
 /** Terms never fall within a log, and each term begins once. */
 function contradicts(one: History, other: History): boolean {
   const points = pointsOf(other);
-  if (pointsOf(one).some((own) => points.some(({ index, term }) => index >= own.index && term < own.term))) return true;
+  if (pointsOf(one).some((point) => points.some(({ index, term }) => index >= point.index && term < point.term)))
+    return true;
   return one.starts.some(
     (start) =>
       points.some(({ index, term }) => index < start.index && term >= start.term) ||

@@ -219,8 +219,8 @@ t.test('a snapshot transfer continues after a broken connection', async (t) => {
   t.equal(cluster.member(away).machine.restores, 0, 'the transfer is still in progress');
   cluster.world.wires.breakConnections(leader, away);
   t.ok(await allHave(cluster, texts));
-  const begun = cluster.member(away).lines.filter((line) => line.includes('receiving a snapshot'));
-  t.equal(begun.length, 1, 'the transfer did not start again');
+  const transferLines = cluster.member(away).lines.filter((line) => line.includes('receiving a snapshot'));
+  t.equal(transferLines.length, 1, 'the transfer did not start again');
 });
 
 t.test('a node with another secret or of another cluster cannot join', async (t) => {
@@ -287,11 +287,11 @@ t.test('leadership is transferred without an election timeout', async (t) => {
   const texts = await commitMany(cluster, 5, 'x');
   const old = cluster.leader ?? '';
   const to = others(cluster, old)[1] ?? '';
-  const begunAt = cluster.world.simulation.nowMs;
+  const startMs = cluster.world.simulation.nowMs;
   const result = cluster.member(old).log?.transferLeadership(node(to));
   await cluster.until(() => cluster.leader === to, 1000);
   t.equal(cluster.leader, to);
-  t.ok(cluster.world.simulation.nowMs - begunAt < 100, `${cluster.world.simulation.nowMs - begunAt} ms`);
+  t.ok(cluster.world.simulation.nowMs - startMs < 100, `${cluster.world.simulation.nowMs - startMs} ms`);
   t.equal(await cluster.world.simulation.run(() => result ?? Promise.resolve(false)), true);
   t.equal(cluster.member(old).machine.leadership?.leading, false);
   t.ok(await allHave(cluster, texts));
@@ -307,11 +307,11 @@ t.test('a leadership transfer fails quickly if all other members are killed', as
   const cluster = await foundCluster(63);
   const leader = cluster.leader ?? '';
   const { simulation } = cluster.world;
-  const begunAt = simulation.nowMs;
+  const startMs = simulation.nowMs;
   const result = cluster.member(leader).log?.transferLeadership();
   for (const other of others(cluster, leader)) cluster.kill(other);
   t.equal(await simulation.run(() => result ?? Promise.resolve(true)), false);
-  t.ok(simulation.nowMs - begunAt < 500, `${simulation.nowMs - begunAt} ms`);
+  t.ok(simulation.nowMs - startMs < 500, `${simulation.nowMs - startMs} ms`);
 });
 
 t.test('a member can open a channel only to the leader', async (t) => {

@@ -8,9 +8,9 @@ async function medianCommitMs(cluster: Cluster): Promise<number> {
   const { simulation } = cluster.world;
   const times: number[] = [];
   for (let i = 0; i < 100; i++) {
-    const begunMs = simulation.nowMs;
+    const startMs = simulation.nowMs;
     await cluster.commit(`command ${i}`);
-    times.push(simulation.nowMs - begunMs);
+    times.push(simulation.nowMs - startMs);
     await cluster.pass(5);
   }
   return times.toSorted((a, b) => a - b)[50]!;

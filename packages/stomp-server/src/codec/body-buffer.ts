@@ -8,7 +8,7 @@ const FIRST_BYTES = 64 * 1024;
  * content-length alone allocates nothing.
  */
 export class BodyBuffer {
-  filled = 0;
+  receivedBytes = 0;
   readonly #length: number;
   #buffer: Buffer = EMPTY;
 
@@ -18,10 +18,10 @@ export class BodyBuffer {
 
   /** Copies the bytes of `[from, to)` that belong to the body. Returns their number. */
   append(bytes: Buffer, from: number, to: number): number {
-    const count = Math.min(to - from, this.#length - this.filled);
+    const count = Math.min(to - from, this.#length - this.receivedBytes);
     this.#grow(this.sizeAfter(count));
-    bytes.copy(this.#buffer, this.filled, from, from + count);
-    this.filled += count;
+    bytes.copy(this.#buffer, this.receivedBytes, from, from + count);
+    this.receivedBytes += count;
     return count;
   }
 
@@ -32,7 +32,7 @@ export class BodyBuffer {
 
   /** The size of the buffer after `offered` more bytes. */
   sizeAfter(offered: number): number {
-    const needed = Math.min(this.#length, this.filled + offered);
+    const needed = Math.min(this.#length, this.receivedBytes + offered);
     const size = this.#buffer.length;
     if (needed <= size) return size;
     return bodyMemorySize(Math.min(this.#length, Math.max(FIRST_BYTES, needed, size * 2)));
@@ -41,7 +41,7 @@ export class BodyBuffer {
   #grow(size: number): void {
     if (size === this.#buffer.length) return;
     const grown = acquireBodyMemory(size);
-    this.#buffer.copy(grown, 0, 0, this.filled);
+    this.#buffer.copy(grown, 0, 0, this.receivedBytes);
     releaseBodyMemory(this.#buffer);
     this.#buffer = grown;
   }

@@ -88,7 +88,7 @@ export class FrameParser {
 
   /** Bytes buffered for frames that have not been returned. */
   get bufferedBytes(): number {
-    const collected = this.#collectedBody === null ? 0 : this.#collectedBody.filled + this.#collectedHead.length;
+    const collected = this.#collectedBody === null ? 0 : this.#collectedBody.receivedBytes + this.#collectedHead.length;
     return this.#end - this.#at + collected;
   }
 

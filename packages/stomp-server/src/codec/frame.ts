@@ -82,14 +82,14 @@ export class Frame {
   /** A copy with its own bytes, which keeps no received chunk alive. */
   copy(): Frame {
     const { bytes, base, end } = this.head;
-    const own = Buffer.concat([bytes.subarray(base, base + end), this.body]);
+    const copy = Buffer.concat([bytes.subarray(base, base + end), this.body]);
     const { command, version, rule, bodyLength, hasContentLength } = this;
     return new Frame(
       command,
       version,
       rule,
-      { ...this.head, bytes: own, base: 0 },
-      own,
+      { ...this.head, bytes: copy, base: 0 },
+      copy,
       end,
       bodyLength,
       hasContentLength,

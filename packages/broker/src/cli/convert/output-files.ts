@@ -53,14 +53,14 @@ function formatDestinations({ destinations, collectors }: ConvertedBroker): read
   const entries = new Map(destinations.map((entry) => [entry.match, entry]));
   const further: object[] = [];
   for (const collector of collectors.values()) {
-    const own = entries.get(collector.match);
-    if (own === undefined || 'topics' in own) further.push(collector);
-    else entries.set(own.match, { ...own, ...collector });
+    const existing = entries.get(collector.match);
+    if (existing === undefined || 'topics' in existing) further.push(collector);
+    else entries.set(existing.match, { ...existing, ...collector });
   }
   return [...entries.values(), ...further];
 }
 
-function formatNodeFile(broker: ConvertedBroker, own: object): string {
+function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
   const { name, access, tls, laterTls, limits, journal, log } = broker;
   const format = (listener: ConvertedListener): object => {
     const { clientCertificates, proxyProtocol } = listener;
@@ -82,7 +82,7 @@ function formatNodeFile(broker: ConvertedBroker, own: object): string {
     limits,
     journal,
     log,
-    ...own,
+    ...nodeKeys,
   });
   const later =
     laterTls === undefined

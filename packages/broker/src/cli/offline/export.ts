@@ -1,5 +1,4 @@
 import { existsSync } from 'node:fs';
-import { open, rename, unlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 
 import { inspectCommand } from '@lockstep/core';
@@ -12,7 +11,7 @@ import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { discardedText, formatCount } from './texts.ts';
-import { isStandardOutput, jsonText, printError, printText, writeOutput } from '../standard-output.ts';
+import { isStandardOutput, jsonText, printError, printText, writeOutput, writeOutputFile } from '../standard-output.ts';
 
 export interface ExportFlags {
   readonly json?: boolean;
@@ -42,7 +41,9 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const quiet = flags.json === true;
   let messages: number;
   try {
-    messages = toOutput ? await writeExport(survey, writeOutput, quiet) : await writeFile(survey, path, quiet);
+    messages = await (toOutput
+      ? writeExport(survey, writeOutput, quiet)
+      : writeOutputFile(path, (write) => writeExport(survey, write, quiet)));
   } catch (error) {
     if (!(error instanceof Error && 'syscall' in error)) throw error;
     throw new CommandError(exitCodes.failed, `${path} was not written: ${error.message}`, error);
@@ -80,25 +81,6 @@ function damageError({ directory, state }: OfflineData): CommandError {
     ? 'its snapshot is damaged, so only newer messages are known: `--partial` exports them'
     : 'messages are lost: `lockstep verify` lists them, and `--partial` exports the others';
   return new CommandError(exitCodes.failed, `${directory} is damaged, and ${hint}`);
-}
-
-async function writeFile(data: ExportedData, path: string, quiet: boolean): Promise<number> {
-  const temporary = `${path}.part`;
-  try {
-    const output = await open(temporary, 'wx', 0o600);
-    let messages: number;
-    try {
-      messages = await writeExport(data, (text) => output.writeFile(text), quiet);
-      await output.sync();
-    } finally {
-      await output.close();
-    }
-    await rename(temporary, path);
-    return messages;
-  } catch (error) {
-    await unlink(temporary).catch(() => undefined);
-    throw error;
-  }
 }
 
 async function writeExport(

@@ -19,8 +19,8 @@ export class ProgressBar {
     if (done < total && now - this.#drawnAtMs < redrawMs) return;
     this.#drawnAtMs = now;
     const share = total === 0 ? 1 : Math.min(1, done / total);
-    const filled = Math.round(share * widthMax);
-    const bar = `${'█'.repeat(filled)}${'░'.repeat(widthMax - filled)}`;
+    const doneWidth = Math.round(share * widthMax);
+    const bar = `${'█'.repeat(doneWidth)}${'░'.repeat(widthMax - doneWidth)}`;
     process.stderr.write(`\r\u001B[K${this.#task} ${bar} ${Math.floor(share * 100)} %`);
   };
 

@@ -107,8 +107,8 @@ export class LdapDirectory implements LoginService {
     const { bindDn = '', userBase, userAttribute, userFilter } = this.#settings;
     await this.#bindAccount(client);
     if (bindDn.includes('{name}')) {
-      const own = bindDn.replaceAll('{name}', () => (bindDn.includes('=') ? escapeDnValue(login) : login));
-      if (!(await bindUser(client, own, passcode))) return wrong;
+      const userDn = bindDn.replaceAll('{name}', () => (bindDn.includes('=') ? escapeDnValue(login) : login));
+      if (!(await bindUser(client, userDn, passcode))) return wrong;
     }
     const byName = new EqualityFilter({ attribute: userAttribute, value: login });
     const filter = new AndFilter({ filters: [byName, FilterParser.parseString(userFilter)] });

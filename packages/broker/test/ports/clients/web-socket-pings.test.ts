@@ -16,9 +16,9 @@ t.test('a silent WebSocket gets a ping, and is closed if it does not answer', as
   const mute = webSocket(t, made.address, { autoPong: false });
   await once(mute, 'ping');
   await once(mute, 'close');
-  const living = webSocket(t, made.address);
-  for (let i = 0; i < 5; i++) await once(living, 'ping');
-  t.equal(living.readyState, living.OPEN);
+  const answering = webSocket(t, made.address);
+  for (let i = 0; i < 5; i++) await once(answering, 'ping');
+  t.equal(answering.readyState, answering.OPEN);
 });
 
 testInBothPlaces(t, 'isAnswering is false for a client that does not answer pings', async (t, openListener) => {

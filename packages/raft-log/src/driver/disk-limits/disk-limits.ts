@@ -152,8 +152,8 @@ export class DiskLimits {
     return usedShare > limit ? `the disk is more than ${limitShare[which] * 100} % full` : null;
   }
 
-  /** `facts`: fields for the log line about a full disk. */
-  #setState(state: DiskState, facts: Readonly<Record<string, number>> = {}): void {
+  /** `logFields`: for the log line about a full disk. */
+  #setState(state: DiskState, logFields: Readonly<Record<string, number>> = {}): void {
     const previous = this.#state;
     if (state.pressure === previous.pressure) return;
     this.#state = state;
@@ -163,7 +163,7 @@ export class DiskLimits {
     else
       log.error(
         `${state.reason}: SENDs are refused until disk space is available again; consumers are not affected`,
-        facts,
+        logFields,
       );
     for (const listener of this.#listeners) listener(state);
   }

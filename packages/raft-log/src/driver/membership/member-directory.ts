@@ -274,12 +274,12 @@ export class MemberDirectory {
    */
   upgrade(
     raft: RaftStatus,
-    own: FeatureLevelRange,
+    localLevels: FeatureLevelRange,
     levelsOf: (id: NodeId) => FeatureLevelRange | null,
   ): MembershipChange | null {
     const { configuration } = raft.configuration;
     if (!raft.configurationCommitted || isJoint(configuration)) return null;
-    let level = own.max;
+    let level = localLevels.max;
     for (const id of membersOf(configuration)) {
       if (id === this.#options.node) continue;
       const levels = levelsOf(id);
@@ -295,16 +295,20 @@ export class MemberDirectory {
    * not find it at the old one. With other members, the logged address applies: they have reached it there.
    */
   correctOwnAddress({ configuration: { configuration }, configurationCommitted }: RaftStatus): MembershipChange | null {
-    const own = this.#ownAddress(configuration);
-    if (own === null || !configurationCommitted || configuration.level < configurationLevel) return null;
-    return configuration.addresses[this.#options.node] === own ? null : { addresses: { [this.#options.node]: own } };
+    const localAddress = this.#ownAddress(configuration);
+    if (localAddress === null || !configurationCommitted || configuration.level < configurationLevel) return null;
+    return configuration.addresses[this.#options.node] === localAddress
+      ? null
+      : { addresses: { [this.#options.node]: localAddress } };
   }
 
   /** The configured address of this node if it overrides the logged one; otherwise null. */
   #ownAddress(configuration: Configuration): string | null {
     const { node, listens } = this.#options;
-    const own = this.#configured.get(node);
-    return listens && own !== undefined && membersOf(configuration).join() === node ? formatAddress(own) : null;
+    const localAddress = this.#configured.get(node);
+    return listens && localAddress !== undefined && membersOf(configuration).join() === node
+      ? formatAddress(localAddress)
+      : null;
   }
 
   #missingAddresses(configuration: Configuration): Readonly<Record<string, string>> {

@@ -15,7 +15,7 @@ class Bench {
   readonly process = this.world.host('a').start();
   readonly lines: string[] = [];
   /** The fields of each line. */
-  readonly facts: (object | undefined)[] = [];
+  readonly logFields: (object | undefined)[] = [];
   readonly reportedPressures: string[] = [];
   ownBytes = 0;
   failure: unknown = null;
@@ -25,9 +25,9 @@ class Bench {
   async open(options: Partial<DiskLimitsOptions> = {}, capacityBlocks = 100): Promise<this> {
     const { clock, disk } = this.process;
     disk.device.capacityBytes = capacityBlocks * block;
-    const say = (text: string, facts?: object): void => {
+    const say = (text: string, logFields?: object): void => {
       this.lines.push(text);
-      this.facts.push(facts);
+      this.logFields.push(logFields);
     };
     const log = { ...silentLogger, info: say, warn: say, error: say };
     this.disk = await this.world.simulation.run(() => ReservedDisk.open(disk, log, 2 * block));
@@ -132,7 +132,7 @@ t.test('a disk with plenty of free space gets no reserve', async (t) => {
 t.test('a disk without space for the reserve counts as full, and the log says how much must be free', async (t) => {
   const bench = await new Bench().open({}, 3);
   t.same(bench.limits.state, { pressure: 'hard', reason: 'the disk is full' });
-  t.same(bench.facts, [{ freeBytes: 3 * block, neededBytes: 4 * block }]);
+  t.same(bench.logFields, [{ freeBytes: 3 * block, neededBytes: 4 * block }]);
 });
 
 t.test('a failed query for free disk space is fatal', async (t) => {

@@ -165,10 +165,10 @@ t.test('the buffer of an answer is reusable after it has been sent', async (t) =
   const store = FakeRecords.with([1], 1, 400_000);
   const read = store.readLive.bind(store);
   store.readLive = async (...range) => {
-    const stretch = await read(...range);
-    const bytes = allocateLargeBuffer(stretch.bytes.length);
-    bytes.set(stretch.bytes);
-    return { ...stretch, bytes };
+    const batch = await read(...range);
+    const bytes = allocateLargeBuffer(batch.bytes.length);
+    bytes.set(batch.bytes);
+    return { ...batch, bytes };
   };
   const { server, sent } = serve(store);
   server.receive(want(1, 1, 2), a);

@@ -44,10 +44,10 @@ async function endAtOperation(
   const { device } = bench.cluster.world.host(victim);
   const member = bench.cluster.start(victim);
   let left = step;
-  let begun = false;
+  let hasStarted = false;
   device.intercept = (_operation, path) => {
-    begun ||= path.endsWith('.part');
-    if (begun) left -= 1;
+    hasStarted ||= path.endsWith('.part');
+    if (hasStarted) left -= 1;
     if (left !== 0) return false;
     simulation.schedule(0, 'crash', null, () => end(bench, victim));
     return step % 2 === 0;

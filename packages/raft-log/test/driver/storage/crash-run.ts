@@ -196,11 +196,11 @@ class Run {
     for (const one of fetched) live.set(one.index, textOf(one));
     model.liveRecords.set(`${index}/${term}`, live);
     await this.storage.addRecords(fetched);
-    const begun = { snapshotIndex: index, snapshotTerm: term, start: index, log: [] };
-    const after = [...model.logs.map((one) => withSnapshot(one, index, term)), begun];
+    const installed = { snapshotIndex: index, snapshotTerm: term, start: index, log: [] };
+    const after = [...model.logs.map((one) => withSnapshot(one, index, term)), installed];
     await this.#replaceSnapshot(after, async () => {
       await this.storage.installSnapshot(receiver, hardState, kept);
-      return begun;
+      return installed;
     });
   }
 

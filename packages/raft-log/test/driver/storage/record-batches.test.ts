@@ -53,8 +53,8 @@ t.test('batches of records are stored unchanged, in files of limited length', as
 t.test('readLive returns only the live records of a file', async (t) => {
   const storage = await open(newDisk(), { ...options, segmentBytes: 64 * 1024 });
   await storage.addRecordBatches([batchOf(entries(1, 60, 1))]);
-  const living = [2, 3, 9, 10, 11, 40, 60];
-  t.same(await served(storage, living), [textsOf(...living), []]);
+  const livePositions = [2, 3, 9, 10, 11, 40, 60];
+  t.same(await served(storage, livePositions), [textsOf(...livePositions), []]);
 });
 
 t.test('readLive replaces a damaged record by an intact copy, or reports it as missing', async (t) => {

@@ -289,8 +289,8 @@ t.test('a partly received snapshot survives a restart, until another one is rece
   await leader.saveSnapshot(9, 2, chunksOf('the', 'state'), noLiveRecords);
   const bytes = await (await leader.openSnapshot())!.read(0, 1e6);
   const disk = newDisk('follower');
-  const begun = await (await open(disk)).receiveSnapshot(9, 2, bytes.length);
-  await begun.write(bytes.subarray(0, 40));
+  const unfinished = await (await open(disk)).receiveSnapshot(9, 2, bytes.length);
+  await unfinished.write(bytes.subarray(0, 40));
   const follower = await open(disk);
   const receiver = await follower.receiveSnapshot(9, 2, bytes.length);
   t.equal(receiver.offset, 40);

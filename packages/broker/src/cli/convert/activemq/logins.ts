@@ -158,7 +158,7 @@ function convertUserFiles(
   for (const { place, key, value } of groups)
     report.add(place, `${key}=${value}`, ['converted', `The group ${key} in \`groups\` of these users.`]);
   for (const { place, key, value } of userFile === undefined ? [] : readProperties(userFile)) {
-    const own = groups.filter(({ members }) => members.includes(key)).map((group) => group.key);
+    const userGroups = groups.filter(({ members }) => members.includes(key)).map((group) => group.key);
     if (kind === 'properties') {
       const isRepeated = users.has(key);
       report.add(
@@ -166,12 +166,12 @@ function convertUserFiles(
         `${key}=${HIDDEN}`,
         isRepeated
           ? ['todo', 'An earlier login module has this user. Merge the two by hand.']
-          : addUser(users, key, value, own),
+          : addUser(users, key, value, userGroups),
       );
       continue;
     }
     const commonName = /(?:^|,)\s*CN=([^,\\]+)(?:,|$)/i.exec(value)?.[1]?.trim() ?? 'COMMON-NAME';
-    const entry = `{ name: ${commonName}, groups: [${own.join(', ')}] }`;
+    const entry = `{ name: ${commonName}, groups: [${userGroups.join(', ')}] }`;
     const text = `Lockstep compares only the common name of a certificate. If \`tls.ca\` signs no other with this one, add \`${entry}\` to \`users\`.`;
     // The file may be one with passwords.
     report.add(place, `${key}=${/\b(?:CN|OU?)=/i.test(value) ? value : HIDDEN}`, ['todo', text]);

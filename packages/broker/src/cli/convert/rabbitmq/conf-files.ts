@@ -71,8 +71,8 @@ function readTerms(file: InputFile): readonly ConfSetting[] {
       typeof item !== 'string' && item.isTuple && item.items.length === 2 ? [item] : [],
     );
     if (pairs.length === 0 || pairs.length < term.items.length) return [setting(key, textOf(term))];
-    return pairs.flatMap(({ items: [name, value], line: own }) =>
-      flatten(value!, `${path}${path === '' ? '' : '.'}${textOf(name!)}`, own),
+    return pairs.flatMap(({ items: [name, value], line: pairLine }) =>
+      flatten(value!, `${path}${path === '' ? '' : '.'}${textOf(name!)}`, pairLine),
     );
   };
   return flatten(parseTerms(file), '', 1)

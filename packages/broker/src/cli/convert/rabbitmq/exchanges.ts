@@ -104,17 +104,17 @@ export class Exchanges {
 
   /** Returns the exchange to which a topic or a narrower pattern than its own belongs. */
   ofTopic(pattern: string): Exchange {
-    const own = this.all.find(({ name, prefix }) => name !== 'amq.topic' && covers(`${prefix}>`, pattern));
-    return own ?? this.#exchanges.get('amq.topic')!;
+    const exchange = this.all.find(({ name, prefix }) => name !== 'amq.topic' && covers(`${prefix}>`, pattern));
+    return exchange ?? this.#exchanges.get('amq.topic')!;
   }
 
   /** Returns the names of the queues that get a message. `key`: null for the keys with which `from` gets messages. */
   queuesFor(exchange: string, key: string | null, from: string): readonly string[] {
     if (exchange === '' || exchange === 'amq.default') return [key ?? from];
-    const own = this.#definitions.bindings
+    const boundKeys = this.#definitions.bindings
       .filter((binding) => binding.text('destination') === from)
       .map((one) => this.#keysOf(one));
-    const keys = key === null ? [literalKey(from), ...own] : [literalKey(key)];
+    const keys = key === null ? [literalKey(from), ...boundKeys] : [literalKey(key)];
     const routes = (this.#bindings.get(exchange) ?? []).flatMap((binding) => this.#routes(binding, [exchange]));
     const fitting = routes.filter((route) => keys.some((one) => one !== null && intersect(one, route.keys) !== null));
     return [...new Set(fitting.map(({ queue }) => queue))];
