@@ -1,82 +1,56 @@
-import type { Clock, LogPosition, Logger } from '@lockstep/kernel';
-import { Compaction } from './compaction.ts';
+import type { DriverContext } from '../context.ts';
+import type { IoPace, RecordDamage } from '../storage-types.ts';
+import { Compaction, isRecordNeeded } from './compaction.ts';
 import type { DurableSnapshot } from './compaction.ts';
 import { StoppedError, Throttle } from './throttle.ts';
-import { Scrubber } from './scrubber.ts';
-import type { CorruptionError, RecordDamage, RecordFiles, IoPace } from '../storage-types.ts';
-
-export interface StoreMaintenancePorts {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly files: RecordFiles;
-  /** See `Storage.checkLog`. */
-  readonly checkLog: (pace: IoPace) => Promise<readonly RecordDamage[]>;
-  /** See `Storage.checkSnapshot`. */
-  readonly checkSnapshot: (pace: IoPace) => Promise<CorruptionError | null>;
-  /** The newest snapshot on disk, with its live records. */
-  readonly durableSnapshot: () => DurableSnapshot;
-  /** See `ReplicatedLog.readPayloads`: reading a damaged record repairs it. */
-  readonly readPayloads: (positions: readonly LogPosition[]) => Promise<unknown>;
-  readonly failed: (error: unknown) => void;
-}
-
-export interface StoreMaintenanceOptions {
-  readonly segmentBytes: number;
-  readonly compactionBytesPerSecond: number;
-  readonly scrubBytesPerSecond: number;
-  /** Pause between rounds of the scrubber. */
-  readonly scrubPauseMs: number;
-}
 
 /** A new snapshot wakes compaction; without one, it retries what it skipped after this pause. */
 const lookAgainMs = 60_000;
 /** Until then, the CPU time of a starting node belongs to the clients that wait for it. */
 const firstLookMs = 1000;
+/** Entries named in one log line; `lockstep verify` lists all. */
+const namedMax = 5;
 
 /** Maintains the record store in the background: compaction and the scrubber. */
 export class StoreMaintenance {
-  readonly #ports: StoreMaintenancePorts;
-  readonly #options: StoreMaintenanceOptions;
+  readonly #context: DriverContext;
+  readonly #durableSnapshot: () => DurableSnapshot;
+  /** Fetches intact copies of these records from other members. Resolves when nothing more can be done. */
+  readonly #repair: (positions: readonly number[]) => Promise<void>;
   readonly #compactionThrottle: Throttle;
   readonly #scrubThrottle: Throttle;
-  readonly #compaction: Compaction;
-  readonly #scrubber: Scrubber;
   readonly #pauses: Throttle;
   #hasWork = true;
   #abortRepairs: () => void = () => {};
   #done: Promise<unknown> = Promise.resolve();
 
-  constructor(options: StoreMaintenanceOptions, ports: StoreMaintenancePorts) {
-    this.#options = options;
-    this.#ports = ports;
-    this.#compactionThrottle = new Throttle(ports.clock);
-    this.#scrubThrottle = new Throttle(ports.clock);
-    this.#pauses = new Throttle(ports.clock);
+  /** `durableSnapshot` returns the newest snapshot on disk. `readPayloads` repairs the damaged records that it reads. */
+  constructor(
+    context: DriverContext,
+    durableSnapshot: () => DurableSnapshot,
+    readPayloads: (positions: readonly number[]) => Promise<unknown>,
+  ) {
+    this.#context = context;
+    this.#durableSnapshot = durableSnapshot;
+    this.#compactionThrottle = new Throttle(context.clock);
+    this.#scrubThrottle = new Throttle(context.clock);
+    this.#pauses = new Throttle(context.clock);
     const stopped = new Promise<void>((_, reject) => (this.#abortRepairs = () => reject(new StoppedError())));
     // Prevents an unhandled rejection when no repair is waiting.
     stopped.catch(() => {});
-    const repair = async (positions: readonly number[]): Promise<void> => {
+    this.#repair = async (positions) => {
       // Other members may never reply.
-      await Promise.race([ports.readPayloads(positions as readonly LogPosition[]), stopped]);
+      await Promise.race([readPayloads(positions), stopped]);
       // Compaction replaces the damaged file.
       this.wake();
     };
-    this.#compaction = new Compaction(
-      { segmentBytes: options.segmentBytes, bytesPerSecond: options.compactionBytesPerSecond },
-      { ...ports, throttle: this.#compactionThrottle, repair },
-    );
-    this.#scrubber = new Scrubber(
-      { bytesPerSecond: options.scrubBytesPerSecond },
-      { ...ports, throttle: this.#scrubThrottle, repair },
-    );
   }
 
   start(): void {
-    const compacts = this.#options.compactionBytesPerSecond > 0;
-    this.#done = Promise.all([
-      this.#run(() => (compacts ? this.#compact() : Promise.resolve())),
-      this.#run(() => this.#scrub()),
-    ]);
+    const onError = (error: unknown): void => {
+      if (!(error instanceof StoppedError)) this.#context.fail(error);
+    };
+    this.#done = Promise.all([this.#compact().catch(onError), this.#scrub().catch(onError)]);
   }
 
   /** Called when a new snapshot, or another change, lets compaction reclaim more. */
@@ -94,27 +68,64 @@ export class StoreMaintenance {
     await this.#done;
   }
 
-  async #run(task: () => Promise<void>): Promise<void> {
-    try {
-      await task();
-    } catch (error) {
-      if (!(error instanceof StoppedError)) this.#ports.failed(error);
-    }
-  }
-
   async #compact(): Promise<void> {
+    const { settings, clock, log, storage } = this.#context;
+    const { segmentBytes, compactionBytesPerSecond: bytesPerSecond } = settings;
+    if (bytesPerSecond <= 0) return;
+    const compaction = new Compaction(
+      { segmentBytes, bytesPerSecond },
+      {
+        clock,
+        log,
+        files: storage.records,
+        throttle: this.#compactionThrottle,
+        durableSnapshot: this.#durableSnapshot,
+        repair: this.#repair,
+      },
+    );
     await this.#pauses.sleep(firstLookMs);
     for (;;) {
       this.#hasWork = false;
-      while (await this.#compaction.step());
+      while (await compaction.step());
       if (!this.#hasWork) await this.#pauses.sleep(lookAgainMs);
     }
   }
 
+  /**
+   * Periodically reads old data, because a disk reports damage only when the data is read. So damage is found while
+   * other members still have the record. Each round reads the snapshot, the finished segments of the log and the files
+   * of the record store.
+   */
   async #scrub(): Promise<void> {
+    const { settings, log, storage } = this.#context;
+    const pace: IoPace = (bytes) => this.#scrubThrottle.pace(bytes, settings.scrubBytesPerSecond);
     for (;;) {
-      await this.#scrubThrottle.sleep(this.#options.scrubPauseMs);
-      await this.#scrubber.round();
+      await this.#scrubThrottle.sleep(settings.scrubPauseMs);
+      const damage = await storage.checkSnapshot(pace);
+      if (damage !== null) {
+        const { file, offset, detail } = damage;
+        log.warn(
+          `the scrubber found ${file} damaged at byte ${offset}: ${detail}; taking another snapshot to replace it`,
+        );
+      }
+      await this.#report(await storage.checkLog(pace));
+      for (const { id } of storage.records.files) {
+        const snapshot = this.#durableSnapshot();
+        await this.#report(await storage.records.check(id, (position) => isRecordNeeded(snapshot, position), pace));
+      }
     }
+  }
+
+  /** Logs and repairs damage. All of `damages` must be in one file. */
+  async #report(damages: readonly RecordDamage[]): Promise<void> {
+    const [first] = damages;
+    if (first === undefined) return;
+    const positions = damages.map(({ position }) => position);
+    const more = positions.length > namedMax ? ', …' : '';
+    this.#context.log.warn(`the scrubber found ${first.file} damaged at byte ${first.offset}: ${first.detail}`, {
+      records: positions.length,
+      entries: `${positions.slice(0, namedMax).join(', ')}${more}`,
+    });
+    await this.#repair(positions);
   }
 }

@@ -47,7 +47,7 @@ export class Snapshots {
   #recoveryIndex: number;
 
   constructor(context: DriverContext, raft: RaftNode) {
-    const { options, settings, clock, log, storage, members } = context;
+    const { options, clock, storage, members } = context;
     const repair = (positions: readonly number[]): Promise<unknown> => this.readPayloads(positions);
     this.#context = context;
     this.#raft = raft;
@@ -66,16 +66,7 @@ export class Snapshots {
       this.#maintenance.wake();
       this.#reportSnapshot();
     });
-    this.#maintenance = new StoreMaintenance(settings, {
-      clock,
-      log,
-      files: storage.records,
-      checkLog: (pace) => storage.checkLog(pace),
-      checkSnapshot: (pace) => storage.checkSnapshot(pace),
-      durableSnapshot: () => this.taker.durableSnapshot,
-      readPayloads: repair,
-      failed: context.fail,
-    });
+    this.#maintenance = new StoreMaintenance(context, () => this.taker.durableSnapshot, repair);
     storage.setLogRetention(() => this.#heldIndex);
     this.#maintenance.start();
     // After a repair, the log of a single node ends with the removal of the messages that the node lacks.
