@@ -234,13 +234,9 @@ export interface Storage {
   /** Reads the records of the positions in `live` from `from` to `to`, about `bytesMax` at most but at least one. */
   readLive(live: LivePositions, from: number, to: number, bytesMax: number): Promise<LiveRead>;
   /**
-   * Adds committed records to the record store, durably, in any order; records that it already holds are accepted.
-   * Rejects when the disk is full (`isOutOfSpace`).
-   */
-  addRecords(entries: readonly Entry[]): Promise<void>;
-  /**
-   * Like `addRecords`, for concatenated whole records of commands whose checksums were verified. Positions ascend
-   * within a batch and across batches. The bytes must not change afterwards.
+   * Adds committed records to the record store, durably; it accepts records that it already holds. A batch consists of
+   * whole records of commands whose checksums were verified. Positions ascend within a batch and across batches. The
+   * bytes must not change afterwards. Rejects when the disk is full (`isOutOfSpace`).
    */
   addRecordBatches(batches: readonly Uint8Array[]): Promise<void>;
   readonly records: RecordFiles;

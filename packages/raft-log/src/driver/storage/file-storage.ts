@@ -222,17 +222,9 @@ export class FileStorage implements Storage {
     return readLive(this.#reader, live, { from, to, bytesMax });
   }
 
-  addRecords(entries: readonly Entry[]): Promise<void> {
-    return this.#addToStore(() => this.records.add(entries));
-  }
-
-  addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
-    return this.#addToStore(() => this.records.addRecordBatches(batches));
-  }
-
-  async #addToStore(add: () => Promise<void>): Promise<void> {
+  async addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
     try {
-      await add();
+      await this.records.addRecordBatches(batches);
     } catch (error) {
       // A full disk is harmless here: nothing depends on these records yet.
       if (!isOutOfSpace(error)) this.#fail(error);

@@ -1,7 +1,7 @@
 import { isShortRun, SimDevice, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { entry } from '../storage/harness.ts';
+import { addRecords, entry } from '../storage/harness.ts';
 import { batch, crashHistory, options, segmentBytes } from './crash-history.ts';
 import { someOf, StoreBench } from './store-bench.ts';
 import type { Step } from './store-bench.ts';
@@ -54,7 +54,7 @@ t.test('compaction keeps a record above the snapshot, even if nothing refers to 
   await bench.append([{ keep: true, drop: [], filler: 0 }]);
   await bench.snapshot();
   // Such records arrive before the snapshot of a leader is installed.
-  await bench.storage.addRecords([entry(7, 1)]);
+  await addRecords(bench.storage, [entry(7, 1)]);
   await bench.compact();
   const reads = await bench.storage.readRecords([7]);
   t.equal(typeof reads[0], 'object', 'the record is still there');

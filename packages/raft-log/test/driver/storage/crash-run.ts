@@ -18,7 +18,7 @@ import {
   withSnapshot,
 } from './crash-model.ts';
 import type { LogState } from './crash-model.ts';
-import { chunksOf, entry, ManualClock, open, textOf, transfer, written } from './harness.ts';
+import { addRecords, chunksOf, entry, ManualClock, open, textOf, transfer, written } from './harness.ts';
 
 /*
  * Runs random work on a storage until a power failure at a random moment, during a write or between two. The recovered
@@ -195,7 +195,7 @@ class Run {
     const fetched = theirs.filter((one) => one.index > state.snapshotIndex && random.chance(0.3));
     for (const one of fetched) live.set(one.index, textOf(one));
     model.liveRecords.set(`${index}/${term}`, live);
-    await this.storage.addRecords(fetched);
+    await addRecords(this.storage, fetched);
     const installed = { snapshotIndex: index, snapshotTerm: term, start: index, log: [] };
     const after = [...model.logs.map((one) => withSnapshot(one, index, term)), installed];
     await this.#replaceSnapshot(after, async () => {

@@ -7,7 +7,18 @@ import { LiveSet } from '../../../src/driver/live-set.ts';
 import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage-types.ts';
 import { encodeWriteHeader } from '../../../src/driver/storage/segment-format.ts';
-import { chunksOf, contents, entry, hasRecord, newDisk, open, snapshotText, textOf, written } from './harness.ts';
+import {
+  addRecords,
+  chunksOf,
+  contents,
+  entry,
+  hasRecord,
+  newDisk,
+  open,
+  snapshotText,
+  textOf,
+  written,
+} from './harness.ts';
 
 /*
  * The log below the newest snapshot is kept for followers that are a little behind, and for its live records. Damage
@@ -61,7 +72,7 @@ t.test('after damage below the snapshot, a member keeps its vote, the later log 
     [true, false, true],
   );
 
-  await storage.addRecords([entry(13, 1)]);
+  await addRecords(storage, [entry(13, 1)]);
   await written(storage, { entries: [entry(31, 7)] });
   const live = new LiveSet();
   for (let i = 1; i <= 28; i++) live.retain(i);

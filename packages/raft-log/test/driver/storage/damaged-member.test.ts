@@ -9,6 +9,7 @@ import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-type
 import type { Storage } from '../../../src/driver/storage-types.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import {
+  addRecords,
   chunksOf,
   contents,
   entries,
@@ -197,7 +198,7 @@ t.test('a member with a damaged snapshot discards it with the log after it', asy
   const disk = newDisk();
   const storage = await writeThirtyEntries(disk);
   await storage.saveSnapshot(20, 1, chunksOf('the', 'state'), noLiveRecords);
-  await storage.addRecords(entries(3, 3, 1));
+  await addRecords(storage, entries(3, 3, 1));
   const [name] = await disk.list('snapshot');
   // The damage is in the middle, so both ends are intact.
   disk.device.rot(`snapshot/${name}`, 32 + 16 + 1);

@@ -140,3 +140,8 @@ export async function transfer(from: Storage, to: Storage): Promise<SnapshotRece
   if (damage !== null) throw new Error(damage);
   return receiver;
 }
+
+/** Adds the records of entries with ascending indexes to the record store. */
+export function addRecords(storage: Storage, added: readonly Entry[]): Promise<void> {
+  return storage.addRecordBatches(added.map(({ record }) => record));
+}

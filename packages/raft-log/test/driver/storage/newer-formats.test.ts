@@ -14,7 +14,7 @@ import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { MachineFormats } from '../../../src/driver/types.ts';
 import { configurationOf, entryKind } from '../../../src/node/index.ts';
 import type { Entry } from '../../../src/node/index.ts';
-import { chunksOf, entries, entry, newDisk, open, someIdentity, written } from './harness.ts';
+import { addRecords, chunksOf, entries, entry, newDisk, open, someIdentity, written } from './harness.ts';
 
 /** In this test, commands and states are texts. Those that begin with "newer" have a newer format. */
 const machine: MachineFormats = {
@@ -46,7 +46,7 @@ async function usedDisk(): Promise<SimDisk> {
   const live = new LiveSet();
   live.retain(3);
   await storage.saveSnapshot(50, 1, chunksOf('the state'), live, { index: 1, configuration });
-  await storage.addRecords(entries(90, 95, 1));
+  await addRecords(storage, entries(90, 95, 1));
   await storage.close();
   const file = await disk.open('reserve', 'create');
   await file.write([new Uint8Array(100)], 0);

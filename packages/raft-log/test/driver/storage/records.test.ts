@@ -8,7 +8,18 @@ import type { LivePositions } from '../../../src/driver/live-set.ts';
 import { parseRecords } from '../../../src/driver/storage/index.ts';
 import type { RecordDamage, RecordRead, Storage } from '../../../src/driver/storage-types.ts';
 import { noLiveRecords } from '../../../src/driver/storage-types.ts';
-import { chunksOf, contents, entries, entry, hasRecord, newDisk, open, transfer, written } from './harness.ts';
+import {
+  addRecords,
+  chunksOf,
+  contents,
+  entries,
+  entry,
+  hasRecord,
+  newDisk,
+  open,
+  transfer,
+  written,
+} from './harness.ts';
 
 const noPace = (): Promise<void> => Promise.resolve();
 const options = { segmentBytes: 1000, retainBytes: 0 };
@@ -76,7 +87,7 @@ t.test('a lost or damaged record table is rebuilt', async (t) => {
   const disk = newDisk();
   const storage = await writeSixtyEntries(disk);
   await storage.saveSnapshot(55, 1, chunksOf('state'), liveAt(2, 5, 50));
-  await storage.addRecords(entries(70, 80, 1));
+  await addRecords(storage, entries(70, 80, 1));
   const names = (await disk.list('records')).toSorted();
   disk.device.rot(`records/${names[1]}`, 40);
   await disk.remove(`records/${names[3]}`);
@@ -87,12 +98,12 @@ t.test('a lost or damaged record table is rebuilt', async (t) => {
   t.same((await disk.list('records')).toSorted(), names);
 });
 
-t.test('records from other members are stored in any order, and can be added repeatedly', async (t) => {
+t.test('records from other members are stored, and can be added repeatedly', async (t) => {
   const disk = newDisk();
   const storage = await open(disk, options);
   t.equal(hasRecord(storage, 7, 100), false);
-  await storage.addRecords([entry(9, 1), entry(7, 1), entry(9, 1), ...entries(1000, 1060, 3)]);
-  await storage.addRecords([entry(8, 1), entry(7, 1)]);
+  await addRecords(storage, [entry(7, 1), entry(9, 1), ...entries(1000, 1060, 3)]);
+  await addRecords(storage, [entry(7, 1), entry(8, 1)]);
   t.equal(hasRecord(storage, 7, 0), true);
   const again = await open(disk.crashClone(0), options);
   t.same(await texts(again, 7, 8, 9, 10, 1000, 1060), [
@@ -126,7 +137,7 @@ t.test('a read reports a damaged record, and another copy replaces it', async (t
   });
   t.equal(hasRecord(storage, 1, 100), false);
   t.match(storage.records.files[0], { damagedCount: 1, kind: 'segment', firstPosition: 1 });
-  await storage.addRecords([entry(1, 1)]);
+  await addRecords(storage, [entry(1, 1)]);
   t.same(await texts(storage, 1, 2), ['1 payload of 1', '2 payload of 2']);
   t.same(await texts(await open(disk, options), 1), ['1 payload of 1'], 'the copy is found after a restart');
 });
@@ -252,7 +263,7 @@ t.test('a rewrite changes nothing if a wanted record is damaged', async (t) => {
   t.match(await storage.records.rewrite(ids, (position) => position < 20, noPace), { kept: 0, damaged: [1] });
   t.same((await disk.list('records')).toSorted(), names);
   t.same(await texts(storage, 1, 14), ['damaged in records', '14 payload of 14']);
-  await storage.addRecords([entry(1, 1)]);
+  await addRecords(storage, [entry(1, 1)]);
   t.match(await storage.records.rewrite(ids, (position) => position < 20, noPace), { damaged: [] });
   t.same(await texts(storage, 1, 14), ['1 payload of 1', '14 payload of 14']);
 });
@@ -312,7 +323,7 @@ t.test('a segment with replaced entries stays in the log while a live record in 
     `journal/0000000000000001-00000001.log cannot leave the log because its records of entries 1 are damaged`,
   ]);
   t.same(await texts(storage, 1, 2), ['damaged in journal', '2 payload of 2']);
-  await storage.addRecords([entry(1, 1)]);
+  await addRecords(storage, [entry(1, 1)]);
   await storage.saveSnapshot(28, 2, chunksOf('state'), liveAt(1, 2));
   t.ok(
     storage.recovered.firstIndex === 1 && (await storage.read(1, 30, 1e6)).length === 0,
@@ -329,7 +340,7 @@ t.test('records that do not fit on a full disk leave no files', async (t) => {
   const ids = storage.records.files.map(({ id }) => id);
   const { device } = disk;
   device.capacityBytes = device.usedBytes() + 1200;
-  await t.rejects(storage.addRecords(entries(100, 160, 1)), { code: 'ENOSPC' });
+  await t.rejects(addRecords(storage, entries(100, 160, 1)), { code: 'ENOSPC' });
   t.same((await disk.list('records')).toSorted(), names);
   await t.rejects(
     storage.records.rewrite(ids, () => true, noPace),
@@ -356,7 +367,7 @@ t.test('a node starts despite unreadable files in its record store', async (t) =
   const disk = newDisk();
   const storage = await writeSixtyEntries(disk);
   await storage.saveSnapshot(55, 1, chunksOf('state'), liveAt(2, 14, 30));
-  await storage.addRecords([entry(90, 1)]);
+  await addRecords(storage, [entry(90, 1)]);
   const [first, , second, , , , store] = (await disk.list('records')).toSorted();
   disk.device.fail({ operation: 'size', path: `records/${first}`, times: Infinity });
   await disk.remove(`records/${second}.idx`);

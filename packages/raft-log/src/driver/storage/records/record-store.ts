@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { assert } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
-import type { Entry } from '../../../node/index.ts';
 import type { RecordDamage, RecordFiles, RecordFileInfo, IoPace, RewriteResult } from '../../storage-types.ts';
 import { createAtomically } from '../files.ts';
 import type { RecordFault } from '../record.ts';
@@ -71,24 +70,7 @@ export class RecordStore implements RecordFiles {
     entered();
   }
 
-  /** Adds records in any order; any of them may be present already. They are durable when it resolves. */
-  async add(entries: readonly Entry[]): Promise<void> {
-    if (entries.length === 0) return;
-    const sorted = [...entries].sort((a, b) => a.index - b.index);
-    await this.#withOutput(async (output) => {
-      let previousIndex = 0;
-      for (const { index, record } of sorted) {
-        if (index !== previousIndex) await output.add(index, record);
-        previousIndex = index;
-      }
-      this.fileIndex.replace([], await output.finish());
-    });
-  }
-
-  /**
-   * Like `add`, for blocks of concatenated records. Positions must ascend within a block and from one to the next. The
-   * bytes must not change afterwards.
-   */
+  /** See `Storage.addRecordBatches`. */
   async addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
     if (batches.length === 0) return;
     await this.#withOutput(async (output) => {
