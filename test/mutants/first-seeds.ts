@@ -48,7 +48,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a journal counts as intact without a check of its checksums': 3,
   'the unsynced end of the journal is not written again': 14,
   'a failed fsync counts as completed': 11,
-  'the term is written after its entries': 38,
+  'the term is written after its entries': 48,
   'the log does not restart after an installed snapshot': 8,
   'a snapshot is stored before the journal is synced': 220,
   'a committed entry is applied twice': 2,
