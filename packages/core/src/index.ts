@@ -52,12 +52,11 @@ export type {
   QueueAdmin,
 } from './master/queue-admin.ts';
 export { refusalCodeOf, refusalNumbers } from './model/refusals.ts';
-export { discardCommand } from './model/commands/discard.ts';
+export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand, settingsLevel } from './state/settings-history.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';
 export type { DamagedImports } from './model/commands/damaged-imports.ts';
-export { lostCommand } from './model/commands/lost.ts';
 export { inspectCommand } from './model/commands/inspect.ts';
 export type { CommandSummary } from './model/commands/inspect.ts';
 export type { BrokerRestore } from './broker.ts';
@@ -109,8 +108,9 @@ export type {
   PublishedMessage,
   SettlementGroup,
   TopicInterest,
+  MasterMessage,
+  NodeMessage,
 } from './stream/messages.ts';
-export type { MasterMessage, NodeMessage } from './stream/messages.ts';
 export type {
   MessageTotals,
   BoundMessageDetails,

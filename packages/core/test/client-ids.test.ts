@@ -13,7 +13,7 @@ const claimAs = (of: string, clientId: string, login: string): UnsentRequest => 
   ...{ type: 'claim', session: session(of) },
   ...{ clientId, login },
 });
-const living = (of: string): UnsentRequest => ({ type: 'living', session: session(of) });
+const confirm = (of: string): UnsentRequest => ({ type: 'confirmClient', session: session(of) });
 
 /** Replies, and `SESSION?` for each session whose client is checked for life. */
 function outcomes(effects: readonly Effect[]): string[] {
@@ -24,7 +24,7 @@ t.test('a client-id is refused to a second session while the first client is ali
   const bench = new Bench();
   t.same(outcomes(bench.do(claim('s1', 'ann'), claim('s2', 'bob'))), ['s1', 's2']);
   t.same(outcomes(bench.do(claim('s3', 'ann'))), ['s1?']);
-  t.same(outcomes(bench.do(living('s1'))), ['s3 client-id-in-use']);
+  t.same(outcomes(bench.do(confirm('s1'))), ['s3 client-id-in-use']);
   t.same(bench.broker.status.queues(), [], 'the client-id is not listed as a queue');
 });
 
@@ -36,8 +36,8 @@ t.test('a session waits for the client-id of a silent client until that disconne
   t.same(outcomes(bench.do(end('s3', 'clean'))), []);
   t.same(outcomes(bench.do(end('s1', 'lost'))), ['s2']);
   t.same(outcomes(bench.do(claim('s4', 'ann'))), ['s2?']);
-  t.same(outcomes(bench.do(living('s1'))), [], 'an answer from an ended session is ignored');
-  t.same(outcomes(bench.do(living('s2'))), ['s4 client-id-in-use']);
+  t.same(outcomes(bench.do(confirm('s1'))), [], 'an answer from an ended session is ignored');
+  t.same(outcomes(bench.do(confirm('s2'))), ['s4 client-id-in-use']);
 });
 
 t.test('only a session with the same login can take over a client-id', async (t) => {
@@ -79,7 +79,7 @@ t.test('a session keeps its client-id over a change of master', async (t) => {
   bench.do(claim('s2', 'ann'));
   t.same(outcomes([...bench.changeMaster(), ...bench.rest()]), ['s2 overloaded']);
   t.same(outcomes(bench.do(claim('s3', 'ann'))), ['s1?']);
-  bench.do(living('s1'));
+  bench.do(confirm('s1'));
   t.same(outcomes(bench.do(end('s1', 'clean'), claim('s4', 'ann'))), ['s4']);
 });
 

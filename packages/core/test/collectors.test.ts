@@ -158,7 +158,7 @@ t.test('a producer declares the expiry of a new queue only, and nobody that of a
   const request = subscribe('o', 1, '/queue/mine') as Extract<UnsentRequest, { type: 'subscribe' }>;
   const declares = { isExclusive: true, isAutoDelete: false };
   const options = { browser: false, noLocal: false, retroactive: false, durableName: null, declares };
-  bench.do({ type: 'own', session: session('o'), owner: 'o' }, { ...request, options });
+  bench.do({ type: 'registerOwner', session: session('o'), owner: 'o' }, { ...request, options });
   bench.do({ type: 'unsubscribe', session: session('o'), subscription: 1 });
   bench.do(send('p', '/queue/old', '1'), send('p', '/queue/mine', '1'));
   bench.do(expire('p', '/queue/old', 1000, true), expire('c', '/queue/mine', 1000));

@@ -16,7 +16,7 @@ import {
 } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
-const own = (of: string): UnsentRequest => ({ type: 'own', session: session(of), owner: `owner-${of}` });
+const own = (of: string): UnsentRequest => ({ type: 'registerOwner', session: session(of), owner: `owner-${of}` });
 
 function declare(of: string, subscription: number, queue: string, declares: QueueDeclaration): UnsentRequest {
   const request = subscribe(of, subscription, queue) as Extract<UnsentRequest, { type: 'subscribe' }>;

@@ -18,7 +18,7 @@ import {
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const replyQueue = temporaryName('queue', 1, 'asker');
-const own = (of: string): UnsentRequest => ({ type: 'own', session: session(of), owner: of });
+const own = (of: string): UnsentRequest => ({ type: 'registerOwner', session: session(of), owner: of });
 
 t.test('a client can create a temporary queue and send a request without waiting in between', async (t) => {
   const bench = new Bench();

@@ -44,7 +44,10 @@ t.test('a message that its node repeats to a new master does not go to other bro
   cluster.run();
   const wanted = { destination: topic, broker: 'there' };
   const since = [1, 1, 1] as const;
-  master.links!.setInterests([{ ...wanted, interest: { ...wanted, since, durable: false } }]);
+  master.links!.propose({
+    type: 'interests',
+    changes: [{ ...wanted, interest: { ...wanted, since, durable: false } }],
+  });
   cluster.run();
   for (const name of names) cluster.attach(name, 'b');
   t.same(master.links!.takeUnstored(), []);

@@ -14,7 +14,7 @@ import { createNodeServices } from './node-services.ts';
 import type { NodeServices } from './node-services.ts';
 import type { Explanation, MasterWait } from './explain/types.ts';
 import { listenerUris } from './failover-uri.ts';
-import { createDestinationDirectory } from './create-destination-directory.ts';
+import { createDestinationDirectory } from './destination-directory.ts';
 import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
@@ -43,7 +43,7 @@ export class BrokerNode implements RunningNode {
   readonly #host: SessionHost;
   readonly #clients: ClientServer;
   readonly appliedSettings: AppliedSettings;
-  readonly publishAdvisory = (fact: AdvisoryEvent): void => this.#host.publishAdvisory(fact);
+  readonly publishAdvisory = (event: AdvisoryEvent): void => this.#host.publishAdvisory(event);
   readonly #roleChanges = new RoleChanges();
   /**
    * Null until the log is open. Code that needs the log is called from outside the node or by the log itself, so it

@@ -1,3 +1,4 @@
+import type { Replica } from '@lockstep/core';
 /** The state of destinations that access decisions depend on. */
 export interface DestinationDirectory {
   /** Returns whether the queue exists. */
@@ -20,3 +21,16 @@ export const noDirectory: DestinationDirectory = {
   ownerOf: () => null,
   exclusiveTo: () => null,
 };
+
+/** Provides access control with this node's replicated knowledge of destinations. */
+export function createDestinationDirectory(
+  replica: Pick<Replica, 'hasQueue' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
+): DestinationDirectory {
+  const topicOf = (queue: string): string | null => replica.topicOf(queue);
+  return {
+    exists: (queue) => replica.hasQueue(queue) || topicOf(queue) !== null,
+    topicOf,
+    ownerOf: (queue) => replica.durableOwnerOf(queue),
+    exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),
+  };
+}

@@ -6,6 +6,7 @@ import { Channel } from './channel/channel.ts';
 import type { ChannelLimits } from './channel/channel.ts';
 import { ChannelFrameWriter } from './channel/channel-frame-writer.ts';
 import { readMasterMessage, writeHello, writeNodeMessage } from './channel/message-codec.ts';
+import type { MasterWait } from './explain/types.ts';
 
 /**
  * Delay between attempts to reach a master that did not accept the channel because it is still being elected or has
@@ -20,12 +21,15 @@ export interface MasterConnectionPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly limits: ChannelLimits;
+  readonly masterWaitMs: number;
   /** Rejects if that node does not lead or can't be reached. */
   dial(master: NodeId): Promise<Connection>;
   /** A connection to the master is open; the master is this node or another one. */
   onConnected(): void;
   /** The connection is lost. */
   onDisconnected(): void;
+  /** Called once in each outage, after `masterWaitMs`. Clients should then connect to another node. */
+  onOutageTimeout(): void;
   /** Receives a message from a master on another node. */
   onMessage(message: MasterMessage): void;
 }
@@ -46,9 +50,20 @@ export class MasterConnection {
   #attempt = 0;
   #retry: Timer | null = null;
   #closed = false;
+  /** Monotonic time since which there is no connection. */
+  #outageSinceMs = 0;
+  #outageTimer: Timer | null = null;
 
   constructor(ports: MasterConnectionPorts) {
     this.#ports = ports;
+    this.#beginOutage();
+  }
+
+  /** How long there has been no connection; null while there is one. */
+  get outage(): Omit<MasterWait, 'clients'> | null {
+    if (this.isOpen) return null;
+    const forMs = Math.round(this.#ports.clock.monotonicMs() - this.#outageSinceMs);
+    return { forMs, closedInMs: this.#outageTimer === null ? null : Math.max(0, this.#ports.masterWaitMs - forMs) };
   }
 
   get isOpen(): boolean {
@@ -66,10 +81,8 @@ export class MasterConnection {
     if (master === this.#master || this.#closed) return;
     this.#disconnect();
     this.#master = master;
-    if (master === node) {
-      this.#connection = 'here';
-      this.#ports.onConnected();
-    } else if (master !== null) void this.#dial(master);
+    if (master === node) this.#connect('here');
+    else if (master !== null) void this.#dial(master);
   }
 
   /** Sends messages to a master on another node, with the next `flush`. */
@@ -94,6 +107,22 @@ export class MasterConnection {
   close(): void {
     this.#closed = true;
     this.#disconnect();
+    this.#outageTimer?.cancel();
+  }
+
+  #connect(connection: MasterChannel | 'here'): void {
+    this.#connection = connection;
+    this.#outageTimer?.cancel();
+    this.#ports.onConnected();
+  }
+
+  #beginOutage(): void {
+    const { clock, masterWaitMs } = this.#ports;
+    this.#outageSinceMs = clock.monotonicMs();
+    this.#outageTimer = clock.setTimer(masterWaitMs, () => {
+      this.#outageTimer = null;
+      this.#ports.onOutageTimeout();
+    });
   }
 
   #disconnect(): void {
@@ -104,6 +133,7 @@ export class MasterConnection {
     if (connection === null) return;
     this.#connection = null;
     if (connection !== 'here') connection.close();
+    this.#beginOutage();
     this.#ports.onDisconnected();
   }
 
@@ -119,9 +149,8 @@ export class MasterConnection {
   #scheduleRetry(master: NodeId): void {
     const { node, clock } = this.#ports;
     this.#retry = clock.setTimer(retryMs, () => {
-      if (master !== node) return void this.#dial(master);
-      this.#connection = 'here';
-      this.#ports.onConnected();
+      if (master === node) this.#connect('here');
+      else void this.#dial(master);
     });
   }
 
@@ -145,7 +174,6 @@ export class MasterConnection {
       },
       hello,
     );
-    this.#connection = channel;
-    this.#ports.onConnected();
+    this.#connect(channel);
   }
 }

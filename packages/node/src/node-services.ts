@@ -1,6 +1,6 @@
 import type { Broker } from '@lockstep/core';
 import type { Connection, NodeId } from '@lockstep/kernel';
-import type { ReplicatedLog } from '@lockstep/raft-log';
+import type { ReplicatedLog, AnswerQuestion, MemberQuestions } from '@lockstep/raft-log';
 import type { AccessControl } from '@lockstep/stomp-server';
 
 import type { ClientLimitCounters } from './alarms/limit-alarms.ts';
@@ -16,7 +16,6 @@ import { createNodeLinking } from './links/links-of.ts';
 import type { NodeLinking } from './links/links-of.ts';
 import { OperatorPublisher } from './publish/operator-publisher.ts';
 import type { SessionHost } from './session-host.ts';
-import { RequestRouter } from './request-router.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import type { NodeStatus, Readiness } from './status-types.ts';
 import { createMonitoring } from './watch/create-monitoring.ts';
@@ -98,4 +97,34 @@ function memberUsersOf({
   access.compareWith(users);
   users.start();
   return users;
+}
+
+/**
+ * Lets several handlers answer the questions that members ask each other. Each handler returns null for questions that
+ * it does not know.
+ */
+class RequestRouter implements MemberQuestions {
+  readonly #questions: MemberQuestions;
+  readonly #handlers: AnswerQuestion[] = [];
+  readonly askLeader: MemberQuestions['askLeader'];
+  readonly ask: MemberQuestions['ask'];
+
+  constructor(questions: MemberQuestions) {
+    this.#questions = questions;
+    this.askLeader = (question) => questions.askLeader(question);
+    this.ask = (member, question, timeoutMs) => questions.ask(member, question, timeoutMs);
+    this.#questions.onQuestion((question, asLeader) => this.#answer(question, asLeader));
+  }
+
+  onQuestion(answer: AnswerQuestion): void {
+    this.#handlers.push(answer);
+  }
+
+  async #answer(question: unknown, asLeader: boolean): Promise<unknown> {
+    for (const handler of this.#handlers) {
+      const answer = await handler(question, asLeader);
+      if (answer !== null) return answer;
+    }
+    return null;
+  }
 }

@@ -81,7 +81,7 @@ export interface RunningNode {
   onFailure(listener: (error: Error) => void): void;
   onRoleChange(listener: (role: NodeRole, master: NodeId | null) => void): void;
   /** Publishes an advisory to its subscribers. */
-  publishAdvisory(fact: AdvisoryEvent): void;
+  publishAdvisory(event: AdvisoryEvent): void;
   /**
    * Stops cleanly: a master transfers mastership first; then clients are disconnected and buffered output is flushed.
    */

@@ -23,7 +23,6 @@ import { EffectDelivery } from './effect-delivery.ts';
 import type { MasterWait } from './explain/types.ts';
 import { MasterService } from './master-service.ts';
 import type { MasterLog } from './master-service.ts';
-import { MasterOutage } from './master-outage.ts';
 import { MasterConnection } from './master-connection.ts';
 import type { DeliveryRecordSource, StoredDeliveriesOptions } from './effect-delivery.ts';
 import { StallDetector } from './stall-detector.ts';
@@ -84,7 +83,6 @@ export class SessionHost implements BrokerPort {
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
   readonly #scheduler: TurnScheduler;
-  readonly #masterOutage: MasterOutage;
   readonly #pausedReaders = new PausedReaders({
     isAccepting: () => this.isAccepting,
     isFull: (destination) => this.sendStatusOf(destination)?.isFull === true,
@@ -130,6 +128,7 @@ export class SessionHost implements BrokerPort {
       limits: channelLimits,
       dial: async (master) => log().dialChannel(master),
       onConnected: () => this.#handleMasterConnected(),
+      onOutageTimeout: () => this.#disconnectClients('no master'),
       onDisconnected: () => this.#handleMasterLost(),
       onMessage: (message) => {
         broker.edge.handleMasterMessage(message, this.#effects);
@@ -146,8 +145,6 @@ export class SessionHost implements BrokerPort {
       appliedIndex: () => broker.replica.applied,
       onStalled: () => this.#disconnectClients('this node is behind the master and makes no progress'),
     });
-    this.#masterOutage = new MasterOutage(clock, options.masterWaitMs, () => this.#disconnectClients('no master'));
-    this.#masterOutage.begin();
   }
 
   attach(session: SessionId, endpoint: SessionEndpoint): void {
@@ -214,7 +211,7 @@ export class SessionHost implements BrokerPort {
 
   /** How long this node has been without a connection to a master; null while it has one. */
   get masterOutage(): Omit<MasterWait, 'clients'> | null {
-    return this.#masterConnection.isOpen ? null : this.#masterOutage.wait;
+    return this.#masterConnection.outage;
   }
 
   /**
@@ -299,14 +296,11 @@ export class SessionHost implements BrokerPort {
     for (const session of [...this.sessions.outboxes.keys()]) this.sessions.close(session);
     this.#masterConnection.close();
     this.masterService.resign();
-    // The closed connection begins an outage, whose timer would keep the process alive.
-    this.#masterOutage.end();
     this.#scheduler.cancel();
     this.#stallDetector.reset();
   }
 
   #handleMasterConnected(): void {
-    this.#masterOutage.end();
     this.#stallDetector.reset();
     this.#broker.edge.attach(this.#effects);
     this.wake();
@@ -316,7 +310,6 @@ export class SessionHost implements BrokerPort {
     this.#broker.edge.detach(this.#effects);
     this.#stallDetector.reset();
     this.masterService.handleNodeDetached(this.#options.node);
-    this.#masterOutage.begin();
     this.wake();
   }
 

@@ -90,7 +90,7 @@ t.test('a space before a destination is ignored', async (t) => {
   t.match(subscribed({ destination: ' /queue/a' }), { destination: '/queue/a' });
   const bench = SessionBench.connected('1.2');
   const [own, , sent] = bench.client('SEND', { destination: ' /queue/a', 'reply-to': ' /temp-queue/r' }).requests();
-  t.match(own, { type: 'own' });
+  t.match(own, { type: 'registerOwner' });
   t.match(sent, { type: 'send', destination: '/queue/a' });
   if (sent?.type === 'send')
     t.match(Buffer.from(sent.message.headerBlock).toString(), /^reply-to:\/remote-temp-queue\//);
@@ -140,7 +140,7 @@ t.test('a SUBSCRIBE can declare a queue exclusive or auto-delete, as in RabbitMQ
   });
   t.same(
     asked.requests().map(({ type }) => type),
-    ['own', 'subscribe'],
+    ['registerOwner', 'subscribe'],
     'the owner is registered before the subscription',
   );
 });

@@ -17,8 +17,8 @@ export interface QueueLookup {
   readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'keeps' | 'ownersOf'>;
   readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
   readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
-  /** `filledQueues`: null if no subscription needs them. */
-  readonly messages: Pick<MessageStore, 'filledQueues'>;
+  /** `newlyNonEmpty`: null if no subscription needs them. */
+  readonly messages: Pick<MessageStore, 'newlyNonEmpty'>;
 }
 
 /**

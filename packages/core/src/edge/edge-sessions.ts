@@ -20,7 +20,7 @@ import type { TopicSubscription } from './topic-subscription.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
-type OwnRequest = Extract<Request, { type: 'own' }>;
+type RegisterOwnerRequest = Extract<Request, { type: 'registerOwner' }>;
 type CommitRequest = Extract<Request, { type: 'commit' }>;
 type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 
@@ -68,14 +68,14 @@ export class EdgeSessions {
         return this.#hurry(session);
       case 'commit':
         return this.#commit(session, request, effects);
-      case 'own':
+      case 'registerOwner':
         return this.#registerOwner(session, request, effects);
       case 'claim':
         session.client = request.clientId;
         return this.#parts.subscriptions.claim(session, request);
       case 'expireQueue':
         return this.#parts.subscriptions.expireQueue(session, request);
-      case 'living':
+      case 'confirmClient':
         return this.#parts.subscriptions.confirmClient(session);
       case 'subscribe':
       case 'unsubscribe':
@@ -277,7 +277,7 @@ export class EdgeSessions {
     this.#stream.commit(session, token, { sends: toLog, groups, topicSends });
   }
 
-  #registerOwner(session: EdgeSession, { token, owner }: OwnRequest, effects: BrokerEffect[]): void {
+  #registerOwner(session: EdgeSession, { token, owner }: RegisterOwnerRequest, effects: BrokerEffect[]): void {
     const refusal = this.#refusalInAdvance(session, 'temporary queues');
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
     session.setOwner(owner);

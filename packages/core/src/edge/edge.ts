@@ -91,8 +91,8 @@ export class Edge {
    * Publishes an advisory about an event on this node. Has no effect without subscribers to advisories or without a
    * master.
    */
-  publishAdvisory(fact: AdvisoryEvent): void {
-    this.#parts.advisories.publish(fact);
+  publishAdvisory(event: AdvisoryEvent): void {
+    this.#parts.advisories.publish(event);
   }
 
   /** True between `attach` and `detach`. */

@@ -226,7 +226,7 @@ export class MasterAttachment {
       case 'unbound':
         return answer(this.#parts.unbindings.take(message.number), message.refusal, effects);
       case 'queueHasVolatileMessages':
-        state.messages.filledQueues?.add(message.queue);
+        state.messages.newlyNonEmpty?.add(message.queue);
         return;
       case 'synced':
         return localCopies.handleSynced(message.number, effects);

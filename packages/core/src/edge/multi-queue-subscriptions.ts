@@ -43,7 +43,7 @@ export class MultiQueueSubscriptions {
   #lastWindow = 0;
   /** Unfinished tasks, which take turns. */
   #tasks = new Fifo<Steps>();
-  #isServingFilled = false;
+  #isAddingConsumers = false;
   /**
    * The steps of a turn are on their way to the master. Without this wait, those of many turns would reach it together,
    * and the requests of other clients would queue behind them.
@@ -67,7 +67,7 @@ export class MultiQueueSubscriptions {
     const subscription = new MultiQueueSubscription(session, request, ++this.#lastWindow, { names, patterns });
     for (const name of names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
-    this.#state().messages.filledQueues ??= new Set();
+    this.#state().messages.newlyNonEmpty ??= new Set();
     this.#withPatterns.add(subscription);
     for (const pattern of patterns) {
       this.#index.add(pattern, subscription);
@@ -94,7 +94,7 @@ export class MultiQueueSubscriptions {
       if (left > 0) this.#patterns.set(pattern, left);
       else this.#patterns.delete(pattern);
     }
-    if (this.#patterns.size === 0) state.messages.filledQueues = null;
+    if (this.#patterns.size === 0) state.messages.newlyNonEmpty = null;
     this.#start(this.#endConsumers(subscription, longest, token));
   }
 
@@ -119,9 +119,9 @@ export class MultiQueueSubscriptions {
 
   /** Adds consumers for queues that have received messages, and continues unfinished tasks. */
   flush(): void {
-    if (this.#isServingFilled || (this.#filled?.size ?? 0) === 0) return this.#runTasks();
-    this.#isServingFilled = true;
-    this.#start(this.#serveFilledQueues());
+    if (this.#isAddingConsumers || (this.#nonEmpty?.size ?? 0) === 0) return this.#runTasks();
+    this.#isAddingConsumers = true;
+    this.#start(this.#addConsumersToNonEmpty());
   }
 
   /**
@@ -143,7 +143,7 @@ export class MultiQueueSubscriptions {
   /** A snapshot has replaced the state, so all queues are checked again. */
   checkAllQueues(): void {
     if (this.#patterns.size === 0) return;
-    this.#state().messages.filledQueues = new Set();
+    this.#state().messages.newlyNonEmpty = new Set();
     this.#tasks.push(this.#serveAllQueues());
   }
 
@@ -152,14 +152,14 @@ export class MultiQueueSubscriptions {
     this.#index.clear();
     this.#withPatterns.clear();
     this.#patterns.clear();
-    this.#state().messages.filledQueues = null;
+    this.#state().messages.newlyNonEmpty = null;
     this.#tasks = new Fifo();
-    this.#isServingFilled = false;
+    this.#isAddingConsumers = false;
     this.#awaitsMaster = false;
   }
 
-  get #filled(): Set<string> | null {
-    return this.#state().messages.filledQueues;
+  get #nonEmpty(): Set<string> | null {
+    return this.#state().messages.newlyNonEmpty;
   }
 
   #start(task: Steps): void {
@@ -195,15 +195,15 @@ export class MultiQueueSubscriptions {
     }
   }
 
-  *#serveFilledQueues(): Steps {
+  *#addConsumersToNonEmpty(): Steps {
     // A snapshot replaces the set.
-    for (let filled = this.#filled; filled !== null && filled.size > 0; filled = this.#filled) {
-      for (const name of filled) {
-        filled.delete(name);
+    for (let queues = this.#nonEmpty; queues !== null && queues.size > 0; queues = this.#nonEmpty) {
+      for (const name of queues) {
+        queues.delete(name);
         yield* this.#serve(name);
       }
     }
-    this.#isServingFilled = false;
+    this.#isAddingConsumers = false;
   }
 
   *#serveAllQueues(): Steps {

@@ -2,7 +2,8 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
-import { isSendable, isTopic } from './destination-kind.ts';
+import { isSendable } from './send-routing.ts';
+import { isTopic } from '../model/destinations/topic-route.ts';
 import type { EdgeSessionsOptions } from './edge-options.ts';
 import { messageCommandBytesMax } from './proposal-stream.ts';
 

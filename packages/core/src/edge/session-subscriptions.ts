@@ -13,7 +13,8 @@ import type { MessageFilter } from '../model/message-filter.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
 import { boundQueueOf, durableQueueName } from './bound-queue.ts';
 import { BrowsedQueues, findRetainedQueues, RetainedReplay } from './browsed-queues.ts';
-import { isDestination, isTopic } from './destination-kind.ts';
+import { isDestination } from './send-routing.ts';
+import { isTopic } from '../model/destinations/topic-route.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { MultiQueueSubscription, PendingSettlements, QueueSubscription } from './queue-subscription.ts';
@@ -33,7 +34,7 @@ import type { MultiQueueSubscriptions } from './multi-queue-subscriptions.ts';
 type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSubscription | LocalCopySubscription;
 
 /** Number of the subscriptions that stand for the client-id and for owner records. Sessions number theirs from 1. */
-const ownSubscription = 0;
+const internalSubscription = 0;
 
 export interface SessionSubscriptionsParts {
   readonly names: DestinationNames;
@@ -84,14 +85,14 @@ export class SessionSubscriptions {
       window: 0,
       binding: null,
     };
-    const consumer = this.#parts.consumers.add(session, consumerRequest, ownSubscription);
+    const consumer = this.#parts.consumers.add(session, consumerRequest, internalSubscription);
     consumer.token = token;
-    this.of(session).set(ownSubscription, consumer);
+    this.of(session).set(internalSubscription, consumer);
   }
 
   /** Confirms that the session's client is connected, so that no other session gets its client-id. */
   confirmClient(session: EdgeSession): void {
-    const consumer = this.of(session).get(ownSubscription);
+    const consumer = this.of(session).get(internalSubscription);
     if (consumer?.kind === 'queue') this.#parts.consumers.confirmClient(consumer);
   }
 
@@ -189,7 +190,7 @@ export class SessionSubscriptions {
   /** Has the master store a record, by a subscription that ends as soon as the master has answered. */
   #storeRecord(session: EdgeSession, destination: string, binding: BindingOptions): void {
     const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    this.#parts.consumers.add(session, { destination, ...window, attributes: null, binding }, ownSubscription);
+    this.#parts.consumers.add(session, { destination, ...window, attributes: null, binding }, internalSubscription);
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */
@@ -229,13 +230,9 @@ export class SessionSubscriptions {
 
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
-    const subscription = this.of(session).get(settlement.subscription);
-    const { settlements } = this.#parts;
-    if (subscription?.kind === 'queue') return settlements.add(subscription, settlement, settlement.tags);
-    if (subscription !== undefined) this.#settleCopies(subscription, settlement);
     let isLogged = false;
-    for (const [consumer, positions] of subscription?.kind === 'multi-queue' ? subscription.take(settlement.tags) : [])
-      isLogged = settlements.add(consumer, settlement, positions) || isLogged;
+    for (const [consumer, positions] of this.#splitSettlement(session, settlement))
+      isLogged = this.#parts.settlements.add(consumer, settlement, positions) || isLogged;
     return isLogged;
   }
 
@@ -244,21 +241,20 @@ export class SessionSubscriptions {
    * one of them is not in its ledger, and nothing has changed.
    */
   settleInTransaction(session: EdgeSession, settlements: readonly Settlement[]): readonly PendingSettlements[] | null {
-    const subscriptions = this.of(session);
-    if (!areUnsettled(subscriptions, settlements)) return null;
-    const groups: PendingSettlements[] = [];
-    const take = (consumer: QueueSubscription, settlement: Settlement, positions: readonly number[]): void => {
-      const group = this.#parts.settlements.takeForTransaction(consumer, settlement, positions);
-      if (group !== null) groups.push(group);
-    };
-    for (const settlement of settlements) {
-      const subscription = subscriptions.get(settlement.subscription);
-      if (subscription?.kind === 'queue') take(subscription, settlement, settlement.tags);
-      else if (subscription !== undefined) this.#settleCopies(subscription, settlement);
-      if (subscription?.kind !== 'multi-queue') continue;
-      for (const [consumer, positions] of subscription.take(settlement.tags)) take(consumer, settlement, positions);
-    }
-    return groups;
+    if (!areUnsettled(this.of(session), settlements)) return null;
+    return settlements.flatMap((settlement) =>
+      [...this.#splitSettlement(session, settlement)].flatMap(
+        ([consumer, positions]) => this.#parts.settlements.takeForTransaction(consumer, settlement, positions) ?? [],
+      ),
+    );
+  }
+
+  /** Settles the messages that are in no queue, and returns the positions of the others by consumer. */
+  #splitSettlement(session: EdgeSession, settlement: Settlement): Iterable<[QueueSubscription, readonly number[]]> {
+    const subscription = this.of(session).get(settlement.subscription);
+    if (subscription?.kind === 'queue') return [[subscription, settlement.tags]];
+    if (subscription !== undefined) this.#settleCopies(subscription, settlement);
+    return subscription?.kind === 'multi-queue' ? subscription.take(settlement.tags) : [];
   }
 
   /** Ends all subscriptions of the session. */

@@ -30,8 +30,8 @@ export class SlowSubscribers {
       const { droppedMessages } = consumer;
       // Reports the first drop, and then each doubling of the number of dropped messages.
       if (before === 0 || Math.log2(before) < Math.floor(Math.log2(droppedMessages))) {
-        const facts = { session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
-        effects.push({ type: 'slowSubscriber', ...facts });
+        const details = { session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
+        effects.push({ type: 'slowSubscriber', ...details });
       }
       return whenSlow === 'disconnect';
     });

@@ -3,10 +3,11 @@ import type { Refusal } from '../model/requests.ts';
 import type { BoundCopy } from '../state/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
-import type { InterestChange, LinkCommand, TopicBinding } from './link-command.ts';
+import type { LinkCommand } from './link-command.ts';
 import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
+import type { LinkEntry } from '../model/commands/links.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
@@ -165,10 +166,8 @@ export interface LinkPort {
 
   /** Returns new or returned topic messages for other brokers since the last call; the first call returns all. */
   takeForwards(): readonly TopicForward[];
-  /** The next four methods return false if the log accepts nothing at the moment. */
-  bindTopics(link: string, messages: readonly TopicBinding[]): boolean;
-  propose(command: Exclude<LinkCommand, { type: 'takeOver' }>): boolean;
-  setInterests(changes: readonly InterestChange[]): boolean;
+  /** This method and the next return false if the log accepts nothing at the moment. */
+  propose(entry: LinkEntry): boolean;
   receiveMessage(command: Extract<LinkCommand, { type: 'takeOver' }>): boolean;
   /** Returns the reason for refusing a received message; null: it is accepted. */
   refusalOf(message: ForwardedMessage): TransferRefusal | null;

@@ -19,7 +19,7 @@ export class LocalDemandTracker {
   readonly #connections: () => Iterable<EdgeConnection>;
   #changed = new Set<string>();
   /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
-  readonly #filledQueues = new Map<
+  readonly #matchingQueues = new Map<
     string,
     { readonly pattern: DestinationPattern | undefined; readonly queues: Set<string> }
   >();
@@ -72,9 +72,9 @@ export class LocalDemandTracker {
     if (this.#state.bindings.keeps(destination)) return null;
     if (hasWildcard(destination)) {
       const count = this.#countSubscribers(destination);
-      if (count === 0) this.#filledQueues.delete(destination);
-      else if (!this.#filledQueues.has(destination))
-        this.#filledQueues.set(destination, { pattern: DestinationPattern.parse(destination), queues: new Set() });
+      if (count === 0) this.#matchingQueues.delete(destination);
+      else if (!this.#matchingQueues.has(destination))
+        this.#matchingQueues.set(destination, { pattern: DestinationPattern.parse(destination), queues: new Set() });
       return count === 0 ? null : { credit: count * patternCredit, durable: false, selectors: null };
     }
     const consumers = this.#consumersOf(destination);
@@ -90,7 +90,7 @@ export class LocalDemandTracker {
 
   /** A message from another broker is about to enter the queue. */
   recordArrival(queue: string): void {
-    for (const { pattern, queues } of this.#filledQueues.values())
+    for (const { pattern, queues } of this.#matchingQueues.values())
       if (pattern?.covers(queue) === true) queues.add(queue);
   }
 
@@ -105,7 +105,7 @@ export class LocalDemandTracker {
       for (const consumer of this.#consumersOf(destination)) {
         const { window, isServed, queue } = consumer;
         waiting -= window.messages;
-        if (queue.isStandby(consumer)) continue;
+        if (queue.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
         // A full window that several queues share wakes only the consumers that have asked it.
         const hasCapacity = window.hasCapacity || window.admits();
@@ -114,7 +114,7 @@ export class LocalDemandTracker {
       return { freeCapacity, totalCapacity, waiting };
     }
     const totalCapacity = this.#countSubscribers(destination) * patternCredit;
-    const queues = this.#filledQueues.get(destination)?.queues;
+    const queues = this.#matchingQueues.get(destination)?.queues;
     let freeCapacity = totalCapacity;
     for (const queue of queues ?? []) {
       const total = this.#state.queues.get(queue)?.list.length ?? 0;
@@ -147,4 +147,49 @@ export class LocalDemandTracker {
 function isShared(destination: string): boolean {
   if (destination.startsWith(advisoryPrefix)) return false;
   return destination.startsWith('/queue/') || destination.startsWith('/topic/');
+}
+
+/**
+ * Queue messages from other brokers that are in flight in the log. They use capacity that the consumers still report as
+ * free.
+ */
+export class IncomingLinkMessages {
+  readonly #state: ReplicatedState;
+  readonly #counts = new Map<string, number>();
+  /** In the order of their positions. */
+  #messages: { readonly queue: string; readonly position: number }[] = [];
+  #head = 0;
+
+  constructor(state: ReplicatedState) {
+    this.#state = state;
+  }
+
+  /** `position`: the log position for which the message was proposed. */
+  add(queue: string, position: number): void {
+    this.#messages.push({ queue, position });
+    this.#counts.set(queue, (this.#counts.get(queue) ?? 0) + 1);
+  }
+
+  /** Counts the messages for a queue, or for all queues that match a pattern. */
+  countFor(destination: string): number {
+    this.#removeApplied();
+    if (this.#counts.size === 0 || !hasWildcard(destination)) return this.#counts.get(destination) ?? 0;
+    const pattern = DestinationPattern.parse(destination);
+    let count = 0;
+    for (const [queue, messages] of this.#counts) if (pattern?.covers(queue) === true) count += messages;
+    return count;
+  }
+
+  #removeApplied(): void {
+    const messages = this.#messages;
+    for (; this.#head < messages.length && messages[this.#head]!.position <= this.#state.applied; this.#head++) {
+      const { queue } = messages[this.#head]!;
+      const left = this.#counts.get(queue)! - 1;
+      if (left === 0) this.#counts.delete(queue);
+      else this.#counts.set(queue, left);
+    }
+    if (this.#head < messages.length) return;
+    this.#messages = [];
+    this.#head = 0;
+  }
 }

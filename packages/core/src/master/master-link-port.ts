@@ -13,7 +13,7 @@ import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
 import { withExpiry, withoutOldExpiry } from '../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../links/forwarded-message.ts';
-import type { InterestChange, LinkCommand, TopicBinding } from '../links/link-command.ts';
+import type { LinkCommand } from '../links/link-command.ts';
 import type {
   LinkPort,
   LocalCapacity,
@@ -35,12 +35,11 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { Advisories } from './advisories.ts';
-import { IncomingLinkMessages } from './incoming-link-messages.ts';
+import { IncomingLinkMessages, LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
-import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
-import { RemoteBacklogs } from './remote-backlogs.ts';
+import { RemoteBacklogs } from './forward-removal.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
@@ -129,7 +128,7 @@ export class MasterLinkPort implements LinkPort {
     if (self.broker === broker && self.incarnation > 0) return self;
     if (this.#proposed === self.incarnation) return null;
     const incarnation = Math.max(Math.floor(this.now()), self.incarnation + 1);
-    if (this.#propose({ type: 'incarnate', after: self.incarnation, self: { broker, incarnation } }))
+    if (this.propose({ type: 'incarnate', after: self.incarnation, self: { broker, incarnation } }))
       this.#proposed = self.incarnation;
     return null;
   }
@@ -238,16 +237,8 @@ export class MasterLinkPort implements LinkPort {
     return found;
   }
 
-  bindTopics(link: string, messages: readonly TopicBinding[]): boolean {
-    return this.#propose({ type: 'bindTopic', link, messages });
-  }
-
-  propose(command: Exclude<LinkCommand, { type: 'takeOver' }>): boolean {
-    return this.#propose(command);
-  }
-
-  setInterests(changes: readonly InterestChange[]): boolean {
-    return this.#propose({ type: 'interests', changes });
+  propose(entry: LinkEntry): boolean {
+    return this.#parts.proposer.propose([linkCommand(entry)], entry.type === 'settleSeries') !== null;
   }
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
@@ -388,7 +379,7 @@ export class MasterLinkPort implements LinkPort {
         settling.push(message);
       else this.#remoteDemand?.returnCredit(message);
     }
-    if (settling.length === 0 || this.#propose({ type, link, messages: settling })) return;
+    if (settling.length === 0 || this.propose({ type, link, messages: settling })) return;
     for (const { queue, position } of settling) dispatcher.cancelSettlement(queue, position);
     this.#linkConsumers?.restoreForwarded(settling);
   }
@@ -435,9 +426,5 @@ export class MasterLinkPort implements LinkPort {
     const dead =
       deadLetterQueue === null || list.found.isNonPersistent ? null : { to: deadLetterQueue, reason: 'max-deliveries' };
     this.#parts.settlements.propose(queue, [position], dead, 'expire');
-  }
-
-  #propose(entry: LinkEntry): boolean {
-    return this.#parts.proposer.propose([linkCommand(entry)], entry.type === 'settleSeries') !== null;
   }
 }

@@ -131,11 +131,11 @@ export class QueueAdmin {
 
   /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */
   drop(queue: string, positions: readonly number[], forced: boolean): ProposedAdminWork | null {
-    const begun = positions.filter((position) => this.#beginDropping(queue, position, forced));
+    const settling = positions.filter((position) => this.#beginDropping(queue, position, forced));
     const out = new ByteWriter(0);
     writeSettleHead(out);
-    writeSettlementGroup(out, this.#names.bytesOf(queue), outcomeCode.discard, begun, 0, begun.length);
-    return this.#propose(queue, begun, [out]);
+    writeSettlementGroup(out, this.#names.bytesOf(queue), outcomeCode.discard, settling, 0, settling.length);
+    return this.#propose(queue, settling, [out]);
   }
 
   /** Removes scheduled jobs (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
@@ -158,7 +158,7 @@ export class QueueAdmin {
    * restart. Messages whose target no longer exists stay.
    */
   move(queue: string, positions: readonly number[], to: string | null): ProposedAdminWork | null {
-    const begun: number[] = [];
+    const settling: number[] = [];
     const targets = new Map<string, number[]>();
     for (const position of positions) {
       const list = this.#state.queues.get(queue)?.list;
@@ -166,7 +166,7 @@ export class QueueAdmin {
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
       const isGone = to === null ? this.#isOriginGone(target) : this.#isGone(target);
       if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position)) continue;
-      begun.push(position);
+      settling.push(position);
       const others = targets.get(target);
       if (others === undefined) targets.set(target, [position]);
       else others.push(position);
@@ -176,7 +176,7 @@ export class QueueAdmin {
       writeMoveMessages(out, this.#names.bytesOf(queue), this.#names.bytesOf(target), moved);
       return out;
     });
-    return this.#propose(queue, begun, commands);
+    return this.#propose(queue, settling, commands);
   }
 
   /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
@@ -239,15 +239,19 @@ export class QueueAdmin {
     return this.#dispatcher.startSettlement(consumer, queue, position);
   }
 
-  /** `begun`: the messages that the commands settle; null: none are affected. */
-  #propose(queue: string, begun: readonly number[] | null, commands: readonly ByteWriter[]): ProposedAdminWork | null {
-    if (begun?.length === 0) return { messages: 0, through: 0 };
+  /** `settling`: the messages that the commands settle; null: none are affected. */
+  #propose(
+    queue: string,
+    settling: readonly number[] | null,
+    commands: readonly ByteWriter[],
+  ): ProposedAdminWork | null {
+    if (settling?.length === 0) return { messages: 0, through: 0 };
     const first = this.#proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (first !== null) {
       const through = (first + commands.length - 1) as LogPosition;
-      return { messages: begun?.length ?? 0, through };
+      return { messages: settling?.length ?? 0, through };
     }
-    for (const position of begun ?? []) this.#dispatcher.cancelSettlement(queue, position);
+    for (const position of settling ?? []) this.#dispatcher.cancelSettlement(queue, position);
     return null;
   }
 }

@@ -3,12 +3,11 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeDeadLetters, writeDelays, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
-import { redeliveryDelayOf, redeliveryPolicyOf } from './redelivery-policy.ts';
-import type { RedeliveryPolicy } from './redelivery-policy.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { SettlementGroup } from '../stream/messages.ts';
+import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 
 /** The decision about each message of one group. */
 interface GroupDecisions {
@@ -97,4 +96,43 @@ export class SettlementWriter {
       else delayed.push(position);
     }
   }
+}
+
+/**
+ * The treatment of messages that a consumer returns. The consumer's own attributes take precedence over the queue's
+ * policy.
+ */
+export interface RedeliveryPolicy {
+  readonly policy: DestinationPolicy;
+  /** 0: the message was rejected. */
+  readonly maxDeliveries: number;
+  /** Delay of the first redelivery, milliseconds. Each further delay is `backoff` times longer, up to `delayMaxMs`. */
+  readonly delayMs: number;
+  readonly backoff: number;
+  readonly delayMaxMs: number;
+}
+
+/** `delayMs`: the delay that the client requested for these messages. */
+function redeliveryPolicyOf(
+  policy: DestinationPolicy,
+  { maxDeliveries, redeliveryDelayMs, redeliveryBackoff }: ConsumerAttributes,
+  rejected: boolean,
+  delayMs: number | undefined,
+): RedeliveryPolicy {
+  if (rejected) return { policy, maxDeliveries: 0, delayMs: 0, backoff: 1, delayMaxMs: 0 };
+  const deliveriesMax = maxDeliveries ?? policy.maxDeliveries;
+  if (delayMs !== undefined) return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
+  return {
+    policy,
+    maxDeliveries: deliveriesMax,
+    delayMs: redeliveryDelayMs ?? policy.redeliveryDelayMs,
+    backoff: redeliveryBackoff ?? policy.redeliveryBackoff,
+    delayMaxMs: policy.redeliveryDelayMaxMs,
+  };
+}
+
+/** Returns the delay of a message that was returned `timesBefore` times already, milliseconds. */
+function redeliveryDelayOf({ delayMs, backoff, delayMaxMs }: RedeliveryPolicy, timesBefore: number): number {
+  if (delayMs === 0) return 0;
+  return Math.round(Math.min(delayMs * backoff ** timesBefore, Math.max(delayMs, delayMaxMs)));
 }

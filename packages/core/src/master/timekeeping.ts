@@ -5,7 +5,6 @@ import type { Timers } from '../time/timers.ts';
 import { Expiry } from './expiry.ts';
 import type { ExpiryPorts } from './expiry.ts';
 import { JobCorrection } from './job-correction.ts';
-import { AckTimeoutExpiry } from './ack-timeout-expiry.ts';
 import { Schedules } from './schedules.ts';
 import type { SchedulesPorts } from './schedules.ts';
 import type { Proposer } from './proposer.ts';
@@ -16,6 +15,10 @@ import { TimeCorrection } from './time-correction.ts';
 import type { TimeCorrectionPorts } from './time-correction.ts';
 import { TimeBroadcast } from './time-broadcast.ts';
 import type { TimeBroadcastPorts } from './time-broadcast.ts';
+import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { writeSettleHead } from '../model/commands/encoder.ts';
+import type { Dispatcher } from './dispatch/dispatcher.ts';
+import type { SettlementGroup } from '../stream/messages.ts';
 
 type CorrectionPorts = Pick<TimeCorrectionPorts, 'canDispatch'>;
 
@@ -138,5 +141,43 @@ export class Timekeeping {
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.schedules.recordsRead(positions, records);
     this.#jobs.recordsRead(positions, records);
+  }
+}
+
+/**
+ * Returns messages to their queue that a consumer held for longer than its `ack-timeout`. Each counts as a delivery.
+ * Until such a consumer settles a message, it is served only when no other consumer has capacity.
+ */
+class AckTimeoutExpiry {
+  readonly #dispatcher: Dispatcher;
+  readonly #settlements: SettlementWriter;
+  readonly #proposer: Proposer;
+
+  constructor(dispatcher: Dispatcher, settlements: SettlementWriter, proposer: Proposer) {
+    this.#dispatcher = dispatcher;
+    this.#settlements = settlements;
+    this.#proposer = proposer;
+  }
+
+  returnOverdue(consumer: DispatchConsumer): void {
+    if (consumer.isGone) return;
+    const { queue } = consumer.queue;
+    const positions = consumer.findOverdue(queue.list);
+    if (positions.length > 0) {
+      this.#settle(consumer, { consumer: consumer.key, destination: queue.name, outcome: 'requeue', positions });
+      consumer.queue.serveLast(consumer);
+    }
+    consumer.ackTimeout?.restartTimer();
+  }
+
+  #settle(consumer: DispatchConsumer, group: SettlementGroup): void {
+    const { destination, positions } = group;
+    for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
+    const out = new ByteWriter(0);
+    writeSettleHead(out);
+    this.#settlements.write(out, group, positions, consumer);
+    if (this.#proposer.propose([out.view(0, out.length)]) !== null) return;
+    // The log does not accept commands at present: the ack timeout of these messages starts again.
+    for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
   }
 }

@@ -71,7 +71,7 @@ export type Effect =
       readonly destination: string;
     }
   /**
-   * Another session requests this one's client-id. If the client is still connected, the session replies with `living`.
+   * Another session requests this one's client-id. If the client is still connected, the session replies with `confirmClient`.
    */
   | { readonly type: 'contested'; readonly session: SessionId }
   /**

@@ -39,7 +39,7 @@ export interface SubscriptionOptions {
   /** Topics: older messages are dropped if more than this number wait behind the window. Absent: no such limit. */
   readonly pendingMessagesMax?: number;
   /**
-   * Declares the queue. For an exclusive queue, the session must have sent `own` before. Absent: the queue is not
+   * Declares the queue. For an exclusive queue, the session must have sent `registerOwner` before. Absent: the queue is not
    * declared.
    */
   readonly declares?: QueueDeclaration;
@@ -98,7 +98,7 @@ export type Request =
    * messages until the session ends, and are then deleted with their messages. Sent once, before the queues are used.
    * `owner` must never be reused by another session.
    */
-  | { readonly type: 'own'; readonly session: SessionId; readonly token: number; readonly owner: string }
+  | { readonly type: 'registerOwner'; readonly session: SessionId; readonly token: number; readonly owner: string }
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */
@@ -151,7 +151,7 @@ export type Request =
       readonly isGuest?: boolean;
     }
   /** Confirms that the session's client is still connected, in reply to `contested`. */
-  | { readonly type: 'living'; readonly session: SessionId }
+  | { readonly type: 'confirmClient'; readonly session: SessionId }
   /**
    * The last request of a session. `lost`: the connection broke, for example because the client crashed, so the message
    * that each subscription has held longest counts a delivery. `clean`: no delivery counts after a DISCONNECT, an ERROR

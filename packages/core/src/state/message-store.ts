@@ -96,7 +96,7 @@ export class MessageStore {
    * Queues that were empty and have received a message. A caller that needs them provides the set and empties it. Not
    * part of the replicated state.
    */
-  filledQueues: Set<string> | null = null;
+  newlyNonEmpty: Set<string> | null = null;
   /**
    * Queues that have received a message, for a caller that provides the set and empties it; null: none does. Not part
    * of the replicated state.
@@ -140,7 +140,7 @@ export class MessageStore {
     traits: MessageTraits | null,
   ): void {
     if (queue.list.length === 0) this.#counts.queues++;
-    if (queue.list.length === 0) this.filledQueues?.add(queue.name);
+    if (queue.list.length === 0) this.newlyNonEmpty?.add(queue.name);
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
     if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();

@@ -4,12 +4,11 @@ import type { MastershipStart } from './mastership-start.ts';
 import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
 import type { ProposalStreamView } from './proposal-stream-state.ts';
-import { ProposalStreams } from './proposal-stream-state.ts';
+import { ProposalStreams, TransactionParts } from './proposal-stream-state.ts';
 import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';
 import { TemporaryQueues } from './temporary-queues.ts';
-import { TransactionParts } from './transaction-parts.ts';
 
 /**
  * The state on which all replicas agree. It depends on the applied commands alone: only `StateCommands` and a snapshot

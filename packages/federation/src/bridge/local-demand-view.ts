@@ -1,7 +1,6 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import type { DemandAnnouncement, BrokerDemand } from '../demand/demand-route.ts';
-import { isActiveMqCompatible } from './remote-selectors.ts';
 
 interface Wanted {
   readonly pattern: DestinationPattern;
@@ -86,4 +85,21 @@ export function removeCovered(names: readonly string[]): readonly string[] {
   const all = [...new Set(names)];
   const patterns = all.filter(hasWildcard).map((name) => ({ name, pattern: DestinationPattern.parse(name) }));
   return all.filter((name) => !patterns.some((other) => other.name !== name && other.pattern?.covers(name) === true));
+}
+
+/**
+ * STOMP headers that Lockstep's selectors can use. ActiveMQ knows them by their JMS names only, so a selector with
+ * these names matches nothing there.
+ */
+const stompOnlyNames = new Set(['destination', 'timestamp', 'priority', 'persistent', 'expires', 'redelivered']);
+
+/**
+ * Whether an ActiveMQ evaluates the selector in the same way. It refuses names that are quoted or contain a dot or
+ * non-ASCII letters, and ends the connection.
+ */
+function isActiveMqCompatible(selector: string): boolean {
+  const code = selector.replaceAll(/'(?:[^']|'')*'/g, "''");
+  if (/[^\t\n\r -~]|"/.test(code)) return false;
+  const names = code.match(/[A-Za-z_$][\w$.]*/g) ?? [];
+  return names.every((name) => !name.includes('.') && !stompOnlyNames.has(name));
 }

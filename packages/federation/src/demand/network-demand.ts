@@ -1,14 +1,12 @@
 import { temporaryDestinationDemand } from '@lockstep/core';
 import type { DemandStamp } from '@lockstep/core';
 
-import { BestRoutes } from './best-routes.ts';
+import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
-import { AnnouncedRoutes } from './announced-routes.ts';
+import { AnnouncedRoutes, Announcements } from './announcements.ts';
 import type { LinkFilter } from './link-filter.ts';
-import { LostRoutes } from './lost-routes.ts';
 import { isSameDemand, presenceDestination } from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
-import { Announcements } from './announcements.ts';
 
 export interface NetworkDemandOptions {
   /** This broker's id. */

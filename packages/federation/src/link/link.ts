@@ -13,7 +13,7 @@ import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-host.ts';
 import type { LinkHello, LinkMessage } from './messages.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
-import { RateLimit } from './rate-limit.ts';
+import { RateLimit } from './send-window.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
 import { RefusedDestinations } from './refused-destinations.ts';
 import type { RefusedDestination } from './refused-destinations.ts';

@@ -41,7 +41,7 @@ export class AwayBrokers {
    * log accepts no proposals now.
    */
   discard(broker: string): boolean {
-    if (!this.#interests.endAll(broker, (changes) => this.#port.setInterests(changes))) return false;
+    if (!this.#interests.endAll(broker, (changes) => this.#port.propose({ type: 'interests', changes }))) return false;
     this.#unbind(broker);
     this.#forwards.remove(broker);
     this.#removals = [...this.#removals, this.#port.backlogs.remove(broker)];

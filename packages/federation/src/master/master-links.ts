@@ -233,7 +233,7 @@ export class MasterLinks implements BrokerLinks {
   #applyRemoteDemand({ demand, interests, creditWatch }: StartedLinks): void {
     const demanded = demand.takeChanges();
     const changes = interests.applyChanges(this.#port.now(), demanded);
-    if (changes.length > 0) this.#propose(() => this.#port.setInterests(changes));
+    if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
       if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
@@ -247,7 +247,7 @@ export class MasterLinks implements BrokerLinks {
     for (const message of this.#port.takeUnstored()) this.#sendTransientTopic(message, message.path);
     forwards.add(this.#port.takeForwards());
     for (const [link, messages] of forwards.assignToLinks(this.#port.now()))
-      this.#propose(() => this.#port.bindTopics(link, messages));
+      this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
   }
 
   #openLink(options: BrokerLink, { self, demand, creditWatch, router }: StartedLinks): void {

@@ -164,7 +164,7 @@ t.test('the messages of an exclusive queue are not sent over links, and it gets 
   a.publish('/queue/q', 'earlier');
   net.run();
   t.same(b.given, ['hoarder earlier']);
-  a.ask({ type: 'own', session: 'hoarder', owner: 'o' });
+  a.ask({ type: 'registerOwner', session: 'hoarder', owner: 'o' });
   a.subscribe('hoarder', '/queue/q', 1, null, { isExclusive: true, isAutoDelete: false });
   net.run();
   b.end('hoarder');
@@ -201,7 +201,7 @@ t.test('a reply reaches its client around a broken link, and is dropped if the c
   const answers = '/remote-temp-queue/1.node.a-0123456789abcdef-1.a';
   const asker = { session: 'asker' as SessionId, owner: 'node.a-0123456789abcdef-1.a' };
   net.run();
-  net.at('a').ask({ type: 'own', ...asker });
+  net.at('a').ask({ type: 'registerOwner', ...asker });
   net.at('a').subscribe('asker', answers);
   net.run();
   net.at('c').publish(answers, 'near');

@@ -240,9 +240,9 @@ export class QueueWork {
       const { mastershipNumber: mastership } = broker;
       const queueAdmin = broker.master?.queueAdmin ?? null;
       if (queueAdmin === null) return notMaster;
-      const begun = work(queueAdmin);
-      if (begun !== null)
-        return (await this.#waitUntilApplied(begun.through, mastership)) ? begun.messages : notConfirmed;
+      const proposed = work(queueAdmin);
+      if (proposed !== null)
+        return (await this.#waitUntilApplied(proposed.through, mastership)) ? proposed.messages : notConfirmed;
       if (clock.monotonicMs() >= endMs) {
         return { done: false, why: 'busy', reason: 'the log accepts no commands now: try again in a moment' };
       }

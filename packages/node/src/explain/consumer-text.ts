@@ -33,12 +33,12 @@ export interface ConsumerDescription {
 }
 
 export function describeConsumer(
-  facts: ExplainInput,
+  input: ExplainInput,
   { sinceMs }: DispatchDetails,
   consumer: ConsumerDetails,
 ): ConsumerDescription {
   const { node, messages, bytes, messagesMax, bytesMax, longestSinceMs } = consumer;
-  const found = findSubscription(facts, node, consumer.consumer);
+  const found = findSubscription(input, node, consumer.consumer);
   return {
     node,
     session: found?.session ?? null,
@@ -47,7 +47,7 @@ export function describeConsumer(
     bytes,
     messagesMax,
     bytesMax,
-    longestMs: longestSinceMs === null ? null : Math.max(0, facts.nowMs - longestSinceMs),
+    longestMs: longestSinceMs === null ? null : Math.max(0, input.nowMs - longestSinceMs),
     orLonger: longestSinceMs !== null && longestSinceMs < sinceMs + takeoverMs,
     unsentBytes: found?.unsentBytes ?? null,
   };
@@ -55,13 +55,13 @@ export function describeConsumer(
 
 /** The consumers that have held a message longest come first. The list is limited so that people can read it. */
 export function describeConsumers(
-  facts: ExplainInput,
+  input: ExplainInput,
   dispatch: DispatchDetails,
   consumers: readonly ConsumerDetails[],
 ): readonly ConsumerDescription[] {
   const since = ({ longestSinceMs }: ConsumerDetails): number => longestSinceMs ?? Number.MAX_SAFE_INTEGER;
   const sorted = consumers.toSorted((one, other) => since(one) - since(other));
-  return sorted.slice(0, consumersMax).map((one) => describeConsumer(facts, dispatch, one));
+  return sorted.slice(0, consumersMax).map((one) => describeConsumer(input, dispatch, one));
 }
 
 /** For example `session x on node b (127.0.0.1:5000)`. */

@@ -38,7 +38,7 @@ export function createExplainer(explained: ExplainerHost): Explainer {
     whyNoMaster: () => {
       const { reached, missing, needed } = reachableVoters(log.status);
       const { reason: text, waiting } = readiness();
-      return { text, facts: { reached, missing, needed, ...waiting } };
+      return { text, details: { reached, missing, needed, ...waiting } };
     },
     clients: () => status().connections,
     waiting: () => status().waiting ?? null,

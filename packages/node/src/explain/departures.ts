@@ -12,7 +12,7 @@ export interface DeparturePorts {
   readonly askOthers: (question: { readonly left: number }) => Promise<readonly unknown[]>;
 }
 
-export const notLeft: DepartedMessage = { ways: [], mayHaveForgotten: false };
+export const notLeft: DepartedMessage = { transfers: [], mayHaveForgotten: false };
 
 /**
  * Finds, on the master, the links by which the message has left and its ids at the brokers that received it. A
@@ -26,18 +26,22 @@ export async function findDeparture(position: number, ports: DeparturePorts): Pr
     departures =
       others.find((one) => one.links.length > 0) ?? others.find((one) => !one.mayHaveForgotten) ?? departures;
   }
-  const ways = departures.links.map(async ({ series, broker: remoteBroker, number }) => {
+  const transfers = departures.links.map(async ({ series, broker: remoteBroker, number }) => {
     const id = await links.locate(series.link, series, number);
     return { link: series.link, broker: remoteBroker, id: id === null ? null : String(id) };
   });
-  return { ways: await Promise.all(ways), mayHaveForgotten: departures.mayHaveForgotten };
+  return { transfers: await Promise.all(transfers), mayHaveForgotten: departures.mayHaveForgotten };
 }
 
 /** Like `findDeparture`, but with this node's knowledge only. */
 export function findOwnDeparture(position: number, replica: Pick<Replica, 'transfersOf'>): DepartedMessage {
   const { links, mayHaveForgotten } = replica.transfersOf(position);
-  const ways = links.map(({ series, broker: remoteBroker }) => ({ link: series.link, broker: remoteBroker, id: null }));
-  return { ways, mayHaveForgotten };
+  const transfers = links.map(({ series, broker: remoteBroker }) => ({
+    link: series.link,
+    broker: remoteBroker,
+    id: null,
+  }));
+  return { transfers, mayHaveForgotten };
 }
 
 /** Validates the answer, because a member of another version may send anything. */

@@ -24,12 +24,12 @@ export interface ExplainInput {
 
 /** Links by which a message has gone to other brokers. */
 export interface DepartedMessage {
-  readonly ways: readonly DepartureFacts[];
+  readonly transfers: readonly Departure[];
   /** Whether there may have been other links that this broker no longer remembers. */
   readonly mayHaveForgotten: boolean;
 }
 
-export interface DepartureFacts {
+export interface Departure {
   readonly link: string;
   readonly broker: string;
   /** The message's id at that broker; null if the broker can't be asked or no longer knows it. */
@@ -60,6 +60,6 @@ export interface IntakeUsage {
 }
 
 /** Returns what the node reports about its consumer; undefined if it has not answered or does not know the consumer. */
-export function findSubscription(facts: ExplainInput, node: string, consumer: number): NodeSubscription | undefined {
-  return facts.nodes.find((view) => view.node === node)?.subscriptions.find((view) => view.consumer === consumer);
+export function findSubscription(input: ExplainInput, node: string, consumer: number): NodeSubscription | undefined {
+  return input.nodes.find((view) => view.node === node)?.subscriptions.find((view) => view.consumer === consumer);
 }

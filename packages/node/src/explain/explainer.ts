@@ -6,17 +6,17 @@ import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 import { deadLetterReasons, diedReasons } from './dead-letter-reasons.ts';
 import { findDeparture, notLeft, findOwnDeparture } from './departures.ts';
 import type { DeparturePorts } from './departures.ts';
-import { readMessageTrace } from './message-trace.ts';
-import { findSubscription } from './explain-input.ts';
-import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
-import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
 import {
+  readMessageTrace,
   departureReasons,
   messageReasons,
   summarizeMessage,
   notStoredReason,
   unknownMessageReason,
 } from './message-reasons.ts';
+import { findSubscription } from './explain-input.ts';
+import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
+import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
 import { findSimilarName, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
 import { scheduledReason } from './scheduled-jobs.ts';
 import type { JobPorts } from './scheduled-jobs.ts';
@@ -40,7 +40,7 @@ export interface ExplainerPorts {
   /** The node that this node considers to be the master; null if there is none. */
   readonly master: () => NodeId | null;
   /** Why this node has no master, as text and as data. */
-  readonly whyNoMaster: () => { readonly text: string; readonly facts: Readonly<Record<string, unknown>> };
+  readonly whyNoMaster: () => { readonly text: string; readonly details: Readonly<Record<string, unknown>> };
   readonly clients: () => number;
   readonly waiting: () => MasterWait | null;
   readonly isStalled: () => boolean;
@@ -111,10 +111,10 @@ export class Explainer {
     const position = subject.kind === 'message' ? subject.position : null;
     const message = position === null ? null : broker.status.describeMessage(position);
     const at = message?.destination ?? null;
-    const facts = await this.#gatherFacts(subject.kind === 'message' ? at : subject.name);
-    const scheduled = subject.kind === 'message' ? [] : await scheduledReason(subject.name, this.#ports, facts.nowMs);
+    const input = await this.#gatherInput(subject.kind === 'message' ? at : subject.name);
+    const scheduled = subject.kind === 'message' ? [] : await scheduledReason(subject.name, this.#ports, input.nowMs);
     const left = position === null ? notLeft : await findDeparture(position, this.#departurePorts);
-    const { reasons, ...rest } = this.#describeSubject(subject, { ...facts, left }, '');
+    const { reasons, ...rest } = this.#describeSubject(subject, { ...input, left }, '');
     // Scheduled messages show that the name is not misspelt.
     const others = scheduled.length === 0 ? reasons : reasons.filter(({ code }) => code !== 'unknown-destination');
     const trace = message === null ? null : await readMessageTrace(message, this.#ports.readRecords);
@@ -125,7 +125,7 @@ export class Explainer {
   async #explainWithoutMaster(subject: Subject): Promise<Explanation> {
     const { node, master, whyNoMaster, intake, leaseLeftMs, clock } = this.#ports;
     const position = subject.kind === 'message' ? subject.position : null;
-    const facts: ExplainInput = {
+    const input: ExplainInput = {
       nowMs: clock.wallMs(),
       applied: this.#ports.broker.replica.applied,
       nodes: [this.#ownView(subject.name)],
@@ -134,12 +134,12 @@ export class Explainer {
       links: this.#ports.links,
       left: position === null ? notLeft : findOwnDeparture(position, this.#ports.broker.replica),
     };
-    const { summary, reasons, ...rest } = this.#describeSubject(subject, facts, ' on this node');
+    const { summary, reasons, ...rest } = this.#describeSubject(subject, input, ' on this node');
     const silentMaster = master();
     const why = whyNoMaster();
     const first: Reason =
       silentMaster === null || silentMaster === node
-        ? { code: 'no-master', text: why.text, ...why.facts }
+        ? { code: 'no-master', text: why.text, ...why.details }
         : {
             code: 'master-silent',
             text: `node ${silentMaster} should be the master but does not answer: try again in a moment; if that does not help, check node ${silentMaster} and the network to it`,
@@ -150,49 +150,49 @@ export class Explainer {
     return { ...rest, by: node, confirmed: false, summary, reasons: [first, ...known] };
   }
 
-  /** `where` names the scope of the facts, for example ` on this node`. */
-  #describeSubject(subject: Subject, facts: ExplainInput, where: string): Omit<Explanation, 'by' | 'confirmed'> {
+  /** `where` names the scope of the input, for example ` on this node`. */
+  #describeSubject(subject: Subject, input: ExplainInput, where: string): Omit<Explanation, 'by' | 'confirmed'> {
     const { broker, topicBacklogBytes, policyOf } = this.#ports;
     const { name } = subject;
-    const nodeProblems = nodeReasons(facts);
+    const nodeProblems = nodeReasons(input);
     const collected = collectorReasons(broker.replica.collectorsOf(name));
     if (subject.kind === 'queue') {
-      const { summary, reasons } = this.#describeQueue(name, facts);
+      const { summary, reasons } = this.#describeQueue(name, input);
       return { subject: name, kind: 'queue', summary, reasons: [...nodeProblems, ...reasons, ...collected] };
     }
     if (subject.kind === 'topic') {
       const reasons = [
         ...nodeProblems,
-        ...topicReasons(name, facts, topicBacklogBytes, policyOf(name).whenSlow),
+        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow),
         ...collected,
       ];
-      return { subject: name, kind: 'topic', summary: summarizeTopic(facts, where), reasons };
+      return { subject: name, kind: 'topic', summary: summarizeTopic(input, where), reasons };
     }
     const { kind, position } = subject;
     if (position === null) return { subject: name, kind, summary: 'not stored', reasons: [notStoredReason(name)] };
     const message = broker.status.describeMessage(position);
-    const left = departureReasons(facts.left);
+    const left = departureReasons(input.left);
     if (message === null) {
-      const unknown = unknownMessageReason(position, broker.replica.applied, facts.left.mayHaveForgotten);
+      const unknown = unknownMessageReason(position, broker.replica.applied, input.left.mayHaveForgotten);
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
     if (message.destination === jobQueue) {
       const summary = 'a scheduled job: `lockstep jobs` shows its destination';
-      return { subject: name, kind, summary, reasons: [...messageReasons(message, null, facts), ...nodeProblems] };
+      return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;
-    const messageOwnReasons = messageReasons(message, dispatch, facts);
-    const queueAndNodeReasons = [...nodeProblems, ...this.#describeQueue(message.destination, facts).reasons];
+    const messageOwnReasons = messageReasons(message, dispatch, input);
+    const queueAndNodeReasons = [...nodeProblems, ...this.#describeQueue(message.destination, input).reasons];
     const reasons = [
       ...messageOwnReasons,
       ...left,
-      ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, facts)),
+      ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, input)),
     ];
     return { subject: name, kind, summary: summarizeMessage(message), reasons };
   }
 
-  #describeQueue(name: string, facts: ExplainInput): { readonly summary: string; readonly reasons: readonly Reason[] } {
+  #describeQueue(name: string, input: ExplainInput): { readonly summary: string; readonly reasons: readonly Reason[] } {
     const queue = this.#ports.broker.status.describeQueue(name);
     const similarName = queue.known ? null : this.#findSimilarName(name);
     const bytes = queue.depth === 0 ? expectedMessageBytes : Math.ceil(queue.bytes / queue.depth);
@@ -204,12 +204,12 @@ export class Explainer {
       deadLetterQueue === null || deadLetterQueue === name
         ? []
         : diedReasons(name, deadLetterQueue, this.#ports.broker.status.deadLetters(deadLetterQueue));
-    const movementReasons = queueReasons(queue, facts, similarName);
+    const movementReasons = queueReasons(queue, input, similarName);
     // Dead letters wait until somebody fixes their cause, not for a consumer.
     const hasOnlyDeadLetters = deadLetterProblems[0]?.['messages'] === deadLetters.looked.messages;
     const others = hasOnlyDeadLetters ? movementReasons.filter(({ code }) => code !== 'no-consumer') : movementReasons;
     const reasons = [
-      ...intakeReasons(facts.intake, bytes),
+      ...intakeReasons(input.intake, bytes),
       ...limitReasons,
       ...deadLetterProblems,
       ...diedProblems,
@@ -223,10 +223,10 @@ export class Explainer {
   }
 
   /**
-   * Gathers facts from this node and from those that answer, about clients of the destination; null asks about no
+   * Gathers input from this node and from those that answer, about clients of the destination; null asks about no
    * destination.
    */
-  async #gatherFacts(destination: string | null): Promise<ExplainInput> {
+  async #gatherInput(destination: string | null): Promise<ExplainInput> {
     const { broker, leaseLeftMs, intake, clock } = this.#ports;
     // Read before the other nodes are asked, because they continue to apply entries meanwhile.
     const { applied } = broker.replica;
@@ -283,7 +283,7 @@ export class Explainer {
  * Whether a reason that concerns the queue or a node also explains why this message does not move. If a consumer holds
  * the message, only the reasons that block that consumer apply.
  */
-function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDetails, facts: ExplainInput): boolean {
+function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDetails, input: ExplainInput): boolean {
   // The message has its own reason for being a dead letter.
   if (code === 'dead-letters' || code === 'died') return false;
   if (holder === null) return true;
@@ -292,7 +292,7 @@ function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDe
   if (holder.state === 'ready') return code !== 'group-held' && (code !== 'not-selected' || consumer === null);
   if (holder.state !== 'held' || consumer === null || node !== consumer.node) return false;
   if (code === 'node-waits' || code === 'node-behind') return true;
-  return code === 'slow-socket' && session === findSubscription(facts, consumer.node, consumer.consumer)?.session;
+  return code === 'slow-socket' && session === findSubscription(input, consumer.node, consumer.consumer)?.session;
 }
 
 function backlogOf({ unsentBytes, waitingBytes, unsettled }: NodeSubscription): number {

@@ -3,8 +3,10 @@ import type { BoundMessageDetails, DispatchDetails, HolderDetails, MessageDetail
 import { formatHeldMessages, describeConsumer, formatClient } from './consumer-text.ts';
 import { messageDelay } from './delay-reasons.ts';
 import type { DepartedMessage, ExplainInput } from './explain-input.ts';
-import type { Reason } from './types.ts';
+import type { Reason, MessageTrace } from './types.ts';
 import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
+import { readMessage, readMessageOrigin } from '@lockstep/core';
+import type { JobPorts } from './scheduled-jobs.ts';
 
 const deadLetterCauses: Readonly<Record<string, string>> = {
   'max-deliveries': 'it was returned as often as maxDeliveries allows',
@@ -23,8 +25,8 @@ export function notStoredReason(id: string): Reason {
 }
 
 /** The message has been forwarded to other brokers. */
-export function departureReasons({ ways }: DepartedMessage): readonly Reason[] {
-  return ways.map(({ link, broker, id }) => {
+export function departureReasons({ transfers }: DepartedMessage): readonly Reason[] {
+  return transfers.map(({ link, broker, id }) => {
     const remoteId =
       id === null
         ? 'its id there is unknown: the link is down, or that broker is not Lockstep, is an older version, or no longer knows it'
@@ -61,7 +63,7 @@ export function unknownMessageReason(id: number, newest: number, mayHaveLeft: bo
 export function messageReasons(
   message: MessageDetails,
   dispatch: DispatchDetails | null,
-  facts: ExplainInput,
+  input: ExplainInput,
 ): readonly Reason[] {
   const reasons: Reason[] = [];
   const { deadLetter, destination, count, holder } = message;
@@ -70,9 +72,9 @@ export function messageReasons(
     const text = `it is a dead letter, from ${originalDestination}: ${deadLetterCauses[reason] ?? reason}. Dead letters stay until they are moved or consumed: when the cause is fixed, \`lockstep retry ${destination}\` returns all dead letters of that queue; or consume ${destination}`;
     reasons.push({ code: 'dead-letter', text, reason, originalDestination, deliveries: count });
   }
-  reasons.push(...messageDelay(message, facts));
+  reasons.push(...messageDelay(message, input));
   if (message.bound !== null) reasons.push(boundReason(message.bound, 1));
-  if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message.group, dispatch, facts));
+  if (holder !== null && dispatch !== null) reasons.push(...holderReasons(holder, message.group, dispatch, input));
   return reasons;
 }
 
@@ -88,9 +90,9 @@ function holderReasons(
   { state, consumer, sinceMs }: HolderDetails,
   group: string | null,
   dispatch: DispatchDetails,
-  facts: ExplainInput,
+  input: ExplainInput,
 ): Reason[] {
-  const holder = consumer === null ? null : describeConsumer(facts, dispatch, consumer);
+  const holder = consumer === null ? null : describeConsumer(input, dispatch, consumer);
   switch (state) {
     case 'bound':
       return [];
@@ -115,20 +117,33 @@ function holderReasons(
       return [{ code: 'settling', text, messages: 1, consumer: holder }];
     }
     case 'held': {
-      const forMs = sinceMs === null ? null : Math.max(0, facts.nowMs - sinceMs);
+      const forMs = sinceMs === null ? null : Math.max(0, input.nowMs - sinceMs);
       const since = forMs === null ? '' : ` for ${formatDuration(forMs)}`;
       const who = holder === null ? 'a consumer' : formatClient(holder);
       const advice =
         consumer?.state === 'away'
-          ? describeAwayNode(consumer.node, facts)
+          ? describeAwayNode(consumer.node, input)
           : 'It must acknowledge or return it; if it hangs, stop it, and the message is redelivered to another consumer';
       return [{ code: 'held', text: `${who} has held it${since}. ${advice}`, forMs, consumer: holder }];
     }
   }
 }
 
-function describeAwayNode(node: string, facts: ExplainInput): string {
-  const left = facts.leaseLeftMs(node);
+function describeAwayNode(node: string, input: ExplainInput): string {
+  const left = input.leaseLeftMs(node);
   const until = left === null ? '' : ` in ${formatDuration(left)}, when the node's lease expires`;
   return `Node ${node} can't be reached: the message is redelivered to another consumer${until}`;
+}
+
+/**
+ * Reads from the message's record which brokers have forwarded it. Null if the record can't be read or has been removed
+ * meanwhile.
+ */
+export async function readMessageTrace(
+  message: MessageDetails,
+  readRecords: JobPorts['readRecords'],
+): Promise<MessageTrace | null> {
+  const [record] = await readRecords([message.position]);
+  if (!(record instanceof Uint8Array)) return null;
+  return { destination: message.destination, ...readMessageOrigin(readMessage(record, message)) };
 }

@@ -7,7 +7,6 @@ import { delayedReason } from './delay-reasons.ts';
 import type { ExplainInput } from './explain-input.ts';
 import { formatFlowAdvice, chooseFlowRemedy } from './format-flow-advice.ts';
 import type { QueueFlow } from './format-flow-advice.ts';
-import { groupReasons, notSelectedReason } from './picking-reasons.ts';
 import { boundReason } from './message-reasons.ts';
 import { linkReasons } from './link-reasons.ts';
 import type { Reason } from './types.ts';
@@ -27,23 +26,23 @@ export function summarizeQueue({ depth, bytes, dispatch }: QueueDetails): string
 /**
  * Why the queue's messages move or do not, as the master sees it. `nearest` is an existing queue with a similar name.
  */
-export function queueReasons(queue: QueueDetails, facts: ExplainInput, nearest: string | null): readonly Reason[] {
+export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: string | null): readonly Reason[] {
   const { dispatch } = queue;
   if (dispatch === null) return [];
   const reasons = [
-    ...awaitedReason(queue, dispatch, facts),
+    ...awaitedReason(queue, dispatch, input),
     ...pausedReason(queue),
     ...queue.bound.map((one) => boundReason(one, one.messages)),
-    ...slowReasons(dispatch, facts),
-    ...linkReasons(queue.name, dispatch, facts),
-    ...waitingReasons(queue, dispatch, facts, nearest),
-    ...groupReasons(dispatch, facts),
+    ...slowReasons(dispatch, input),
+    ...linkReasons(queue.name, dispatch, input),
+    ...waitingReasons(queue, dispatch, input, nearest),
+    ...groupReasons(dispatch, input),
     ...notSelectedReason(queue, dispatch),
-    ...exclusiveReason(dispatch, facts),
-    ...awayReasons(dispatch, facts),
+    ...exclusiveReason(dispatch, input),
+    ...awayReasons(dispatch, input),
     ...joiningReason(dispatch),
-    ...delayedReason(dispatch, facts),
-    ...heldReasons(queue, dispatch, facts),
+    ...delayedReason(dispatch, input),
+    ...heldReasons(queue, dispatch, input),
     ...unreadableReason(dispatch),
   ];
   return reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
@@ -57,9 +56,9 @@ function consumersInState(dispatch: DispatchDetails, state: ConsumerDetails['sta
   return dispatch.consumers.filter((one) => one.state === state);
 }
 
-function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, facts: ExplainInput): readonly Reason[] {
+function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, input: ExplainInput): readonly Reason[] {
   if (awaited.length === 0) return [];
-  const nodes = awaited.map((node) => ({ node, leaseLeftMs: facts.leaseLeftMs(node) }));
+  const nodes = awaited.map((node) => ({ node, leaseLeftMs: input.leaseLeftMs(node) }));
   const leaseTimes = nodes.flatMap(({ leaseLeftMs }) => (leaseLeftMs === null ? [] : [leaseLeftMs]));
   const latest =
     leaseTimes.length === 0
@@ -107,7 +106,7 @@ export function unknownDestinationReason(name: string, nearest: string | null): 
 function waitingReasons(
   queue: QueueDetails,
   dispatch: DispatchDetails,
-  facts: ExplainInput,
+  input: ExplainInput,
   nearest: string | null,
 ): readonly Reason[] {
   const { name, known } = queue;
@@ -119,13 +118,13 @@ function waitingReasons(
   }
   if (ready === 0) return [];
   if (consumers.length === 0) {
-    if (facts.links.remoteDemand(name).length + facts.links.lostDemand(name).length > 0) return [];
+    if (input.links.remoteDemand(name).length + input.links.lostDemand(name).length > 0) return [];
     const text = `${formatWaiting(ready)}, and ${name} has no consumer: start one`;
     return [{ code: 'no-consumer', text, ready }];
   }
   const served = consumersInState(dispatch, 'served');
   if (served.length === 0 || served.some(({ isFull }) => !isFull)) return [];
-  const named = describeConsumers(facts, dispatch, served);
+  const named = describeConsumers(input, dispatch, served);
   const subject = consumers.length === 1 ? 'its only consumer' : 'the only consumer that may get them';
   const holding =
     served.length === 1
@@ -138,22 +137,22 @@ function waitingReasons(
 }
 
 /** One consumer uses the queue exclusively, while others could take the messages that it does not take. */
-function exclusiveReason(dispatch: DispatchDetails, facts: ExplainInput): readonly Reason[] {
+function exclusiveReason(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const exclusive = dispatch.consumers.find((one) => one.exclusive);
   const standby = consumersInState(dispatch, 'standby').length;
   if (exclusive === undefined || standby === 0 || dispatch.ready === 0) return [];
-  const { node, session, client } = describeConsumer(facts, dispatch, exclusive);
+  const { node, session, client } = describeConsumer(input, dispatch, exclusive);
   const others = `${formatQuantity(standby, 'other consumer')} ${standby === 1 ? 'is' : 'are'} on standby`;
   const text = `${formatClient({ node, session, client })} uses the queue exclusively (activemq.exclusive): ${others} and would get messages if it left`;
   return [{ code: 'exclusive', text, node, session, client, standby }];
 }
 
-function awayReasons(dispatch: DispatchDetails, facts: ExplainInput): readonly Reason[] {
+function awayReasons(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const awayConsumers = consumersInState(dispatch, 'away');
   return [...new Set(awayConsumers.map(({ node }) => node))].map((node) => {
     const consumers = awayConsumers.filter((one) => one.node === node);
     const held = consumers.reduce((sum, { messages }) => sum + messages, 0);
-    const leaseLeftMs = facts.leaseLeftMs(node);
+    const leaseLeftMs = input.leaseLeftMs(node);
     const until =
       leaseLeftMs === null ? '' : `; their unacknowledged messages are redelivered in ${formatDuration(leaseLeftMs)}`;
     const what = `${formatQuantity(consumers.length, 'consumer')} (with ${formatQuantity(held, 'unacknowledged message')})`;
@@ -170,7 +169,7 @@ function joiningReason(dispatch: DispatchDetails): readonly Reason[] {
 }
 
 /** No message is ready: all are held by consumers or being settled. */
-function heldReasons(queue: QueueDetails, dispatch: DispatchDetails, facts: ExplainInput): readonly Reason[] {
+function heldReasons(queue: QueueDetails, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const { depth } = queue;
   const { ready, settling, consumers } = dispatch;
   if (depth === 0 || ready > 0) return [];
@@ -178,7 +177,7 @@ function heldReasons(queue: QueueDetails, dispatch: DispatchDetails, facts: Expl
   const held = holding.reduce((sum, { messages }) => sum + messages, 0);
   const reasons: Reason[] = [];
   if (held > 0) {
-    const named = describeConsumers(facts, dispatch, holding);
+    const named = describeConsumers(input, dispatch, holding);
     const flow = flowOf(queue, holding);
     const advice =
       chooseFlowRemedy(flow) === 'consumers'
@@ -206,9 +205,9 @@ function unreadableReason({ setAside }: DispatchDetails): readonly Reason[] {
   return [{ code: 'unreadable', text, messages: setAside }];
 }
 
-function slowReasons({ consumers }: DispatchDetails, facts: ExplainInput): readonly Reason[] {
+function slowReasons({ consumers }: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const keys = new Set(consumers.map(({ node, consumer }) => `${node} ${consumer}`));
-  return facts.nodes.flatMap(({ node, subscriptions }) =>
+  return input.nodes.flatMap(({ node, subscriptions }) =>
     subscriptions
       .filter(({ consumer, unsentBytes }) => unsentBytes >= slowBytes && keys.has(`${node} ${consumer}`))
       .map(({ session, client, unsentBytes }) => {
@@ -236,4 +235,44 @@ function idleReason(queue: QueueDetails, { ready, consumers, expired = 0 }: Disp
       ? 'all messages sent to it have been settled'
       : `${formatQuantity(expired, 'message')} expired before a consumer took ${expired === 1 ? 'it' : 'them'}, and the others have been settled. If that is unexpected, check the SEND headers expires and ttl, timeToLive in the configuration, and the senders' clocks`;
   return { code: 'empty', text: `${name} is empty: ${gone}; ${waiting}`, ...(expired === 0 ? {} : { expired }) };
+}
+
+/** Maximum number of groups or selectors in a reason. */
+const listedMax = 20;
+/** Longer selectors are shortened. */
+const selectorLengthMax = 100;
+
+/** Messages wait for consumers that can take no more, because those consumers own the messages' groups. */
+function groupReasons(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+  const fullOwners = dispatch.consumers.filter(({ reserved, isFull }) => reserved > 0 && isFull);
+  // Groups matter only if another consumer could take more.
+  if (!dispatch.consumers.some(hasRoom)) return [];
+  return fullOwners
+    .toSorted((one, other) => other.reserved - one.reserved)
+    .slice(0, listedMax)
+    .map((owner) => {
+      const consumer = describeConsumer(input, dispatch, owner);
+      const { reserved: ready } = owner;
+      const text = `${formatQuantity(ready, 'message')} ${ready === 1 ? 'waits' : 'wait'} for ${formatClient(consumer)}, which owns their groups (JMSXGroupID) and holds ${formatHeldMessages(consumer)}. It must acknowledge them; if it hangs, stop it, and its groups move to other consumers`;
+      return { code: 'group-held', text, ready, consumer };
+    });
+}
+
+/** Consumers that could take more have selectors that match none of the waiting messages. */
+function notSelectedReason({ name }: QueueDetails, { ready, consumers }: DispatchDetails): readonly Reason[] {
+  let unreservedCount = ready;
+  for (const { reserved } of consumers) unreservedCount -= reserved;
+  const free = consumers.filter(hasRoom);
+  if (unreservedCount <= 0 || free.length === 0 || free.some(({ selectsNone }) => !selectsNone)) return [];
+  const selectors = [...new Set(free.map(({ selector }) => selector))].slice(0, listedMax);
+  const [first = ''] = selectors;
+  const shown = first.length > selectorLengthMax ? `${first.slice(0, selectorLengthMax)}…` : first;
+  const which = selectors.length === 1 ? `the selector ${shown}` : `selectors such as ${shown}`;
+  const who = free.length === 1 ? 'the only consumer with capacity' : `the ${free.length} consumers with capacity`;
+  const text = `${formatQuantity(unreservedCount, 'message')} ${unreservedCount === 1 ? 'waits' : 'wait'} in ${name}, and ${who} (with ${which}) ${free.length === 1 ? 'selects' : 'select'} none of them: start a consumer with another selector, or without one`;
+  return [{ code: 'not-selected', text, ready: unreservedCount, count: free.length, selectors }];
+}
+
+function hasRoom({ state, isFull }: ConsumerDetails): boolean {
+  return state === 'served' && !isFull;
 }

@@ -19,11 +19,11 @@ function subscribersOf({ nodes }: ExplainInput): readonly Subscriber[] {
   return nodes.flatMap(({ node, subscriptions }) => subscriptions.map((one) => ({ ...one, node })));
 }
 
-/** `where` names the scope of `facts`, for example ` on this node`. */
-export function summarizeTopic(facts: ExplainInput, where: string): string {
-  const subscribers = subscribersOf(facts);
+/** `where` names the scope of `input`, for example ` on this node`. */
+export function summarizeTopic(input: ExplainInput, where: string): string {
+  const subscribers = subscribersOf(input);
   if (subscribers.length === 0) return `no subscribers${where}`;
-  const total = facts.nodes.reduce((sum, node) => sum + node.total, 0);
+  const total = input.nodes.reduce((sum, node) => sum + node.total, 0);
   const waiting = subscribers.reduce((sum, { waitingMessages }) => sum + waitingMessages, 0);
   return `${formatQuantity(total, 'subscriber')}${where}, ${formatQuantity(waiting, 'message')} waiting`;
 }
@@ -42,11 +42,11 @@ const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
  */
 export function topicReasons(
   name: string,
-  facts: ExplainInput,
+  input: ExplainInput,
   backlogBytesMax: number,
   whenSlow: WhenSlow,
 ): readonly Reason[] {
-  const subscribers = subscribersOf(facts);
+  const subscribers = subscribersOf(input);
   if (subscribers.length === 0) {
     const text = `${name} has no connected subscriber: messages sent to it are stored for durable subscriptions, bound queues and linked brokers alone, and otherwise discarded`;
     return [{ code: 'no-subscriber', text }];
@@ -75,16 +75,16 @@ function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: W
   const whenSlow = policy === 'disconnect' && droppedMessages > 0 ? 'drop-oldest' : policy;
   const subscriberText = formatClient(subscriber);
   const backlog = { waitingMessages, waitingBytes, droppedMessages, unsettled, unsentBytes };
-  const facts = { node, session, client, ...backlog, backlogBytesMax, whenSlow };
+  const details = { node, session, client, ...backlog, backlogBytesMax, whenSlow };
   if (waitingMessages === 0) {
     const text = `${subscriberText} reads its messages too slowly: ${formatByteCount(unsentBytes)} wait to be sent to it`;
-    return { code: 'slow-socket', text, ...facts };
+    return { code: 'slow-socket', text, ...details };
   }
   const unread =
     unsentBytes < slowBytes ? '' : `, and ${formatByteCount(unsentBytes)} more that it does not read wait to be sent`;
   const dropped = droppedMessages > 0 ? `; ${formatQuantity(droppedMessages, 'message')} dropped so far` : '';
   const text = `${subscriberText} is behind: ${formatQuantity(waitingMessages, 'message')} (${formatByteCount(waitingBytes)}) ${waitingMessages === 1 ? 'waits' : 'wait'} for it, while it holds ${unsettled} unacknowledged${unread}. Above ${formatByteCount(backlogBytesMax)} of waiting messages (limits.topicBacklogBytes) ${overflowConsequences[whenSlow]}${dropped}. Make it acknowledge sooner, or subscribe with a larger prefetch-count`;
-  return { code: 'subscriber-behind', text, ...facts };
+  return { code: 'subscriber-behind', text, ...details };
 }
 
 function nodeBehindReason({ node, standsStill, clients }: NodeClientsView, behind: number): Reason {

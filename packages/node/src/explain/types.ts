@@ -61,7 +61,7 @@ export type ReasonCode = (typeof reasonCodes)[number];
 export interface Reason {
   readonly code: ReasonCode;
   readonly text: string;
-  readonly [fact: string]: unknown;
+  readonly [detail: string]: unknown;
 }
 
 /** Where a message is, and by which path it got there. */

@@ -221,7 +221,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
 export class ExportFileReader {
   readonly #hash = createHash('sha256');
   #lines = 0;
-  #begun = false;
+  #hasStarted = false;
   #messages = 0;
   #skipped = 0;
   /** For each queue that has been bound: whether it receives messages of a topic. */
@@ -259,8 +259,8 @@ export class ExportFileReader {
 
   #parseContent(text: string): ImportedMessage | ExportedBinding | null {
     if (this.#hasEnded) this.#fail('there is content after the closing line');
-    const isFirst = !this.#begun;
-    this.#begun = true;
+    const isFirst = !this.#hasStarted;
+    this.#hasStarted = true;
     const fields = this.#parse(text);
     // A damaged export may have lost its first line, and begin with a message.
     const isHead = isFirst && (this.#onDamage === null || fields['lockstep'] !== undefined);

@@ -1,7 +1,5 @@
-import type { Connection, Logger, NodeId } from '@lockstep/kernel';
+import type { Connection, Logger, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { IncomingLink } from '@lockstep/stomp-server';
-
-import { relayConnections } from './relay-connections.ts';
 
 export interface LinkListenerPorts {
   readonly logger: Logger;
@@ -58,4 +56,22 @@ export class LinkListener {
       connection.destroy();
     }
   }
+}
+
+/**
+ * Relays bytes in both directions until either connection closes. A slave does so for brokers that connect to it,
+ * because the links run on the master.
+ */
+function relayConnections(incoming: Connection, master: Connection): void {
+  const relayTo = (other: Connection, from: Connection): ConnectionHandlers => ({
+    data: (chunk) => {
+      if (!other.write(chunk)) from.pause();
+    },
+    // The destination's buffer is empty again, so its source may continue.
+    drain: () => other.resume(),
+    end: () => other.end(),
+    close: () => other.destroy(),
+  });
+  incoming.start(relayTo(master, incoming));
+  master.start(relayTo(incoming, master));
 }

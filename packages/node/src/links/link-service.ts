@@ -129,23 +129,23 @@ export class LinkService {
 
   #views(): readonly LinkView[] {
     const { links, drained } = this.#ports;
-    return links.details.map((facts): LinkView => {
-      const settings = links.settingsOf(facts.name);
+    return links.details.map((details): LinkView => {
+      const settings = links.settingsOf(details.name);
       if (settings !== undefined) {
         const { uri, duplex, drains } = settings;
         const obstacles = links.obstacles
-          .filter(({ link }) => link === facts.name)
+          .filter(({ link }) => link === details.name)
           .map((obstacle) => {
             const { reason, remedy } = describeObstacle(obstacle);
             return { destination: obstacle.destination, reason, remedy };
           });
         return {
-          ...({ ...facts, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
+          ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
           ...(drains.length === 0 ? {} : { drained: drained(settings) }),
           ...(obstacles.length === 0 ? {} : { obstacles }),
         };
       }
-      return { ...facts, configured: isIncomingLink(facts.name) ? 'there' : 'nowhere', uri: null, duplex: null };
+      return { ...details, configured: isIncomingLink(details.name) ? 'there' : 'nowhere', uri: null, duplex: null };
     });
   }
 }

@@ -76,6 +76,8 @@ class Bench {
       },
     };
     this.masterConnection = new MasterConnection({
+      masterWaitMs: 30_000,
+      onOutageTimeout() {},
       ...{ node: 'b' as NodeId, run: 'r', clock, logger, limits },
       dial: async () => {
         this.dials++;

@@ -83,7 +83,7 @@ export function facts(more: Partial<ExplainInput> = {}): ExplainInput {
     leaseLeftMs: () => null,
     intake,
     links: { details: [], remoteDemand: () => [], lostDemand: () => [] },
-    left: { ways: [], mayHaveForgotten: false },
+    left: { transfers: [], mayHaveForgotten: false },
     ...more,
   };
 }

@@ -17,20 +17,20 @@ function ports(own: Departures, others: readonly unknown[]): DeparturePorts {
 }
 
 t.test('a master that may have forgotten a transfer asks the other members and ignores invalid answers', async (t) => {
-  const told = { ways: [{ link: 'hub', broker: 'lyon', id: '77' }], mayHaveForgotten: false };
+  const told = { transfers: [{ link: 'hub', broker: 'lyon', id: '77' }], mayHaveForgotten: false };
   t.same(await findDeparture(10, ports(gone, [])), told);
   t.same(await findDeparture(10, ports(unknown, [null, 5, { links: [null] }, unknown, neverLeft, gone])), told);
-  t.same(await findDeparture(10, ports(unknown, [unknown, neverLeft])), { ways: [], mayHaveForgotten: false });
-  t.same(await findDeparture(10, ports(unknown, [null])), { ways: [], mayHaveForgotten: true });
+  t.same(await findDeparture(10, ports(unknown, [unknown, neverLeft])), { transfers: [], mayHaveForgotten: false });
+  t.same(await findDeparture(10, ports(unknown, [null])), { transfers: [], mayHaveForgotten: true });
   t.same(
     await findDeparture(10, ports(neverLeft, [gone])),
-    { ways: [], mayHaveForgotten: false },
+    { transfers: [], mayHaveForgotten: false },
     'the master is certain without the others',
   );
 });
 
 t.test('a node without a master reports the transfers that it knows itself', (t) => {
   const { replica } = ports(gone, []);
-  t.same(findOwnDeparture(10, replica).ways, [{ link: 'hub', broker: 'lyon', id: null }]);
+  t.same(findOwnDeparture(10, replica).transfers, [{ link: 'hub', broker: 'lyon', id: null }]);
   t.end();
 });

@@ -123,7 +123,7 @@ class Bench {
         if (result instanceof Error) throw result;
         return wrapLockstepConnection(result, frozenClock);
       },
-      advise: (fact) => void this.advisories.push(fact),
+      advise: (event) => void this.advisories.push(event),
       idOfTransfer: () => null,
       wake() {},
     });

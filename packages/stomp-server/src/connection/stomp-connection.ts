@@ -242,7 +242,7 @@ export class StompConnection implements SessionEndpoint {
         this.#log('warn', 'client silent: connection closed', { reason });
         this.#connection.destroy();
       } else if (this.#heartBeats?.isOverdue !== true) {
-        this.#port.submit({ type: 'living', session: this.#session.id });
+        this.#port.submit({ type: 'confirmClient', session: this.#session.id });
       }
     });
   }

@@ -1,6 +1,5 @@
-import { EndedSubscriptionIds } from './ended-subscription-ids.ts';
+import { EndedSubscriptionIds, DeliveredIds } from './delivered-ids.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
-import { DeliveredIds } from './delivered-ids.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { Frame, FrameWriter } from '../codec/index.ts';

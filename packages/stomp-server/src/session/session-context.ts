@@ -84,7 +84,12 @@ export class SessionContext {
     this.sink = sink;
     this.temporaryOwner = `${id}.${broker}`;
     this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, (owner, command, written) => {
-      sink.submit({ type: 'own', session: id, token: this.unanswered.add(command, written, undefined, 0), owner });
+      sink.submit({
+        type: 'registerOwner',
+        session: id,
+        token: this.unanswered.add(command, written, undefined, 0),
+        owner,
+      });
     });
     this.deliveries = new Deliveries(writer, this.temporary, () => sink.appliedPosition?.() ?? 0);
     this.transactions = new OpenTransactions(limits, budget);

@@ -2,17 +2,24 @@ import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestinations, toSendDestination } from './composite.ts';
-import { toConsumerAttributes } from './consumer-attributes.ts';
 import { withConsumerOptions } from './destination-options.ts';
 import { toDurableName } from './durable-name.ts';
-import { missingHeader } from './frame-error.ts';
-import { toQueueDeclaration } from './queue-declaration.ts';
+import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
 import { isTopicSubscription, toSubscriptionOptions } from './subscription-options.ts';
-import type { AckMode, ConsumerAttributes, SubscriptionOptions } from '@lockstep/core';
+import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
 import type { FrameError } from './frame-error.ts';
 import type { TemporaryDestinations } from './temporary-destinations.ts';
+import {
+  explainSelectorError,
+  noConsumerAttributes,
+  parseSelector,
+  Selector,
+  isVirtualTopicQueue,
+  splitComposite,
+  hasWildcard,
+} from '@lockstep/core';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -69,4 +76,67 @@ export function readSubscribe(
 function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {
   if (prefetchCount === 0 && ackMode !== 'auto') return PREFETCH_MESSAGES_UNLIMITED;
   return Math.min(prefetchCount ?? 0, PREFETCH_MESSAGES_MAX) || PREFETCH_MESSAGES_DEFAULT;
+}
+
+/** More than the delivery count of any message. */
+const UNLIMITED_DELIVERIES = 2 ** 31;
+
+/** Returns null if the subscription uses the defaults only. */
+function toConsumerAttributes(asked: SubscribeHeaders): ConsumerAttributes | null | FrameError {
+  const { priority, isExclusiveConsumer, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
+  const selector = checkSelector(asked.selector);
+  if (typeof selector !== 'string') return selector;
+  const attributes: ConsumerAttributes = {
+    priority,
+    exclusive: isExclusiveConsumer,
+    maxDeliveries: maxDeliveries === 0 ? UNLIMITED_DELIVERIES : maxDeliveries,
+    redeliveryDelayMs,
+    redeliveryBackoff,
+    ackTimeoutMs,
+    selector,
+  };
+  const names = Object.keys(attributes) as (keyof ConsumerAttributes)[];
+  return names.every((name) => attributes[name] === noConsumerAttributes[name]) ? null : attributes;
+}
+
+/** The text of a valid selector; empty if it matches all messages (JMS 2.0 §3.8.1). */
+function checkSelector(text: string): string | FrameError {
+  const selector = parseSelector(text);
+  if (selector instanceof Selector) return selector.selectsAll ? '' : selector.text;
+  const [place = '', ...lines] = explainSelectorError(text, selector).split('\n');
+  return { message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') };
+}
+
+type DeclarationHeaders = Pick<
+  SubscribeHeaders & DurableHeaders,
+  'isExclusiveQueue' | 'isDeletedWhenUnused' | 'queueType'
+>;
+
+/**
+ * The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. Topic subscriptions and
+ * temporary queues are always exclusive and deleted with their connection.
+ */
+function toQueueDeclaration(asked: DeclarationHeaders, destination: string): QueueDeclaration | null | FrameError {
+  if (asked.queueType === 'stream') return refuseStream();
+  const isExclusive = asked.isExclusiveQueue;
+  const isAutoDelete = asked.isDeletedWhenUnused === true;
+  if (!(isExclusive || isAutoDelete) || !splitComposite(destination).some((part) => part.startsWith('/queue/')))
+    return null;
+  if (splitComposite(destination).length === 1 && !hasWildcard(destination) && !isVirtualTopicQueue(destination)) {
+    return { isExclusive, isAutoDelete };
+  }
+  const header = isExclusive ? 'exclusive' : 'auto-delete';
+  return unsupportedFeature(
+    'SUBSCRIBE',
+    `${header}:true for ${quoteForError(destination)}`,
+    'Use it with one queue: /queue/NAME.',
+  );
+}
+
+/** Streams are not supported, because a queue's consumers share its messages instead of each receiving all of them. */
+function refuseStream(): FrameError {
+  const hint =
+    'Use /topic/NAME, also for SEND: every subscriber receives every message. A durable subscription stores messages while its client is disconnected. ' +
+    'To receive earlier messages, set retain for the topic in the configuration, and subscribe with activemq.retroactive:true.';
+  return unsupportedFeature('SUBSCRIBE', 'a stream (x-queue-type:stream)', hint);
 }

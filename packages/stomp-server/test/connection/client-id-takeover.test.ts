@@ -23,7 +23,7 @@ t.test('a client that answers late keeps its client-id when another client claim
   t.same(bench.broker.asked, [], 'the broker waits for the answer of the client');
   bench.world.wires.healAll();
   await bench.until(() => bench.broker.requests.length > 0);
-  t.same(bench.broker.asked, ['living']);
+  t.same(bench.broker.asked, ['confirmClient']);
   t.notOk(client.closed);
 });
 

@@ -54,6 +54,6 @@ t.test('a client with a contested client-id counts as alive unless its heart-bea
     }
     bench.broker.give({ type: 'contested', session: bench.broker.session });
     await bench.pass(300);
-    t.same(bench.broker.asked, answers ? ['living'] : []);
+    t.same(bench.broker.asked, answers ? ['confirmClient'] : []);
   }
 });

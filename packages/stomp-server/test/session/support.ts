@@ -204,10 +204,10 @@ export function summary(request: Request): string {
       return `claim ${request.clientId}`;
     case 'expireQueue':
       return `expireQueue ${request.queue} ${request.unusedMs}${request.onlyIfNew ? ' if new' : ''}`;
-    case 'living':
+    case 'confirmClient':
     case 'hurry':
       return request.type;
-    case 'own':
+    case 'registerOwner':
       return `own ${request.owner}`;
     case 'endDurable':
       return `endDurable ${request.durableName}`;

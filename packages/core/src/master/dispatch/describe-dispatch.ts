@@ -19,17 +19,17 @@ function stateOf(consumer: DispatchConsumer): ConsumerDetails['state'] {
   if (!receiver.isAttached) return 'away';
   if (isClosing) return 'leaving';
   if (!isServed) return 'joining';
-  return queue.isStandby(consumer) ? 'standby' : 'served';
+  return queue.exclusive.isStandby(consumer) ? 'standby' : 'served';
 }
 
-function consumerFacts(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDetails {
+function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDetails {
   const { key, receiver, queue, window } = consumer;
   const oldestDelivery = consumer.oldestDelivery(queue.queue.list);
   return {
     node: receiver.node,
     consumer: key,
     state: stateOf(consumer),
-    exclusive: consumer.attributes.exclusive && !queue.isStandby(consumer),
+    exclusive: consumer.attributes.exclusive && !queue.exclusive.isStandby(consumer),
     messages: window.messages,
     bytes: window.bytes,
     messagesMax: window.messagesMax,
@@ -39,7 +39,7 @@ function consumerFacts(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDeta
     selector: consumer.attributes.selector,
     // Delayed messages have not been matched against the selector yet.
     selectsNone: consumer.view.filter !== null && consumer.view.isDry && queue.delayed.count === 0,
-    reserved: queue.countReserved(consumer),
+    reserved: queue.picker.countReserved(consumer),
   };
 }
 
@@ -53,7 +53,7 @@ export function describeDispatch(
     return { ready: depth, delayed: 0, nextDueMs: null, settling: 0, setAside: 0, consumers: [] };
   }
   const clients = [...dispatch.consumers].filter(({ receiver }) => receiver.node !== '');
-  const consumers = clients.map((consumer) => consumerFacts(consumer, timeOf));
+  const consumers = clients.map((consumer) => consumerDetails(consumer, timeOf));
   const { inFlight, settling, setAside } = dispatch;
   const { count: delayed, nextMs } = dispatch.delayed;
   const nextDueMs = nextMs === Infinity ? null : nextMs;
@@ -90,7 +90,7 @@ export function describeHolder(
   const described = state === 'ready' ? groupOwner : consumer;
   return {
     state,
-    consumer: described === null ? null : consumerFacts(described, timeOf),
+    consumer: described === null ? null : consumerDetails(described, timeOf),
     sinceMs: state === 'ready' || list.deliveryNumber === 0 ? null : timeOf(list.deliveryNumber),
   };
 }

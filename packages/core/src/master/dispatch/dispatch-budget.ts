@@ -1,23 +1,23 @@
 import type { Timers } from '../../time/timers.ts';
 
-/** Limits of one stretch of work in steps and milliseconds, and the pause that leaves the event loop to other work. */
+/** Limits of one time slice of work in steps and milliseconds, and the pause that leaves the event loop to other work. */
 const stepsMax = 4096;
-const stretchMs = 5;
+const sliceMs = 5;
 const pauseMs = 2;
 
 /**
  * Limits the time that searching through queues takes from the event loop: a queue of a million messages that no
- * consumer selects is searched in stretches. A queue that is refused a step is woken after the pause.
+ * consumer selects is searched in time slices. A queue that is refused a step is woken after the pause.
  */
 export class DispatchBudget<T> {
   readonly #timers: Timers;
   readonly #monotonicMs: () => number;
   readonly #wake: (waiting: T) => void;
-  /** The first is the one that used up the last stretch. */
+  /** The first is the one that used up the last time slice. */
   readonly #waiting = new Set<T>();
   #isPausing = false;
   #steps = 0;
-  #stretchStartMs = -Infinity;
+  #sliceStartMs = -Infinity;
   #lastStepMs = -Infinity;
 
   constructor(timers: Timers, monotonicMs: () => number, wake: (waiting: T) => void) {
@@ -31,10 +31,10 @@ export class DispatchBudget<T> {
     if (!this.#isPausing) {
       const nowMs = this.#monotonicMs();
       if (nowMs - this.#lastStepMs >= pauseMs) {
-        this.#stretchStartMs = nowMs;
+        this.#sliceStartMs = nowMs;
         this.#steps = 0;
       }
-      if (this.#steps < stepsMax && nowMs - this.#stretchStartMs < stretchMs) {
+      if (this.#steps < stepsMax && nowMs - this.#sliceStartMs < sliceMs) {
         this.#steps++;
         this.#lastStepMs = nowMs;
         return true;

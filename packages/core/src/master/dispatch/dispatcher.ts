@@ -227,12 +227,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Describes the dispatch state of that queue. */
   describeQueue(destination: string, depth: number): Omit<DispatchDetails, 'awaited' | 'sinceMs'> {
-    const facts = describeDispatch(this.#queues.get(destination), depth, (delivery) =>
+    const details = describeDispatch(this.#queues.get(destination), depth, (delivery) =>
       this.#deliveryTimes.timeOf(delivery),
     );
     const queue = this.#state.queues.get(destination);
-    if (facts.consumers.length > 0 || queue === undefined) return facts;
-    return { ...facts, ...describeDelayed(queue.list, this.now()) };
+    if (details.consumers.length > 0 || queue === undefined) return details;
+    return { ...details, ...describeDelayed(queue.list, this.now()) };
   }
 
   /** Returns the holder of the message that the queue's list has just found. */

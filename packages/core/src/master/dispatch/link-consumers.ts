@@ -109,7 +109,7 @@ export class LinkConsumers implements ConsumerNode {
   restoreGroups(queue: string, link: string, groups: readonly number[]): void {
     this.updateDemand(queue);
     const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
-    for (const group of groups) consumer?.queue.restoreGroup(consumer, group);
+    for (const group of groups) consumer?.queue.picker.restoreGroup(consumer, group);
   }
 
   /** Serves the consumers whose links have capacity again. Returns whether any has messages to take. */
@@ -211,7 +211,9 @@ export class LinkConsumers implements ConsumerNode {
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     const { consumer, remote } = known;
-    const losesMessages = remote.exclusive ? next?.exclusive !== true : next === undefined && consumer.queue.hasGroups;
+    const losesMessages = remote.exclusive
+      ? next?.exclusive !== true
+      : next === undefined && consumer.queue.picker.hasGroups;
     if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
@@ -252,7 +254,7 @@ export class LinkConsumers implements ConsumerNode {
     selects: (selector: string) => boolean,
   ): boolean {
     for (const other of queue.consumers) {
-      if (queue.isStandby(other)) continue;
+      if (queue.exclusive.isStandby(other)) continue;
       const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
       const { selector } = other.attributes;
       if (

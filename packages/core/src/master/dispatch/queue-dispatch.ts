@@ -23,10 +23,10 @@ export type DispatchConsumer = Consumer<QueueDispatch>;
 export class QueueDispatch implements QueueListener {
   readonly queue: Queue;
   readonly #context: DispatchContext<QueueDispatch>;
-  readonly #picker: MessagePicker<QueueDispatch>;
+  readonly picker: MessagePicker<QueueDispatch>;
   readonly #readyConsumers = new ReadyConsumers();
   readonly consumers: Set<DispatchConsumer> = new Set();
-  readonly #exclusive = new ExclusiveConsumer(this.consumers);
+  readonly exclusive: ExclusiveConsumer = new ExclusiveConsumer(this.consumers);
   #inFlight = 0;
   #setAside = 0;
   /** Created with the first delayed message that is found. */
@@ -39,7 +39,7 @@ export class QueueDispatch implements QueueListener {
   constructor(queue: Queue, context: DispatchContext<QueueDispatch>) {
     this.queue = queue;
     this.#context = context;
-    this.#picker = new MessagePicker(this, {
+    this.picker = new MessagePicker(this, {
       inspection: context.inspection,
       filterOf: (selector) => context.filterOf(selector),
       consumers: this.consumers,
@@ -52,7 +52,7 @@ export class QueueDispatch implements QueueListener {
   joinView(selector: string): SelectorView {
     // For a client-id queue the selector names its owner (`ownerAttributes`). It must not be compiled: such a queue has
     // no messages.
-    return this.#picker.views.join(isClientDestination(this.queue.name) ? '' : selector);
+    return this.picker.views.join(isClientDestination(this.queue.name) ? '' : selector);
   }
 
   /** Stops its timers; the queue dispatch is not used afterwards. */
@@ -86,24 +86,9 @@ export class QueueDispatch implements QueueListener {
     return this.consumers.size - this.linkConsumers;
   }
 
-  /** The consumer receives nothing, because another one is exclusive. */
-  isStandby(consumer: Consumer): boolean {
-    return this.#exclusive.isStandby(consumer);
-  }
-
-  /** Some message has had a group. */
-  get hasGroups(): boolean {
-    return this.#picker.hasGroups;
-  }
-
   /** The consumer for which the message found by the list is reserved by its group. */
   groupOwner(): DispatchConsumer | null {
-    return this.#picker.groupOwner() as DispatchConsumer | null;
-  }
-
-  /** Counts free messages that are reserved for the consumer. Examines each of them, so it is for display only. */
-  countReserved(consumer: Consumer): number {
-    return this.#picker.countReserved(consumer);
+    return this.picker.groupOwner() as DispatchConsumer | null;
   }
 
   /**
@@ -116,23 +101,18 @@ export class QueueDispatch implements QueueListener {
   /** Adds a consumer, which receives nothing before `setServed`. */
   add(consumer: DispatchConsumer): void {
     this.consumers.add(consumer);
-    this.#exclusive.add(consumer);
+    this.exclusive.add(consumer);
   }
 
   /** Gives a link's consumer a new rank, and offers it all messages again. It keeps its groups. */
   update(consumer: Consumer, attributes: ConsumerAttributes): void {
     const wasExclusive = consumer.attributes.exclusive;
-    this.#exclusive.remove(consumer);
+    this.exclusive.remove(consumer);
     consumer.attributes = attributes;
-    this.#exclusive.add(consumer);
+    this.exclusive.add(consumer);
     this.#readyConsumers.setPriority(consumer, attributes.priority);
-    this.#picker.views.restart(consumer.view);
+    this.picker.views.restart(consumer.view);
     for (const other of wasExclusive ? this.consumers : [consumer]) this.#listIfReady(other);
-  }
-
-  /** See `MessageGroups.restore`. */
-  restoreGroup(consumer: Consumer, key: number): void {
-    this.#picker.restoreGroup(consumer, key);
   }
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
@@ -140,8 +120,8 @@ export class QueueDispatch implements QueueListener {
     const wasServed = consumer.isServed;
     consumer.isServed = served && !consumer.isClosing;
     // A consumer on standby must not get groups, because their messages would wait for it.
-    if (!wasServed && this.#isActive(consumer)) this.#picker.addConsumer(consumer);
-    if (!consumer.isServed && wasServed) this.#picker.releaseInactive();
+    if (!wasServed && this.#isActive(consumer)) this.picker.addConsumer(consumer);
+    if (!consumer.isServed && wasServed) this.picker.releaseInactive();
     this.#listIfReady(consumer);
   }
 
@@ -179,8 +159,8 @@ export class QueueDispatch implements QueueListener {
     consumer.isGone = true;
     this.consumers.delete(consumer);
     for (const position of consumer.unacknowledged(list)) if (list.find(position)) this.#makeReady();
-    this.#exclusive.remove(consumer);
-    this.#picker.removeConsumer(consumer);
+    this.exclusive.remove(consumer);
+    this.picker.removeConsumer(consumer);
     // Consumers on standby are not listed as ready.
     if (consumer.attributes.exclusive) for (const other of this.consumers) this.#listIfReady(other);
     // Messages of its groups may have waited for it.
@@ -192,13 +172,13 @@ export class QueueDispatch implements QueueListener {
   dispatch(): void {
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
     if (this.#context.awaitedLinks.holds(this.queue.name)) return;
-    if (this.#exclusive.isUnassigned) {
+    if (this.exclusive.isUnassigned) {
       // Messages that the previous exclusive consumer returns must come first.
       if (this.settling > 0) return;
-      this.#exclusive.assign();
-      this.#picker.releaseInactive();
+      this.exclusive.assign();
+      this.picker.releaseInactive();
     }
-    const { views } = this.#picker;
+    const { views } = this.picker;
     const { turnBudget } = this.#context;
     for (;;) {
       views.startRound();
@@ -216,10 +196,10 @@ export class QueueDispatch implements QueueListener {
     const { turnBudget } = this.#context;
     for (let consumer = this.#nextReadyConsumer(); consumer !== undefined; consumer = this.#nextReadyConsumer()) {
       if (turnBudget.isSpent) return;
-      if (this.#picker.find(consumer) === cursorDecision.take) this.#deliver(consumer);
-      else if (this.#picker.isDry) return;
+      if (this.picker.find(consumer) === cursorDecision.take) this.#deliver(consumer);
+      else if (this.picker.isDry) return;
       else this.#readyConsumers.skip(consumer);
-      if (this.#picker.views.hasNewMessages) return;
+      if (this.picker.views.hasNewMessages) return;
     }
   }
 
@@ -229,7 +209,7 @@ export class QueueDispatch implements QueueListener {
 
   /** The consumer receives messages whenever it has capacity. */
   readonly #isActive = (consumer: Consumer): boolean =>
-    !consumer.isGone && consumer.isServed && !this.#exclusive.excludes(consumer);
+    !consumer.isGone && consumer.isServed && !this.exclusive.excludes(consumer);
 
   readonly #mayReceive = (consumer: Consumer): boolean => this.#isActive(consumer) && consumer.window.admits();
 
@@ -283,7 +263,7 @@ export class QueueDispatch implements QueueListener {
   startSettlement(consumer: Consumer | null, position: number, comesBack: boolean): boolean {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
-      if (comesBack) this.#picker.recordReturning();
+      if (comesBack) this.picker.recordReturning();
       if (consumer.currentPriority !== consumer.attributes.priority)
         this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
       if (!consumer.isGone) this.#listIfReady(consumer);
@@ -326,7 +306,7 @@ export class QueueDispatch implements QueueListener {
     if (consumer.isGone || !list.find(position) || list.holder !== consumer.holderId) return;
     list.recordDelivery(setAside, list.deliveryNumber);
     this.#setAside++;
-    this.#picker.endInFlight();
+    this.picker.endInFlight();
     consumer.window.remove(list.size);
     this.#listIfReady(consumer);
   }
@@ -348,7 +328,7 @@ export class QueueDispatch implements QueueListener {
       this.#makeReady();
       this.#releaseIfIdle();
     } else {
-      this.#picker.endReturning();
+      this.picker.endReturning();
       consumer.recordDelivery(list, this.#context.nextDelivery());
     }
   }
@@ -364,7 +344,7 @@ export class QueueDispatch implements QueueListener {
       consumer.window.remove(size);
       this.#listIfReady(consumer);
     }
-    if (this.#exclusive.hasCandidates || this.#picker.hasGroups) this.#context.wake(this);
+    if (this.exclusive.hasCandidates || this.picker.hasGroups) this.#context.wake(this);
     this.#releaseIfIdle();
   }
 
@@ -380,14 +360,14 @@ export class QueueDispatch implements QueueListener {
   /** Records that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
   #recordInFlight(consumer: Consumer | null): void {
     this.#inFlight++;
-    this.#picker.recordInFlight(consumer);
+    this.picker.recordInFlight(consumer);
   }
 
   /** Records that the message found by the list is no longer in flight. */
   #endInFlight(): void {
     this.#inFlight--;
     if (this.queue.list.holder === setAside) this.#setAside--;
-    else this.#picker.endInFlight();
+    else this.picker.endInFlight();
   }
 
   /** Makes the message found by the list ready again. */
@@ -401,7 +381,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Lets the consumers examine the message, which has no holder. */
   #offer(priority: number, position: number): void {
-    this.#picker.views.makeReady(priority, position);
+    this.picker.views.makeReady(priority, position);
     if (!this.#readyConsumers.isEmpty) this.#context.wake(this);
   }
 

@@ -4,8 +4,7 @@ import type { NewMessage } from '../requests.ts';
 import type { DuplicateLimits } from '../../state/duplicate-ids.ts';
 import { writeAttributes } from './attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
-import { commandType, commandVersion } from './format.ts';
-import { outcomeCode } from './format.ts';
+import { commandType, commandVersion, outcomeCode } from './format.ts';
 
 /** Writes a new master's first command, which discards the parts of its predecessor's incomplete transactions. */
 export function writeMastershipStart(out: ByteWriter, wallMs: number, { idsMax, ageMs }: DuplicateLimits): void {
@@ -160,3 +159,19 @@ export function writeImportEnd(out: ByteWriter, parts: number, pasts: Iterable<I
     out.prefixed(encodeText(deadLetter.originalDestination));
   }
 }
+
+/**
+ * Builds the command that removes messages from their queue, even if consumers hold them. Missing messages are ignored.
+ */
+export function discardCommand(queue: string, positions: readonly number[]): Uint8Array {
+  const out = new ByteWriter(0);
+  writeSettleHead(out);
+  writeSettlementGroup(out, encodeText(queue), outcomeCode.discard, positions, 0, positions.length);
+  return out.view(0, out.length);
+}
+
+/**
+ * Replaces a lost or abandoned entry in a repaired log. The entry may have belonged to any stream, so each stream may
+ * continue after a gap, and to any incomplete transaction.
+ */
+export const lostCommand: Uint8Array = Uint8Array.of(commandVersion, commandType.lost);

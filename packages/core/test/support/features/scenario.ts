@@ -113,7 +113,7 @@ export class Scenario {
     if (this.#begun.has(name)) return name;
     this.#begun.add(name);
     this.#ask(by, { type: 'claim', session: sessionId(name), clientId: `client${by}` });
-    this.#ask(by, { type: 'own', session: sessionId(name), owner: name });
+    this.#ask(by, { type: 'registerOwner', session: sessionId(name), owner: name });
     this.#model.owners.add(name);
     // A change of master would end CONNECT without a session, so it is completed first.
     this.#cluster.rest();
