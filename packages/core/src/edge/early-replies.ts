@@ -4,6 +4,7 @@ import { Fifo } from '../model/fifo.ts';
 import { reply } from './edge-session.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { NodeOutbox } from './node-outbox.ts';
+import type { NewMessage } from '../model/requests.ts';
 
 interface EarlySend {
   /** Its number in the node's stream, and among the session's durable requests. */
@@ -95,4 +96,9 @@ export class EarlyReplies {
     this.#bySession.delete(session);
     this.#waiting.delete(session);
   }
+}
+
+/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
+export function needsNoDisk({ attributes }: NewMessage): boolean {
+  return attributes?.persistence === 'no' && attributes.duplicateId === '' && attributes.schedule === null;
 }

@@ -1,5 +1,4 @@
 import type { SessionId } from '@lockstep/kernel';
-import type { MessageAttributes } from '../model/attributes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
@@ -9,7 +8,6 @@ import { InFlightTransaction, InFlightSettlements } from './in-flight-commands.t
 import type { InFlightCommand } from './in-flight-commands.ts';
 import type { ProposalStream } from './proposal-stream.ts';
 import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
-import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSessionsOptions, EdgeSessionsParts } from './edge-options.ts';
 import { ClosedSessions, EdgeSession, reply } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
@@ -17,6 +15,7 @@ import type { SettlementBatch } from './settlement-batch.ts';
 import { RequestLimits } from './request-limits.ts';
 import { splitSends } from './send-routing.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
+import { needsNoDisk } from './early-replies.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
@@ -31,7 +30,6 @@ export class EdgeSessions {
   readonly #options: EdgeSessionsOptions;
   readonly #parts: EdgeSessionsParts;
   readonly #stream: ProposalStream;
-  readonly #consumers: QueueSubscriptions;
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
@@ -43,14 +41,15 @@ export class EdgeSessions {
     this.#parts = parts;
     this.#options = options;
     this.#stream = parts.stream;
-    this.#consumers = parts.consumers;
     this.#settlements = parts.settlements;
     this.#limits = new RequestLimits(parts.names, options);
   }
 
   handle(request: Request, effects: BrokerEffect[]): void {
     if (this.#closed.has(request.session)) return;
-    const session = this.#findOrAddSession(request.session);
+    let session = this.#sessions.get(request.session);
+    if (session === undefined)
+      this.#sessions.set(request.session, (session = new EdgeSession(request.session, ++this.#lastKey)));
     this.#handle(session, request, effects);
     const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
     if (!canWait) this.#stream.publications.markAwaited(session);
@@ -209,7 +208,7 @@ export class EdgeSessions {
       if (session.hasBatchedSettlements) this.#settlements.propose();
       session.issued++;
       this.#stream.proposeMessage(session, token, destination, message);
-      if (message.attributes !== null && needsNoDisk(message.attributes) && this.#options.featureLevel() >= 4)
+      if (needsNoDisk(message) && this.#options.featureLevel() >= 4)
         this.#parts.earlyReplies.add(session, token, this.#stream.lastNumber, canWait);
     }
   }
@@ -225,11 +224,8 @@ export class EdgeSessions {
 
   #settle(session: EdgeSession, request: SettleRequest, effects: BrokerEffect[]): void {
     const { token, settlement, canWait = false } = request;
-    if (this.#parts.subscriptions.settle(session, settlement)) {
-      this.#settlements.addRequest(session, token, canWait);
-      return;
-    }
-    this.#runInTurn(session, { type: 'reply', token, refusal: null }, effects);
+    if (this.#parts.subscriptions.settle(session, settlement)) this.#settlements.addRequest(session, token, canWait);
+    else this.#runInTurn(session, { type: 'reply', token, refusal: null }, effects);
   }
 
   #commit(session: EdgeSession, request: CommitRequest, effects: BrokerEffect[]): void {
@@ -260,17 +256,13 @@ export class EdgeSessions {
     // The master itself logs a single topic message, in order with the others, unless earlier requests of the session
     // are in flight through the log.
     const byMaster = inLog === 0 || (toTopics.length === 1 && session.hasNoPendingRequests);
-    if (toLog.length === inLog && groups.length === 0 && byMaster) {
-      this.#publishSteps(session, token, toTopics, effects);
-      return;
-    }
+    if (toLog.length === inLog && groups.length === 0 && byMaster)
+      return this.#publishSteps(session, token, toTopics, effects);
     if (session.hasBatchedSettlements) this.#settlements.propose();
     session.issued++;
     const [only] = toLog;
-    if (toLog.length === 1 && groups.length + toTopics.length === 0) {
-      this.#stream.proposeMessage(session, token, only!.destination, only!.message);
-      return;
-    }
+    if (toLog.length === 1 && groups.length + toTopics.length === 0)
+      return this.#stream.proposeMessage(session, token, only!.destination, only!.message);
     const topicSends = this.#stream.copyTopicSends(session, toTopics).map((send, i) => {
       return { send, part: toTopics[i]!.part };
     });
@@ -392,7 +384,7 @@ export class EdgeSessions {
     this.#stream.release(unit);
     if (unit instanceof InFlightSettlements || unit instanceof InFlightTransaction) {
       const onEnded = (consumer: QueueSubscription): void => this.answer(consumer, null, effects);
-      this.#consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
+      this.#parts.consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
     }
     if (!accepted || !(unit instanceof InFlightTransaction)) return noSends;
     return unit.topicSends.map(({ send, part }) => {
@@ -403,17 +395,4 @@ export class EdgeSessions {
   #reply(session: EdgeSession, token: number, refusal: Refusal | null, effects: BrokerEffect[]): void {
     if (!session.hasEnded) effects.push(reply(session, token, refusal));
   }
-
-  #findOrAddSession(id: SessionId): EdgeSession {
-    const known = this.#sessions.get(id);
-    if (known !== undefined) return known;
-    const session = new EdgeSession(id, ++this.#lastKey);
-    this.#sessions.set(id, session);
-    return session;
-  }
-}
-
-/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
-function needsNoDisk({ persistence, duplicateId, schedule }: MessageAttributes): boolean {
-  return persistence === 'no' && duplicateId === '' && schedule === null;
 }

@@ -1,11 +1,8 @@
-import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Queue } from '../state/queue.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
 import type { Advisories } from './advisories.ts';
 import type { ExpiredCounts } from './expired-counts.ts';
-import type { MasterSettlements } from './master-settlements.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Pause between two passes through the queues, milliseconds. */
 const passIntervalMs = 1000;
@@ -17,14 +14,8 @@ const stepsPerRun = 512;
 const removedPerRun = 2000;
 const pauseMs = 1;
 
-export interface ExpiryPorts {
-  readonly state: ReplicatedState;
-  readonly settlements: MasterSettlements;
+export interface ExpiryPorts extends MasterContext {
   readonly policyOf: (destination: string) => DestinationPolicy;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
-  readonly timers: Timers;
-  readonly turns: TurnList<boolean>;
   readonly expired: ExpiredCounts;
   readonly advisories: Pick<Advisories, 'hasSubscribers' | 'publishEvent'>;
 }

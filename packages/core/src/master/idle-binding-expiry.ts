@@ -1,12 +1,10 @@
-import type { TurnList } from '@lockstep/kernel';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { isAutoDelete, isExclusive } from '../model/destinations/declared-queue.ts';
 import { expiringQueue, expiryRecord, isCollectorRecord, isOwnerRecord } from '../model/destinations/records.ts';
 import { endsWithConsumers, isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { Binding } from '../state/bindings.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
 import type { BindingChanges } from './binding-changes.ts';
+import type { MasterContext } from './master-context.ts';
 
 const checkIntervalMs = 1000;
 /** The pause between two steps in which queues are expired, and the queues of a step. */
@@ -19,13 +17,9 @@ const correctedMax = 1000;
 /** Maximum difference between the clocks of two masters. A later last use was recorded by a wrong clock. */
 const clockErrorMs = 60_000;
 
-export interface IdleBindingExpiryPorts {
-  readonly state: ReplicatedState;
+export interface IdleBindingExpiryPorts extends Pick<MasterContext, 'state' | 'timers' | 'turns' | 'now'> {
   readonly changes: BindingChanges;
   readonly policyOf: (destination: string) => DestinationPolicy;
-  readonly now: () => number;
-  readonly timers: Timers;
-  readonly turns: TurnList<boolean>;
   /** The queue has a consumer, or may have one on a node that has yet to attach. */
   readonly isUsed: (queue: string) => boolean;
   /** See `Timekeeping.idleFromMs`. */

@@ -1,20 +1,16 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { MessageAttributes, MessageSchedule } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { Message } from '../model/effects.ts';
-import type { Proposer } from './proposer.ts';
 import { readMessage } from '../model/read-message.ts';
 import type { RecordPort } from '../model/record-port.ts';
 import { Cron } from '../schedule/cron.ts';
 import { jobQueue } from '../schedule/job.ts';
 import { repeatForever, firstRun } from '../schedule/turns.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
-import type { StoreLimits } from './store-limits.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
 export interface TimeStep {
@@ -30,15 +26,8 @@ export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 /** Jobs whose records are read together. */
 const jobsPerRead = 256;
 
-export interface JobCorrectionPorts {
-  readonly state: ReplicatedState;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
-  readonly dispatcher: Dispatcher;
-  readonly limits: StoreLimits;
+export interface JobCorrectionPorts extends MasterContext {
   readonly records: RecordPort;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
 }
 
 /**

@@ -1,21 +1,14 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { Proposer } from './proposer.ts';
 import { jobQueue } from '../schedule/job.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Jobs removed by one command. */
 const jobsMax = 5000;
 
-export interface JobRemovalPorts {
-  readonly state: ReplicatedState;
-  readonly dispatcher: Dispatcher;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
-}
+type JobRemovalPorts = Pick<MasterContext, 'state' | 'names' | 'proposer' | 'dispatcher'>;
 
 /** Removes jobs permanently, over as many turns as necessary: a job that is running must return to its queue first. */
 export class JobRemoval {

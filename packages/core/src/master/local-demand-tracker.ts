@@ -17,6 +17,7 @@ export class LocalDemandTracker {
   readonly #dispatcher: Dispatcher;
   readonly #topicDispatcher: TopicDispatcher;
   readonly #connections: () => Iterable<EdgeConnection>;
+  readonly #incoming: IncomingLinkMessages;
   #changed = new Set<string>();
   /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
   readonly #matchingQueues = new Map<
@@ -34,6 +35,7 @@ export class LocalDemandTracker {
     this.#dispatcher = dispatcher;
     this.#topicDispatcher = topicDispatcher;
     this.#connections = connections;
+    this.#incoming = new IncomingLinkMessages(state);
     for (const { topics, formerTopics } of connections())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const { topic } of state.bindings.all()) for (const part of splitComposite(topic)) this.#changed.add(part);
@@ -88,17 +90,15 @@ export class LocalDemandTracker {
     return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
   }
 
-  /** A message from another broker is about to enter the queue. */
-  recordArrival(queue: string): void {
+  /** A message from another broker has been proposed for the queue at that position. */
+  recordArrival(queue: string, position: number): void {
+    this.#incoming.add(queue, position);
     for (const { pattern, queues } of this.#matchingQueues.values())
       if (pattern?.covers(queue) === true) queues.add(queue);
   }
 
-  /** See `LocalCapacity`. `isArriving`: messages for that queue are on their way into the log. */
-  capacityFor(
-    destination: string,
-    isArriving: (queue: string) => boolean,
-  ): Omit<LocalCapacity, 'arriving' | 'queueSpace'> {
+  capacityFor(destination: string): Omit<LocalCapacity, 'queueSpace'> {
+    const arriving = this.#incoming.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#state.queues.get(destination);
       let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
@@ -111,18 +111,18 @@ export class LocalDemandTracker {
         const hasCapacity = window.hasCapacity || window.admits();
         if (isServed && found?.paused !== true && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }
-      return { freeCapacity, totalCapacity, waiting };
+      return { arriving, freeCapacity, totalCapacity, waiting };
     }
     const totalCapacity = this.#countSubscribers(destination) * patternCredit;
     const queues = this.#matchingQueues.get(destination)?.queues;
     let freeCapacity = totalCapacity;
     for (const queue of queues ?? []) {
       const total = this.#state.queues.get(queue)?.list.length ?? 0;
-      if (total === 0 && !isArriving(queue)) queues!.delete(queue);
+      if (total === 0 && this.#incoming.countFor(queue) === 0) queues!.delete(queue);
       freeCapacity -= total;
       if (freeCapacity <= 0) break;
     }
-    return { freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
+    return { arriving, freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
   }
 
   #recordChanges(): void {
@@ -153,7 +153,7 @@ function isShared(destination: string): boolean {
  * Queue messages from other brokers that are in flight in the log. They use capacity that the consumers still report as
  * free.
  */
-export class IncomingLinkMessages {
+class IncomingLinkMessages {
   readonly #state: ReplicatedState;
   readonly #counts = new Map<string, number>();
   /** In the order of their positions. */

@@ -2,12 +2,10 @@ import type { LogPosition } from '@lockstep/kernel';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { linkCommand, receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { LinkConsumers } from './dispatch/link-consumers.ts';
 import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
@@ -25,17 +23,14 @@ import type {
 import type { TransferRefusal, SeriesProgress } from '../links/received-series.ts';
 import type { RemoteInterest } from '../links/remote-interests.ts';
 import type { LinkedBroker } from '../links/series-id.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { Proposer } from './proposer.ts';
 import { readMessage, readMessageOrigin, readOriginInQueue } from '../model/read-message.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeConnection } from './edge-connection.ts';
-import type { MasterSettlements } from './master-settlements.ts';
 import type { Advisories } from './advisories.ts';
-import { IncomingLinkMessages, LocalDemandTracker } from './local-demand-tracker.ts';
+import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
@@ -44,15 +39,9 @@ import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
 import type { TopicRouter } from './topic-router.ts';
+import type { MasterContext } from './master-context.ts';
 
-export interface MasterLinkPortParts {
-  readonly state: ReplicatedState;
-  readonly options: BrokerOptions;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
-  readonly dispatcher: Dispatcher;
-  readonly settlements: MasterSettlements;
-  readonly limits: StoreLimits;
+export interface MasterLinkPortParts extends MasterContext {
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
   readonly distribution: TopicDistribution;
@@ -85,7 +74,6 @@ export class MasterLinkPort implements LinkPort {
   readonly #parts: MasterLinkPortParts;
   readonly #state: ReplicatedState;
   readonly #localDemand: LocalDemandTracker;
-  readonly #incoming: IncomingLinkMessages;
   readonly #records: MasterRecordReader;
   readonly #changes: LinkChanges;
   #remoteDemand: RemoteDemandSource | null = null;
@@ -107,7 +95,6 @@ export class MasterLinkPort implements LinkPort {
     this.#changes = { forwards: new Set(state.links.forwards.keys()), missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
-    this.#incoming = new IncomingLinkMessages(state);
     this.#records = new MasterRecordReader(options.records);
     this.backlogs = new RemoteBacklogs(parts);
     topicDispatcher.onUnstored = (message) => this.#collectUnstored(message);
@@ -182,10 +169,8 @@ export class MasterLinkPort implements LinkPort {
   }
 
   capacityFor(destination: string): LocalCapacity {
-    const isArriving = (queue: string): boolean => this.#incoming.countFor(queue) > 0;
-    const { freeCapacity, totalCapacity, waiting } = this.#localDemand.capacityFor(destination, isArriving);
     const queueSpace = hasWildcard(destination) ? Infinity : this.#parts.limits.countFree(destination);
-    return { arriving: this.#incoming.countFor(destination), freeCapacity, totalCapacity, queueSpace, waiting };
+    return { ...this.#localDemand.capacityFor(destination), queueSpace };
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
@@ -261,8 +246,7 @@ export class MasterLinkPort implements LinkPort {
     if (position === null) return false;
     this.#parts.limits.recordProposed(bytes);
     if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
-    this.#incoming.add(destination, position);
-    this.#localDemand.recordArrival(destination);
+    this.#localDemand.recordArrival(destination, position);
     return true;
   }
 
@@ -329,8 +313,7 @@ export class MasterLinkPort implements LinkPort {
     if (limit !== null && limit.code !== 'queue-full') return true;
     const position = this.#parts.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
     if (position === null) return false;
-    this.#incoming.add(destination, position);
-    this.#localDemand.recordArrival(destination);
+    this.#localDemand.recordArrival(destination, position);
     return true;
   }
 
@@ -351,22 +334,16 @@ export class MasterLinkPort implements LinkPort {
   afterDispatch(): void {
     const assigned = this.#linkConsumers?.takeForwarded() ?? [];
     if (assigned.length === 0) return;
-    const byLink = new Map<string, ForwardedQueueMessage[]>();
-    for (const message of assigned) {
-      const sameLink = byLink.get(message.link);
-      if (sameLink === undefined) byLink.set(message.link, [message]);
-      else sameLink.push(message);
-    }
     const marksExclusive = this.#parts.options.featureLevel() >= 3;
-    const isExclusive = ({ consumer }: ForwardedQueueMessage): boolean =>
-      marksExclusive && consumer.attributes.exclusive;
-    for (const [link, messages] of byLink) {
-      this.#bind(
-        'bind',
-        link,
-        messages.filter((message) => !isExclusive(message)),
-      );
-      this.#bind('bindExclusive', link, messages.filter(isExclusive));
+    const byLink = new Map<string, Record<'bind' | 'bindExclusive', ForwardedQueueMessage[]>>();
+    for (const message of assigned) {
+      if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
+      const type = marksExclusive && message.consumer.attributes.exclusive ? 'bindExclusive' : 'bind';
+      byLink.get(message.link)![type].push(message);
+    }
+    for (const [link, { bind, bindExclusive }] of byLink) {
+      this.#bind('bind', link, bind);
+      this.#bind('bindExclusive', link, bindExclusive);
     }
   }
 

@@ -2,29 +2,23 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeOpenStream } from '../model/commands/stream-encoder.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ConsumerKey, NodeMessage } from '../stream/messages.ts';
 import type { Advisories } from './advisories.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { Attachments } from './attachments.ts';
 import type { ClientIds } from './client-ids.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { LeaseExpiry } from './lease-expiry.ts';
 import type { Timekeeping } from './timekeeping.ts';
-import type { Proposer } from './proposer.ts';
 import type { SendLimits } from './send-limits.ts';
 import type { ProposalAcceptance, StreamProposals } from './stream-proposals.ts';
 import type { TopicBacklogs } from './topic-backlogs.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** The parts of the mastership to which messages go. */
-export interface NodeMessageHandlerParts {
-  readonly state: ReplicatedState;
-  readonly proposer: Proposer;
-  readonly now: () => number;
-  readonly dispatcher: Dispatcher;
+export interface NodeMessageHandlerParts extends Pick<MasterContext, 'state' | 'proposer' | 'dispatcher' | 'now'> {
   readonly attachments: Attachments;
   readonly proposals: StreamProposals;
   readonly topicBacklogs: TopicBacklogs;

@@ -1,28 +1,23 @@
-import type { LogPosition, TurnList } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
 import { persistentAttributes, withTimestamp } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopic, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { Message } from '../model/effects.ts';
-import type { Proposer } from './proposer.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecordCache } from './record-cache.ts';
 import type { RecordPort } from '../model/record-port.ts';
 import { Cron } from '../schedule/cron.ts';
 import { jobQueue } from '../schedule/job.ts';
 import { firstRun, nextRun } from '../schedule/turns.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
-import type { StoreLimits } from './store-limits.ts';
 import type { TopicRouter } from './topic-router.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Limits of the jobs that run at a time. */
 const runningJobsMax = 256;
@@ -30,19 +25,10 @@ const runningBytesMax = 16 * 1024 * 1024;
 /** Retry delay when the log does not accept commands or has no capacity. */
 const retryMs = 200;
 
-export interface SchedulesPorts {
-  readonly state: ReplicatedState;
-  readonly dispatcher: Dispatcher;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
-  readonly limits: StoreLimits;
+export interface SchedulesPorts extends MasterContext {
   readonly router: TopicRouter;
   readonly records: RecordPort;
   readonly policyOf: (destination: string) => DestinationPolicy;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
-  readonly timers: Timers;
-  readonly turns: TurnList<boolean>;
 }
 
 /**

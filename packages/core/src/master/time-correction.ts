@@ -1,14 +1,10 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeDelays, writeSettleHead } from '../model/commands/encoder.ts';
 import { priorityMax } from '../model/attributes.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import { jobQueue } from '../schedule/job.ts';
 import type { Queue } from '../state/queue.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
 import type { JobCorrection, CorrectionSteps, TimeStep } from './job-correction.ts';
-import type { Proposer } from './proposer.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Steps between two pauses, which let other work run, and messages examined in one step. */
 const stepsPerRun = 32;
@@ -19,12 +15,7 @@ const retryMs = 200;
 /** Delay after the time was set back: until then, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
 
-export interface TimeCorrectionPorts {
-  readonly state: ReplicatedState;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
-  readonly dispatcher: Dispatcher;
-  readonly timers: Timers;
+export interface TimeCorrectionPorts extends MasterContext {
   readonly jobs: JobCorrection;
   /** See `Attachments.canDispatch`. */
   readonly canDispatch: (queue: string) => boolean;

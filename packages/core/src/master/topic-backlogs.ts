@@ -1,43 +1,24 @@
-import type { TurnList } from '@lockstep/kernel';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { Proposer } from './proposer.ts';
 import type { NewMessage } from '../model/requests.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
-import type { Timers } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { BindingChanges } from './binding-changes.ts';
 import { BoundConsumers } from './bound-consumers.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 import { IdleBindingExpiry } from './idle-binding-expiry.ts';
 import { JobRemoval } from './job-removal.ts';
-import type { MasterSettlements } from './master-settlements.ts';
-import type { StoreLimits } from './store-limits.ts';
 import { TopicCollectors } from './topic-collectors.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
 import { TopicReceiver } from './topic-receiver.ts';
 import { TopicRetention } from './topic-retention.ts';
 import { TopicRouter } from './topic-router.ts';
+import type { MasterContext } from './master-context.ts';
 
-export interface TopicBacklogsParts {
-  readonly state: ReplicatedState;
-  readonly names: DestinationNames;
-  readonly options: BrokerOptions;
-  readonly proposer: Proposer;
-  readonly timers: Timers;
-  readonly turns: TurnList<boolean>;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
+export interface TopicBacklogsParts extends MasterContext {
   /** See `Timekeeping.idleFromMs`. */
   readonly idleFromMs: () => number;
   /** See `IdleBindingExpiryPorts`. */
   readonly expireQueue: (queue: string) => boolean;
-  readonly dispatcher: Dispatcher;
-  readonly settlements: MasterSettlements;
-  readonly limits: StoreLimits;
   readonly topicDispatcher: TopicDispatcher;
   readonly distribution: TopicDistribution;
   /** Nodes that may have consumers of the queue and have yet to attach. */

@@ -1,4 +1,3 @@
-import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { writePublished } from '../model/commands/topics.ts';
@@ -8,29 +7,23 @@ import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import { jobCommandTopic } from '../schedule/job.ts';
 import { duplicateKey } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeMessage, Publication } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { JobRemoval } from './job-removal.ts';
-import type { Proposer } from './proposer.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { predecessorRefused } from '../model/refusals.ts';
-import type { StoreLimits } from './store-limits.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
 import type { TopicDistribution } from './topic-distribution.ts';
 import type { TopicRetention } from './topic-retention.ts';
 import type { TopicRouter } from './topic-router.ts';
+import type { MasterContext } from './master-context.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
-export interface TopicReceiverParts {
-  readonly state: ReplicatedState;
-  readonly turns: TurnList<boolean>;
-  readonly limits: StoreLimits;
+export interface TopicReceiverParts extends Pick<MasterContext, 'state' | 'proposer' | 'limits' | 'turns'> {
   readonly router: TopicRouter;
   readonly topicDispatcher: TopicDispatcher;
   readonly distribution: TopicDistribution;
-  readonly proposer: Proposer;
   readonly retention: TopicRetention;
   readonly isAttached: (node: string) => boolean;
   readonly removeJobs: (message: Publish['message']) => JobRemoval | null;

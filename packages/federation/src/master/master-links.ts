@@ -1,13 +1,5 @@
 import { temporaryDestinationDemand, isTemporary } from '@lockstep/core';
-import type {
-  ForwardedMessage,
-  LinkCommand,
-  LinkPort,
-  LinkedBroker,
-  LocalDemand,
-  RemoteBacklog,
-  SeriesId,
-} from '@lockstep/core';
+import type { ForwardedMessage, LinkPort, LinkedBroker, LocalDemand, RemoteBacklog } from '@lockstep/core';
 import type { Random } from '@lockstep/kernel';
 
 import type { BrokerDemand } from '../demand/demand-route.ts';
@@ -157,18 +149,16 @@ export class MasterLinks implements BrokerLinks {
 
   release(link: string): boolean {
     const series = this.#port.bound(link);
-    const end = (id: SeriesId, received: number): boolean =>
-      this.#port.propose({ type: 'endSeries', series: id, received, refused: [] });
-    if (series !== null && !end(series.id, series.settled)) return false;
-    if (isIncomingLink(link)) this.#forget(link);
-    return true;
-  }
-
-  /** The other broker may have removed the link. If not, it opens new series when it connects. */
-  #forget(link: string): void {
+    if (series !== null) {
+      if (!this.#port.propose({ type: 'endSeries', series: series.id, received: series.settled, refused: [] }))
+        return false;
+    }
+    if (!isIncomingLink(link)) return true;
+    // The other broker may have removed the link. If not, it opens new series when it connects.
     const received = this.#port.received(link);
     if (received?.ended === false) this.#port.propose({ type: 'endReceived', series: received.id });
     this.remove(link, 'an operator has released the link');
+    return true;
   }
 
   close(): void {
@@ -344,7 +334,11 @@ export class MasterLinks implements BrokerLinks {
         this.#outboxes.get(name)!.push(action);
         break;
       case 'propose':
-        this.#proposeCommand(action.command);
+        this.#propose(() =>
+          action.command.type === 'takeOver'
+            ? this.#port.receiveMessage(action.command)
+            : this.#port.propose(action.command),
+        );
         break;
       case 'passOn':
         this.#forwardTransient(action.message);
@@ -379,11 +373,6 @@ export class MasterLinks implements BrokerLinks {
       this.#links.get(link)!.sendTransient(copy, null, actions);
       for (const action of actions) this.#perform(link, action);
     }
-  }
-
-  #proposeCommand(command: LinkCommand): void {
-    if (command.type === 'takeOver') this.#propose(() => this.#port.receiveMessage(command));
-    else this.#propose(() => this.#port.propose(command));
   }
 
   /** Proposes in the order of the calls; the rest waits while the log accepts nothing. */

@@ -150,7 +150,7 @@ export class Explainer {
     return { ...rest, by: node, confirmed: false, summary, reasons: [first, ...known] };
   }
 
-  /** `where` names the scope of the input, for example ` on this node`. */
+  /** `where` names the scope of `input`, for example ` on this node`. */
   #describeSubject(subject: Subject, input: ExplainInput, where: string): Omit<Explanation, 'by' | 'confirmed'> {
     const { broker, topicBacklogBytes, policyOf } = this.#ports;
     const { name } = subject;
@@ -223,7 +223,7 @@ export class Explainer {
   }
 
   /**
-   * Gathers input from this node and from those that answer, about clients of the destination; null asks about no
+   * Gathers data from this node and from those that answer, about clients of the destination; null asks about no
    * destination.
    */
   async #gatherInput(destination: string | null): Promise<ExplainInput> {
