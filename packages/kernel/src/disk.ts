@@ -22,6 +22,8 @@ export interface Disk {
   syncDirectory(directory: string): Promise<void>;
   /** Space of the whole file system that holds the root, including other users' files. */
   space(): Promise<DiskSpace>;
+  /** A hint that clients have more to send: the next syncs should not block the event loop, however short they are. */
+  avoidBlocking?(): void;
 }
 
 /** Bytes. */

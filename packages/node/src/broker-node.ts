@@ -73,6 +73,7 @@ export class BrokerNode implements RunningNode {
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log,
+      avoidBlocking: () => options.disk.avoidBlocking?.(),
       checksTurnLists: options.checksTurnLists ?? false,
     });
     access?.useDirectory(createDestinationDirectory(this.#broker.replica));

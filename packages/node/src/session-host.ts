@@ -57,6 +57,8 @@ export interface SessionHostOptions {
    * turns.
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
+  /** See `Disk.avoidBlocking`. */
+  readonly avoidBlocking: () => void;
   readonly deliveries?: StoredDeliveriesOptions;
   /** See `BrokerOptions.checksTurnLists`. */
   readonly checksTurnLists?: boolean;

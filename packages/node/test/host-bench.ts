@@ -77,6 +77,8 @@ export class HostBench {
   leading: boolean = true;
   persistedIndex: number = Infinity;
   refusing: boolean = false;
+  /** Calls of `Disk.avoidBlocking`. */
+  blockingHints: number = 0;
   isMember: (node: NodeId) => boolean = () => true;
   /** Whether a message is in memory. */
   inMemory: (message: number) => boolean = () => true;
@@ -97,6 +99,7 @@ export class HostBench {
     this.broker = new Broker({ ...defaultBrokerOptions, node: 'a', run: 'r', ...options });
     const { clock } = this.world.host('node').start();
     this.host = new SessionHost({
+      avoidBlocking: () => void this.blockingHints++,
       node: 'a' as NodeId,
       run: 'r',
       clock,

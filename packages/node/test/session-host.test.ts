@@ -1,4 +1,4 @@
-import { defaultPolicy } from '@lockstep/core';
+import { defaultPolicy, nonPersistentAttributes } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import t from 'tap';
 
@@ -315,4 +315,27 @@ t.test('a session is described by its client address and its unsent bytes', asyn
   bench.attach('s').unsentBytes = 7;
   t.same(bench.host.sessions.client('s' as SessionId), { address: '127.0.0.1:5000', unsentBytes: 7 });
   t.equal(bench.host.sessions.client('gone' as SessionId), null);
+});
+
+t.test('syncs leave the event loop while a non-persistent producer is ahead of the log', async (t) => {
+  const bench = await HostBench.start();
+  const session = 's' as SessionId;
+  bench.attach(session);
+  const message = {
+    envelope: 2,
+    headerBlock: new Uint8Array(),
+    body: new Uint8Array(1),
+    attributes: nonPersistentAttributes,
+  };
+  const send = async (token: number): Promise<void> => {
+    bench.host.submit({ type: 'send', session, token, destination: '/queue/q', message });
+    await bench.turn();
+  };
+  for (let token = 1; token <= 64; token++) {
+    await send(token);
+    await bench.commit();
+  }
+  t.equal(bench.blockingHints, 1, 'a producer that is not ahead is only tested now and then');
+  for (let token = 65; token <= 67; token++) await send(token);
+  t.equal(bench.blockingHints, 3);
 });

@@ -83,6 +83,7 @@ export class DataLock {
     return {
       list: (directory) => disk.list(directory),
       syncDirectory: (directory) => disk.syncDirectory(directory),
+      avoidBlocking: () => disk.avoidBlocking?.(),
       makeDirectory: (directory) => this.#ifHeld(() => disk.makeDirectory(directory)),
       rename: (from, to) => this.#ifHeld(() => disk.rename(from, to)),
       remove: (path) => this.#ifHeld(() => disk.remove(path)),

@@ -7,6 +7,8 @@ const shortMsMax = 4;
  * hiccups to a tenth of the gain, on any disk.
  */
 const asyncSyncsPerMs = 25;
+/** Number of small syncs that run on a worker thread after a hint. */
+const hintedSyncs = 3;
 
 /**
  * Decides whether the event loop performs a write or sync itself. For a short one, handing it to a worker thread costs
@@ -18,6 +20,11 @@ export class InlineIoPolicy {
   /** `bytes` are those of the write, or those written since the last sync. */
   isShort(bytes: number): boolean {
     return bytes <= shortBytesMax && this.#remainingAsync === 0;
+  }
+
+  /** See `Disk.avoidBlocking`. */
+  avoidBlocking(): void {
+    this.#remainingAsync = Math.max(this.#remainingAsync, hintedSyncs);
   }
 
   /** Records the duration of a sync. */

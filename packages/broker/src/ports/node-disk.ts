@@ -61,6 +61,10 @@ export class NodeDisk implements Disk {
     this.#onSynced = onSynced;
   }
 
+  avoidBlocking(): void {
+    this.#shortWork.avoidBlocking();
+  }
+
   list(directory: string): Promise<readonly string[]> {
     return withDiskErrors('list', directory, async () => {
       try {

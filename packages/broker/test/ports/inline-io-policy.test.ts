@@ -28,3 +28,9 @@ t.test('a slow sync of much data does not prevent inline writes of little data',
   policy.recordSync(1024 * 1024, 50);
   t.ok(policy.isShort(100));
 });
+
+t.test('a hint prevents inline writes for a few syncs', async (t) => {
+  const policy = new InlineIoPolicy();
+  policy.avoidBlocking();
+  t.equal(syncsUntilShort(policy), 3);
+});
