@@ -71,7 +71,7 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'a backup reads all records in one turn',
-    file: 'node/build/src/admin/backup-copy.js',
+    file: 'node/build/src/admin/backup-service.js',
     ...{ from: 'await pause(0);\n        const found', to: 'const found' },
     shownBy: ['a backup is made'],
   },
