@@ -1,4 +1,5 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 import t from 'tap';
 
@@ -52,4 +53,46 @@ t.test('after `lockstep recover` of a log without its end, links go on and no me
   t.same([consumer.bodies, subscriber.bodies], ['first lost recovered', 'first lost recovered']);
   t.ok(Number(ids[2]) > Number(ids[1]) + 1_000_000, `new ids are far behind the lost ones: ${ids.join(', ')}`);
   t.equal(await (await way.consumer('near', {}, '/queue/kept')).bodiesUpTo('recovered'), 'first recovered');
+});
+
+/** Changes one byte of the body in the journal. */
+function damage(data: string, body: string): void {
+  for (const name of readdirSync(join(data, 'journal'))) {
+    const path = join(data, 'journal', name);
+    const bytes = readFileSync(path);
+    const at = bytes.indexOf(body);
+    if (at !== -1) writeFileSync(path, bytes.fill('?', at, at + 1));
+  }
+}
+
+t.test('`lockstep repair` at either end of a link loses only the damaged message, and the link goes on', async (t) => {
+  const network = await Network.start([
+    { name: 'hub', settings },
+    { name: 'branch', links: ['hub'], settings },
+  ]);
+  t.teardown(async () => network.stop(!t.passing()));
+  const [near, far] = [network.broker('branch').nodes[0]!, network.broker('hub').nodes[0]!];
+  const way = new Way('q', { near, far }, async () => {});
+  t.teardown(() => way.close());
+  const transfer = async (...bodies: readonly string[]): Promise<string> => {
+    const [consumer, producer] = [await way.consumer('far'), await way.consumer('near', {}, '/queue/none')];
+    for (const body of bodies) await producer.send(way.queue, body);
+    const received = await consumer.bodiesUpTo(bodies.at(-1)!);
+    await Promise.all([consumer.leave(), producer.leave()]);
+    return received;
+  };
+  const repair = async (name: string, body: string): Promise<void> => {
+    const broker = network.broker(name);
+    const node = broker.nodes[0]!;
+    await broker.kill(node, 'SIGTERM');
+    damage(node.data, body);
+    t.match(await lockstep('repair', node.data, '--yes'), { code: 0, stdout: /at most 1 message lost/ });
+    broker.revive(node);
+    await network.linked('branch');
+  };
+  await transfer('body-1', 'body-2', 'body-3', 'body-4');
+  await repair('hub', 'body-2');
+  t.equal(await transfer('body-5', 'body-6', 'body-7'), 'body-1 body-3 body-4 body-5 body-6 body-7');
+  await repair('branch', 'body-6');
+  t.equal(await transfer('body-8'), 'body-1 body-3 body-4 body-5 body-6 body-7 body-8');
 });

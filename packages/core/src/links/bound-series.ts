@@ -69,6 +69,17 @@ export class BoundSeries<T> {
   }
 
   /**
+   * For a damaged log: lost messages had the next numbers. The bound messages move up by as many, so none of them is
+   * settled too early.
+   */
+  skip(count: number): void {
+    const items = [...this.#items.values()];
+    this.#items.clear();
+    this.#last = this.#settled += count;
+    for (const item of items) this.bind(item);
+  }
+
+  /**
    * The receiver has committed the numbers up to `upTo`, except for the refused ones. Repeated or late answers have no
    * effect.
    */

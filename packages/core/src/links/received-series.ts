@@ -66,6 +66,14 @@ export class ReceivedSeries {
     return true;
   }
 
+  /** For a damaged log, which may lack the beginning of this series or the numbers before this one. */
+  skipTo(id: SeriesId, number: number): void {
+    this.begin(id);
+    const { ended, received } = this.#progress;
+    if (compareSeries(id, this.#progress.id) === 0 && !ended && number > received)
+      this.#progress = { ...this.#progress, received: number - 1 };
+  }
+
   /**
    * Ends the series, so that the sender can take back messages that were not accepted. Has no effect on an earlier
    * series.

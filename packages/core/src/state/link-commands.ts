@@ -15,6 +15,7 @@ import type { TransferRefusal } from '../links/received-series.ts';
 import { isRemovalSeries, seriesLane } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, ReplicatedLinkState } from './replicated-link-state.ts';
+import type { LostEntries } from './lost-entries.ts';
 import type { PendingForward } from './pending-forwards.ts';
 import {
   deliveriesIn,
@@ -40,8 +41,12 @@ type Entry<T extends LinkEntry['type']> = LinkEntry & { readonly type: T };
 export class LinkCommands {
   readonly #state: ReplicatedState;
   readonly #links: ReplicatedLinkState;
+  readonly #lost: LostEntries;
+  /** In a damaged log: the position of the last message that each series has accepted. */
+  readonly #lastTaken = new Map<ReceivedSeries, number>();
 
-  constructor(state: ReplicatedState) {
+  constructor(state: ReplicatedState, lost: LostEntries) {
+    this.#lost = lost;
     this.#state = state;
     this.#links = state.links;
   }
@@ -60,6 +65,9 @@ export class LinkCommands {
       case 'settleSeries': {
         const bound = this.#findBound(entry.series);
         if (bound === undefined) break;
+        // A lost entry has bound messages.
+        if (this.#lost.lastPosition > 0 && entry.upTo > bound.series.last)
+          bound.series.skip(entry.upTo - bound.series.last);
         const upTo = Math.min(entry.upTo, bound.series.last);
         this.#release(bound, () => bound.series.settle(upTo, entry.refused));
         break;
@@ -100,15 +108,16 @@ export class LinkCommands {
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     input.number();
     const { series, number, settled, refusal, ...routing } = readReceivedMessageHead(input);
-    if (!this.#findReceived(series).take(series, number, settled, refusal) || refusal !== null) return false;
+    const received = this.#findReceived(series);
+    const followsLoss = this.#lost.lastPosition > (this.#lastTaken.get(received) ?? 0);
+    if (followsLoss) received.skipTo(series, number);
+    if (!received.take(series, number, settled, refusal)) return false;
+    if (followsLoss) this.#lastTaken.set(received, position);
+    if (refusal !== null) return false;
     const history = type === commandType.takeOverWithHistory ? readHistory(input) : null;
     input.skip(1);
     const part = read();
-    this.#links.receivedHistory.record(
-      { series: this.#findReceived(series).progress.id, broker: series.broker },
-      number,
-      position,
-    );
+    this.#links.receivedHistory.record({ series: received.progress.id, broker: series.broker }, number, position);
     const { destination, size } = part;
     if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);
@@ -172,6 +181,7 @@ export class LinkCommands {
         series.bind(this.#removeForLink(queue, account));
       } else {
         if (isThere) queue.listener?.onUnchanged();
+        else if (this.#lost.has(position)) series?.skip(1);
         this.#links.changes?.missed.push({ link, account });
       }
     }
@@ -199,6 +209,7 @@ export class LinkCommands {
       const isTaken = ([broker]: ForwardingTarget): boolean => brokers.includes(broker);
       const to = forward?.to.filter(isTaken) ?? [];
       if (series === undefined || forward === undefined || to.length === 0) {
+        if (forward === undefined && this.#lost.has(position)) series?.skip(1);
         changes?.missed.push({ link, account: null });
         continue;
       }

@@ -10,9 +10,16 @@ export class LostEntries {
   readonly #positions = new Set<number>();
   readonly #removedFrom = new Map<number, Set<string>>();
   #firstPosition = 1;
+  #lastPosition = 0;
+
+  /** Of the last lost entry; 0: none is lost. */
+  get lastPosition(): number {
+    return Math.max(this.#lastPosition, this.#firstPosition - 1);
+  }
 
   add(position: number): void {
     this.#positions.add(position);
+    this.#lastPosition = Math.max(this.#lastPosition, position);
   }
 
   /** For a message that no queue has kept: the entry that created its queue may be lost. */

@@ -34,7 +34,7 @@ export class StateCommands {
     this.#streams = new StreamCommands(state, names, this.lostEntries);
     this.#queues = new QueueAdminCommands(state, names);
     this.#topics = new TopicCommands(state, names);
-    this.#links = new LinkCommands(state);
+    this.#links = new LinkCommands(state, this.lostEntries);
   }
 
   /**

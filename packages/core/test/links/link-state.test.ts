@@ -1,6 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import type { Test } from 'tap';
+import { lostCommand } from '../../src/model/commands/encoder.ts';
 import { linkCommand, receiveMessageCommand } from '../../src/model/commands/links.ts';
 import type { LinkEntry } from '../../src/model/commands/links.ts';
 import { Broker } from '../../src/index.ts';
@@ -33,6 +34,13 @@ class LinkedBench extends Bench {
 
   settleSeries(upTo: number, ...refused: readonly RefusedNumber[]): void {
     this.enter({ type: 'settleSeries', series: this.series, upTo, refused });
+  }
+
+  /** Adds what a repair leaves of a damaged entry, and returns its position. */
+  lose(): number {
+    this.log.propose([lostCommand]);
+    this.rest();
+    return this.applied;
   }
 
   /** Receives a transfer. Returns the deliveries to local sessions. */
@@ -206,4 +214,31 @@ t.test('a transfer is found by message id and by number, even after a snapshot',
   t.same(broker.replica.transfersOf(taken), { links: [route], mayHaveForgotten: true });
   t.same(broker.replica.idOfTransfer(receivedSeries, 1), received);
   t.same(broker.replica.transfersOf(bench.applied + 1), { links: [], mayHaveForgotten: false });
+});
+
+t.test('a lost entry costs the receiver no later message, and only one gap is accepted', async (t) => {
+  const bench = new LinkedBench();
+  bench.takeOver(1, {});
+  bench.lose();
+  for (const number of [1, 3, 4, 6, 5]) bench.takeOver(number, {});
+  t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 m1', 'c/1 m3', 'c/1 m4', 'c/1 m5']);
+  bench.check(t);
+});
+
+t.test('a lost entry does not make the sender delete a message that it has not transferred', async (t) => {
+  for (const lost of ['message', 'bind']) {
+    const bench = new LinkedBench();
+    bench.do(send('p', '/queue/q', 'transferred'), send('p', '/queue/q', 'unsent'));
+    const [first, second] = [...bench.records.positions] as [number, number];
+    const position = bench.lose();
+    if (lost === 'message') bench.bind('/queue/q', position, first, second);
+    else {
+      bench.bind('/queue/q', first);
+      bench.settleSeries(2);
+      bench.bind('/queue/q', second);
+    }
+    bench.enter({ type: 'endSeries', series: bench.series, received: 2, refused: [] });
+    t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 unsent'], lost);
+    bench.check(t);
+  }
 });

@@ -132,7 +132,9 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
     } else await acceptMissingSegments(disk);
     await discardLostMessages(disk, survey, state);
     const endsBeforeSnapshot = found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
-    if (lacksEnd(damages) || endsBeforeSnapshot) await SingleMemberLog.skipLostEnd(disk);
+    // Linked brokers must not continue their series with one that has forgotten some of its numbers.
+    const hasLostTransfers = found.state.lost.length > 0 && state.broker.replica.hasLinked;
+    if (lacksEnd(damages) || endsBeforeSnapshot || hasLostTransfers) await SingleMemberLog.skipLostEnd(disk);
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);
