@@ -15,13 +15,11 @@ import type { Access, Admission } from '../access.ts';
 import type { InputBudget } from '../input-budget.ts';
 import type { Frame, FrameWriter, StompError, StompVersion } from '../codec/index.ts';
 import type { BrokerIdentity } from './connected-frame.ts';
-import type { Deliveries } from './deliveries.ts';
 import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
 import type { HeartBeat } from './negotiation.ts';
-import type { OpenTransactions } from './open-transactions.ts';
 import type { SessionSink } from './session-context.ts';
-import type { PendingBrokerRequest, PendingBrokerRequests } from './pending-broker-request.ts';
+import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
 const CONNECTING = 0;
 /** The login or the client-id check has not finished yet. */
@@ -49,13 +47,9 @@ interface Ending {
  */
 export class Session {
   readonly id: SessionId;
-  readonly #limits: StompLimits;
   readonly #writer: FrameWriter;
   readonly #sink: SessionSink;
   readonly #context: SessionContext;
-  readonly #deliveries: Deliveries;
-  readonly #unanswered: PendingBrokerRequests;
-  readonly #transactions: OpenTransactions;
   readonly #connecting: ConnectHandler;
   readonly #sending: SendHandler;
   readonly #subscribing: SubscribeHandler;
@@ -76,14 +70,10 @@ export class Session {
     sink: SessionSink,
   ) {
     this.id = id;
-    this.#limits = limits;
     this.#writer = writer;
     this.#sink = sink;
     const context = new SessionContext(id, self.broker, limits, budget, writer, sink);
     this.#context = context;
-    this.#deliveries = context.deliveries;
-    this.#unanswered = context.unanswered;
-    this.#transactions = context.transactions;
     this.#connecting = new ConnectHandler(context, self, {
       onAttached: () => (this.#isAttached = true),
       onAccepted: () => {
@@ -145,17 +135,17 @@ export class Session {
   }
 
   get unansweredCount(): number {
-    return this.#unanswered.count;
+    return this.#context.unanswered.count;
   }
 
   /** Message bytes in requests that the broker has not answered. */
   get unansweredBytes(): number {
-    return this.#unanswered.bytes;
+    return this.#context.unanswered.bytes;
   }
 
   /** Whether the client has unacknowledged messages. */
   get hasUnacknowledged(): boolean {
-    return this.#deliveries.hasUnacknowledged;
+    return this.#context.deliveries.hasUnacknowledged;
   }
 
   /** Why the current frames had to wait, which their RECEIPTs report. Null: they did not. */
@@ -164,7 +154,7 @@ export class Session {
   }
 
   get hasTransactions(): boolean {
-    return this.#transactions.size > 0;
+    return this.#context.transactions.size > 0;
   }
 
   /**
@@ -173,7 +163,7 @@ export class Session {
    */
   endIdleTransaction(looksMax: number, ageMs: number): boolean {
     if (this.#phase !== OPEN) return false;
-    const idle = this.#transactions.findIdle(looksMax);
+    const idle = this.#context.transactions.findIdle(looksMax);
     if (idle === null) return false;
     this.fail(idleTransaction(idle.id, ageMs));
     return true;
@@ -215,7 +205,7 @@ export class Session {
   /** See `SessionSink.onRenewalChecked`. */
   completeRenewal(token: number, refusal: string | null): void {
     if (refusal === null) return this.handleEffect({ type: 'reply', session: this.id, token, refusal });
-    const request = this.#unanswered.takeAnswered(token);
+    const request = this.#context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === OVER) return;
     const fault = refusedByBroker(request, refusal);
     this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
@@ -250,9 +240,9 @@ export class Session {
    * frame, or null if none is complete. The client thus always learns that its frame was not processed.
    */
   failBlocked(frame: Frame | null, reason: string): void {
-    const { oldest } = this.#unanswered;
+    const { oldest } = this.#context.unanswered;
     const receipt = frame === null ? oldest?.receipts?.[0] : frame.header('receipt');
-    this.fail(blockedTooLong(frame, oldest, this.#limits.sendWaitMs, reason), receipt);
+    this.fail(blockedTooLong(frame, oldest, this.#context.limits.sendWaitMs, reason), receipt);
   }
 
   /** The client has closed its side of the connection. */
@@ -275,7 +265,7 @@ export class Session {
     if (this.#phase === OVER) return;
     switch (effect.type) {
       case 'deliver':
-        if (this.#phase === OPEN) this.#deliveries.deliver(effect);
+        if (this.#phase === OPEN) this.#context.deliveries.deliver(effect);
         return;
       case 'reply':
         return this.#handleReply(effect);
@@ -283,7 +273,7 @@ export class Session {
       case 'contested':
         return;
       case 'browsed':
-        if (this.#phase === OPEN) this.#deliveries.endBrowse(effect.subscription);
+        if (this.#phase === OPEN) this.#context.deliveries.endBrowse(effect.subscription);
         return;
       case 'closeSession':
         this.#isAttached = false;
@@ -302,22 +292,21 @@ export class Session {
       const message = this.#context.temporary.toClientText(ending.fault.message);
       const body = hint === undefined ? message : `${message}\n${hint}`;
       writeError(this.#writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
-    } else if (ending.receipt !== undefined && this.#unanswered.count === 0) this.#writer.receipt(ending.receipt);
+    } else if (ending.receipt !== undefined && this.#context.unanswered.count === 0)
+      this.#writer.receipt(ending.receipt);
     this.#submitEnd(ending.how);
   }
 
   /** The connection has closed. */
   lost(): void {
-    if (this.#phase === OVER) return;
-    this.#close(OVER);
-    this.#submitEnd(this.#ending?.how ?? 'lost');
+    this.leave(this.#ending?.how ?? 'lost');
   }
 
   /** Ends the session without an ERROR, because the obstacle is temporary. */
-  leave(): void {
+  leave(how: Ending['how'] = 'clean'): void {
     if (this.#phase === OVER) return;
     this.#close(OVER);
-    this.#submitEnd('clean');
+    this.#submitEnd(how);
   }
 
   /** Ends the session without `endSession`, because the broker no longer serves it. */
@@ -328,7 +317,7 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
-    this.#transactions.endAll();
+    this.#context.transactions.endAll();
   }
 
   #submitEnd(how: 'clean' | 'lost'): void {
@@ -341,13 +330,13 @@ export class Session {
     this.#close(FINISHING);
     this.#ending = ending;
     // A client that is being admitted can only have requested its client-id, which it no longer needs.
-    if (isAdmitting || this.#unanswered.count === 0) this.finishNow();
+    if (isAdmitting || this.#context.unanswered.count === 0) this.finishNow();
     else this.#context.hurry();
   }
 
   #handleReply(reply: Extract<Effect, { type: 'reply' }>): void {
     if (this.#connecting.awaitsClientId) return this.#connecting.handleClientIdReply(reply);
-    const request = this.#unanswered.takeAnswered(reply.token);
+    const request = this.#context.unanswered.takeAnswered(reply.token);
     if (request === undefined) return;
     if (reply.refusal !== null) {
       if (!this.#isRefusedByBroker) this.#sink.onRefused?.(reply.refusal.code);
@@ -361,7 +350,7 @@ export class Session {
       return this.#finish(ending);
     }
     if (request.receipts !== null) this.#writeReceipts(request, request.receipts, reply.token);
-    if (this.#phase === FINISHING && this.#unanswered.count === 0) this.finishNow();
+    if (this.#phase === FINISHING && this.#context.unanswered.count === 0) this.finishNow();
   }
 
   #writeReceipts({ command, destination }: PendingBrokerRequest, receipts: readonly string[], token: number): void {
