@@ -59,4 +59,5 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'compaction uses the current live records instead of those in the snapshot': 2,
   'no snapshot is taken while the disk is behind': 8,
   'a snapshot lacks a live record': 2,
+  'a forwarded topic message overtakes those in the log': 5,
 };
