@@ -226,13 +226,16 @@ t.test('a lost entry costs the receiver no later message, and only one gap is ac
 });
 
 t.test('a lost entry does not make the sender delete a message that it has not transferred', async (t) => {
-  for (const lost of ['message', 'bind']) {
+  for (const lost of ['message', 'topic message', 'bind']) {
     const bench = new LinkedBench();
     bench.do(send('p', '/queue/q', 'transferred'), send('p', '/queue/q', 'unsent'));
     const [first, second] = [...bench.records.positions] as [number, number];
     const position = bench.lose();
     if (lost === 'message') bench.bind('/queue/q', position, first, second);
-    else {
+    else if (lost === 'topic message') {
+      bench.enter({ type: 'bindTopic', link: 'l', messages: [{ position, to: ['b'] }] });
+      bench.bind('/queue/q', first, second);
+    } else {
       bench.bind('/queue/q', first);
       bench.settleSeries(2);
       bench.bind('/queue/q', second);
