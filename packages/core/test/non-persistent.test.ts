@@ -52,6 +52,23 @@ t.test('a non-persistent SEND is answered once, before the log has applied it', 
   t.same(replies(new Bench({ featureLevel: () => 3 }).ask(sendTransient('d'))), [], 'or the master may be older');
 });
 
+t.test('the messages of a producer that is ahead of the log wait for each other', async (t) => {
+  const bench = new Bench(level4);
+  const waitMsOf = (request: UnsentRequest): number => {
+    bench.ask(request);
+    return bench.log.lastWaitMs;
+  };
+  const waitMsAtRest = (): number => {
+    bench.rest();
+    return waitMsOf(sendTransient('m'));
+  };
+  t.same([waitMsOf(sendTransient('a')), waitMsOf(sendTransient('b'))], [0, 2]);
+  t.equal(waitMsOf(send('other', queue, 'c')), 0, 'those of other producers do not wait');
+  t.same([waitMsAtRest(), waitMsAtRest(), waitMsAtRest()], [2, 2, 0], 'it ends when the log keeps up');
+  const later = Array.from({ length: 512 }, waitMsAtRest);
+  t.equal(later.filter((waitMs) => waitMs > 0).length, 2, 'one message in 256 tests whether the producer is faster');
+});
+
 t.test('the reply to a non-persistent SEND does not overtake that to a persistent one', async (t) => {
   const bench = new Bench(level4);
   const early = bench.ask(sendTransient('a'), send('p', queue, 'b'), sendTransient('c'), sendTransient('d'));

@@ -21,9 +21,6 @@ export interface MasterLog
  */
 const checkIntervalMs = 200;
 
-/** One in so many receipts of non-persistent messages tests whether their producers are faster than the disk. */
-const earlyReceiptsPerProbe = 64;
-
 export interface MasterServiceOptions {
   readonly node: NodeId;
   readonly clock: Clock;
@@ -57,7 +54,6 @@ export class MasterService {
   #windowReason = '';
   #isLeading = false;
   #areSendsPaused = false;
-  #earlyReceipts = 0;
   #checkTimer: Timer | null = null;
   /** Nodes that were silent at the last check. */
   #silentNodes: readonly NodeId[] = [];
@@ -135,8 +131,12 @@ export class MasterService {
 
   /** Processes a message of a node. A turn must follow. Returns false if it does not fit the earlier ones. */
   handleNodeMessage(node: string, message: NodeMessage): boolean {
-    if (message.type === 'askAccepted') this.#countEarlyReceipt();
-    if (this.#options.broker.master?.handleNodeMessage(node, message) !== true) return false;
+    const { master, replica } = this.#options.broker;
+    if (master === null) return false;
+    // A sync in the event loop would hold a producer that is ahead of the log to the pace of the disk (ADR 0026).
+    if (message.type === 'askAccepted' && master.proposer.answeredThrough > replica.applied)
+      this.#options.avoidBlocking();
+    if (!master.handleNodeMessage(node, message)) return false;
     if (message.type === 'attach') this.#leases.clearLease(node);
     return true;
   }
@@ -229,16 +229,6 @@ export class MasterService {
       this.#leases.endLease(node);
     }
     this.#removedNodes = removed;
-  }
-
-  /**
-   * A sync in the event loop would hold a producer of non-persistent messages to the pace of the disk (ADR 0026). That
-   * it is faster shows only while a sync runs on a worker thread, so one does now and then.
-   */
-  #countEarlyReceipt(): void {
-    const { broker, avoidBlocking } = this.#options;
-    const isAhead = (broker.master?.proposer.answeredThrough ?? 0) > broker.replica.applied;
-    if (isAhead || ++this.#earlyReceipts % earlyReceiptsPerProbe === 0) avoidBlocking();
   }
 
   #scheduleCheck(): void {

@@ -331,11 +331,11 @@ t.test('syncs leave the event loop while a non-persistent producer is ahead of t
     bench.host.submit({ type: 'send', session, token, destination: '/queue/q', message });
     await bench.turn();
   };
-  for (let token = 1; token <= 64; token++) {
+  for (let token = 1; token <= 4; token++) {
     await send(token);
     await bench.commit();
   }
-  t.equal(bench.blockingHints, 1, 'a producer that is not ahead is only tested now and then');
-  for (let token = 65; token <= 67; token++) await send(token);
-  t.equal(bench.blockingHints, 3);
+  t.equal(bench.blockingHints, 0);
+  for (let token = 5; token <= 7; token++) await send(token);
+  t.equal(bench.blockingHints, 2);
 });

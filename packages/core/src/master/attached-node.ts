@@ -3,8 +3,15 @@ import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { RefusedSessions } from '../stream/refused-sessions.ts';
-import type { AttachedConsumer, ConsumerKey, MasterMessage } from '../stream/messages.ts';
+import type { AttachedConsumer, ConsumerKey, MasterMessage, SessionKey } from '../stream/messages.ts';
 import { TopicPublisher } from './topic-publisher.ts';
+
+const fastProducerWaitMs = 2;
+/**
+ * Short syncs block the event loop, so a producer can get ahead of the log only while a message waits. One message in
+ * so many waits for this test.
+ */
+const receiptsPerProbe = 256;
 
 /**
  * The master's state for one epoch of a node. Created when the node first attaches, kept while it is detached, and
@@ -18,6 +25,7 @@ export class AttachedNode implements ConsumerNode {
   attachProgress: { readonly consumers: readonly AttachedConsumer[]; readonly steps: Steps } | null = null;
   /** Number of the last command that was proposed; it is complete or in flight. */
   number: number;
+  readonly fastProducer: FastProducer = new FastProducer();
   /** Refused sessions, including refusals that are in flight. */
   readonly refused: RefusedSessions;
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
@@ -89,5 +97,36 @@ export class AttachedNode implements ConsumerNode {
     this.#positions = [];
     this.#sizes = [];
     this.#counts = [];
+  }
+}
+
+/**
+ * Detects a producer that gets the receipts of non-persistent messages early, and sends faster than the log commits.
+ * Its messages wait for each other, or each would cause a commit (ADR 0026).
+ */
+class FastProducer {
+  #lastSession: SessionKey = 0;
+  /** The last message with an early receipt. */
+  #session: SessionKey = 0;
+  #position = 0;
+  #receipts = 0;
+  /** How many more proposals wait, although the producer is not ahead of the log. */
+  #waitsLeft = 0;
+
+  /** The node may send the receipts of the messages that are proposed, up to this position. */
+  recordReceipt(position: number): void {
+    this.#session = this.#lastSession;
+    this.#position = position;
+    if (++this.#receipts % receiptsPerProbe === 0) this.#waitsLeft ||= 1;
+  }
+
+  /** Returns how long a proposal with messages of these sessions may wait for the next one. */
+  waitMsOf(sessions: readonly SessionKey[], applied: number): number {
+    this.#lastSession = sessions.at(-1)!;
+    if (sessions.some((session) => session !== this.#session)) return 0;
+    if (this.#position > applied) this.#waitsLeft = 2;
+    else if (this.#waitsLeft === 0) return 0;
+    else this.#waitsLeft--;
+    return fastProducerWaitMs;
   }
 }

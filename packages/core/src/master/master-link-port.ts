@@ -33,6 +33,7 @@ import type { Advisories } from './advisories.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
+import { settlementWaitMs } from './proposer.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
 import type { StoreLimits } from './store-limits.ts';
@@ -223,7 +224,8 @@ export class MasterLinkPort implements LinkPort {
   }
 
   propose(entry: LinkEntry): boolean {
-    return this.#parts.proposer.propose([linkCommand(entry)], entry.type === 'settleSeries') !== null;
+    const waitMs = entry.type === 'settleSeries' ? settlementWaitMs : 0;
+    return this.#parts.proposer.propose([linkCommand(entry)], waitMs) !== null;
   }
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {

@@ -109,7 +109,7 @@ export function createMastershipParts(ports: MastershipPorts, turns: TurnList<bo
       queueAdmin,
       leaseExpiry,
     },
-    proposals: new StreamProposals(proposer, dispatcher, limits, writer),
+    proposals: new StreamProposals(shared, writer),
     clientIds: new ClientIds({
       turns,
       send: (name, message) => connectionOf(name).send(message),

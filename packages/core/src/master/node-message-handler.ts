@@ -93,6 +93,7 @@ export class NodeMessageHandler {
       case 'askAccepted':
         if (attachedNode.refused.size > 0) return 'accepted';
         this.#parts.proposer.answeredThrough = this.#parts.proposer.position;
+        attachedNode.fastProducer.recordReceipt(this.#parts.proposer.position);
         connection.send({ type: 'accepted', number: attachedNode.number });
         return 'accepted';
       case 'sync': {

@@ -2,10 +2,16 @@ import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { Fifo } from '../model/fifo.ts';
 
+/**
+ * The longest delay of a settlement that no client waits for. At 20 messages per second and more, the next message
+ * usually arrives within it (ADR 0019).
+ */
+export const settlementWaitMs = 50;
+
 /** Core's access to the replicated log. */
 export interface CommandLog {
   /** See `Proposer.propose`. Any other result than a position is a refusal. */
-  propose(commands: readonly Uint8Array[], canWait: boolean): LogPosition | object | null;
+  propose(commands: readonly Uint8Array[], waitMs: number): LogPosition | object | null;
 }
 
 /** Proposes the commands of one mastership to the log, and knows how much of them is in flight. */
@@ -28,11 +34,11 @@ export class Proposer {
   /**
    * Proposes commands at consecutive positions, all or none, and returns the first position. The bytes are copied
    * before it returns. Committed commands come back through `Broker.apply`. Null: refused, because the node is not the
-   * master any more or too much is in flight. `canWait`: no client waits for them, so they may take some milliseconds
-   * longer if that saves a write.
+   * master any more or too much is in flight. `waitMs`: how long they may be delayed to share a write with later
+   * commands.
    */
-  propose(commands: readonly Uint8Array[], canWait: boolean = false): LogPosition | null {
-    const first = this.#log.propose(commands, canWait);
+  propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
+    const first = this.#log.propose(commands, waitMs);
     if (typeof first !== 'number') return null;
     let bytes = 0;
     for (let i = 0; i < commands.length; i++) bytes += commands[i]!.length;

@@ -4,6 +4,8 @@ import { writeRefusedNumbers, writeStreamedHead } from '../model/commands/stream
 import { streamedType } from '../model/commands/streamed.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
+import type { MasterContext } from './master-context.ts';
+import { settlementWaitMs } from './proposer.ts';
 import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../stream/messages.ts';
@@ -38,13 +40,15 @@ const scratchBytesKept = 1024 * 1024;
  * refused.
  */
 export class StreamProposals {
+  readonly #state: MasterContext['state'];
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
   readonly #limits: StoreLimits;
   readonly #settlements: SettlementWriter;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
-  constructor(proposer: Proposer, dispatcher: Dispatcher, limits: StoreLimits, settlements: SettlementWriter) {
+  constructor({ state, proposer, dispatcher, limits }: MasterContext, settlements: SettlementWriter) {
+    this.#state = state;
     this.#proposer = proposer;
     this.#dispatcher = dispatcher;
     this.#limits = limits;
@@ -65,7 +69,8 @@ export class StreamProposals {
         lastCompleted,
       );
     }
-    if (this.#proposer.propose(commands) === null) return 'later';
+    const waitMs = attachedNode.fastProducer.waitMsOf(sessions, this.#state.applied);
+    if (this.#proposer.propose(commands, waitMs) === null) return 'later';
     attachedNode.number += commands.length;
     for (const command of commands) this.#limits.recordProposed(command);
     return 'accepted';
@@ -85,7 +90,8 @@ export class StreamProposals {
     }
     // Returned messages are for other consumers, which may be waiting for them.
     const isOver = settling.every(({ outcome }) => outcome === 'ack');
-    return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, canWait && isOver);
+    const waitMs = canWait && isOver ? settlementWaitMs : 0;
+    return this.#proposeUpTo(attachedNode, [this.#scratchFrom(0)], number, settling, waitMs);
   }
 
   /** Commits the whole transaction, or refuses it as a whole. */
@@ -208,9 +214,9 @@ export class StreamProposals {
     commands: readonly Uint8Array[],
     last: number,
     settling: readonly SettlementGroup[],
-    canWait = false,
+    waitMs = 0,
   ): ProposalAcceptance {
-    if (this.#proposer.propose(commands, canWait) === null) {
+    if (this.#proposer.propose(commands, waitMs) === null) {
       this.#undo(settling);
       return 'later';
     }

@@ -30,6 +30,8 @@ export class TestLog implements CommandLog {
   readonly #first: number;
   next: number;
   refusing = false;
+  /** How long the last proposal could be delayed. */
+  lastWaitMs = 0;
 
   constructor(first: number = 1) {
     this.#first = first;
@@ -47,8 +49,9 @@ export class TestLog implements CommandLog {
     this.next = this.#first + count;
   }
 
-  propose(commands: readonly Uint8Array[]): LogPosition | null {
+  propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
     if (this.refusing) return null;
+    this.lastWaitMs = waitMs;
     const first = this.next;
     for (const bytes of commands) {
       // A node could not restart with a command that it does not know.

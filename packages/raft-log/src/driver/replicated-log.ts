@@ -107,10 +107,10 @@ export class ReplicatedLog {
 
   /**
    * Returns the position of the first payload; the others follow consecutively. Payloads are copied before this
-   * returns. An accepted proposal may still be lost: only the state machine's `apply` confirms it. `canWait`: no client
-   * waits for it, so it may be delayed by a few milliseconds to share its write with others.
+   * returns. An accepted proposal may still be lost: only the state machine's `apply` confirms it. `waitMs`: how long
+   * it may be delayed to share its write with later proposals.
    */
-  propose(payloads: readonly Uint8Array[], canWait = false): LogPosition | ProposeRefusal {
+  propose(payloads: readonly Uint8Array[], waitMs = 0): LogPosition | ProposeRefusal {
     const context = this.#context;
     let bytes = 0;
     for (const { length } of payloads) {
@@ -118,17 +118,8 @@ export class ReplicatedLog {
       bytes += length;
     }
     if (this.#loop === null || context.isStopped) return { reason: 'not-leader', leader: null };
-    const { raft, proposalDelay } = this.#loop;
     context.elapse();
-    // Without followers, the storage gathers proposals while it writes.
-    const isBatched = !canWait && context.members.holders.length > 0;
-    const isDelayed = canWait || (isBatched && proposalDelay.joinsNextBatch(payloads.length, bytes));
-    const answer = raft.propose(payloads, isDelayed);
-    if (!isDelayed) context.requestTurn();
-    if (typeof answer !== 'number') return answer;
-    if (isBatched) proposalDelay.add(payloads.length, bytes, isDelayed);
-    else if (canWait) proposalDelay.add(0, 0, true);
-    return answer as LogPosition;
+    return this.#loop.proposalDelay.propose(payloads, bytes, waitMs) as LogPosition | ProposeRefusal;
   }
 
   /** The command applied at `position`, if it is in memory: a view of immutable bytes. */

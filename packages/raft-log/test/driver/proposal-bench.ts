@@ -24,7 +24,7 @@ export interface Client {
 export class ProposalBench {
   readonly #world = new SimWorld(1);
   readonly #clock = this.#world.host('a').start().clock;
-  readonly #node = { commitIndex: 0, dueIndex: 0 };
+  readonly #node = { commitIndex: 0, dueIndex: 0, propose: () => this.#lastIndex };
   readonly #options: ProposalBenchOptions;
   readonly delay: ProposalDelay;
   /** Number and time of the proposals of each batch. */
@@ -37,14 +37,14 @@ export class ProposalBench {
 
   constructor(options: ProposalBenchOptions) {
     this.#options = options;
-    this.delay = new ProposalDelay({
-      clock: this.#clock,
-      node: this.#node,
-      sendDelayed: () => {
-        this.#node.dueIndex = this.#lastIndex;
-        this.#schedule();
-      },
-    });
+    const hurry = (): void => {
+      this.#node.dueIndex = this.#lastIndex;
+      this.#schedule();
+    };
+    // A leader without followers does not wait for more proposals by itself.
+    const members = { holders: options.waitsForCommitOnly === true ? [] : ['b'] };
+    const context = { clock: this.#clock, members, input: hurry, requestTurn: hurry };
+    this.delay = new ProposalDelay(context as never, this.#node as never);
   }
 
   get nowMs(): number {
@@ -60,22 +60,16 @@ export class ProposalBench {
   }
 
   /** A client proposes so many commands at once, and waits for them. */
-  propose(count = 1, onCommit: () => void = () => {}): void {
-    const bytes = count * commandBytes;
-    const isDelayed =
-      this.#options.waitsForCommitOnly === true ? this.#isCommitting : this.delay.joinsNextBatch(count, bytes);
+  propose(count = 1, onCommit: () => void = () => {}, bytes: number = count * commandBytes): void {
+    const waitMs = this.#options.waitsForCommitOnly === true && this.#isCommitting ? 2 : 0;
     this.#append(count, onCommit);
-    if (!isDelayed) {
-      this.#node.dueIndex = this.#lastIndex;
-      this.#schedule();
-    }
-    this.delay.add(count, bytes, isDelayed);
+    this.delay.propose(new Array(count), bytes, waitMs);
   }
 
   /** Proposes a command that no client waits for. */
   proposePatiently(): void {
     this.#append(1, () => {});
-    this.delay.add(0, 0, true);
+    this.delay.propose([new Uint8Array()], commandBytes, 50);
   }
 
   /** Returns how many proposals of these clients are committed within that time. */

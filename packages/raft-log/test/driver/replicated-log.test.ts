@@ -104,7 +104,7 @@ t.test('a proposal that can wait is applied within 70 ms, even if no other one f
     const { log } = cluster.member(cluster.leader ?? '');
     for (const text of ['p', 'q']) {
       const fromMs = cluster.world.simulation.nowMs;
-      t.type(log?.propose([encodeText(text)], true), 'number');
+      t.type(log?.propose([encodeText(text)], 50), 'number');
       t.ok(await cluster.until(() => cluster.texts(cluster.leader ?? '').includes(text)));
       t.ok(cluster.world.simulation.nowMs - fromMs < 70, `${names.length} members (simulated time)`);
     }

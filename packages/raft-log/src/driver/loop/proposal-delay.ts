@@ -1,12 +1,8 @@
-import type { Clock, Timer } from '@lockstep/kernel';
+import type { Timer } from '@lockstep/kernel';
 
-import type { RaftNode } from '../../node/index.ts';
+import type { ProposeRefusal, RaftNode } from '../../node/index.ts';
+import type { DriverContext } from '../context.ts';
 
-/**
- * The longest delay of a proposal that no client waits for. At 20 messages per second and more, the next one usually
- * arrives within it.
- */
-const unawaitedWaitMs = 50;
 /** The longest delay of a proposal that a client waits for. */
 const clientWaitMs = 2;
 /** With this number of payload bytes, the next batch is large enough to be sent at once. */
@@ -21,24 +17,18 @@ const commitMsMin = 0.5;
 /** How much one commit changes the usual values. */
 const commitShare = 1 / 16;
 
-export interface ProposalDelayPorts {
-  readonly clock: Clock;
-  readonly node: Pick<RaftNode, 'commitIndex' | 'dueIndex'>;
-  /** Makes all waiting proposals due. */
-  readonly sendDelayed: () => void;
-}
-
 /**
  * Delays proposals so that several share a disk write, an append message and its reply on all members (ADR 0019 and
  * 0022; bench `latency`):
  *
- * - Those that no client waits for, mainly acknowledgements, go with the next one that a client does wait for.
+ * - Those that may wait for a given time, mainly acknowledgements, go with the next one that may not.
  * - Those that clients wait for wait until everything before them is committed and most of the proposals that clients
  *   usually have open are there, for 2 ms at most. So the proposals of a single client that waits for each commit go at
  *   once.
  */
 export class ProposalDelay {
-  readonly #ports: ProposalDelayPorts;
+  readonly #context: DriverContext;
+  readonly #raft: RaftNode;
   #timer: Timer | null = null;
   /** When the timer fires. */
   #timerMs = Infinity;
@@ -46,6 +36,7 @@ export class ProposalDelay {
   #dueMs = Infinity;
   /** Proposals of clients that wait for the next batch. */
   #waiting = 0;
+  /** Size of all proposals that wait. */
   #waitingBytes = 0;
   /** Proposals of clients that have been sent since everything was last committed. */
   #sent = 0;
@@ -58,28 +49,33 @@ export class ProposalDelay {
    */
   #usuallyOpen = 1;
 
-  constructor(ports: ProposalDelayPorts) {
-    this.#ports = ports;
+  constructor(context: DriverContext, raft: RaftNode) {
+    this.#context = context;
+    this.#raft = raft;
   }
 
-  /** Whether so many proposals of clients wait for others. */
-  joinsNextBatch(count: number, bytes: number): boolean {
-    this.recordCommits();
-    return this.#waitingBytes + bytes < batchBytes && this.#mustWait(count);
-  }
-
-  /** Called after each proposal. `count` and `bytes` are 0 if no client waits for it. */
-  add(count: number, bytes: number, isDelayed: boolean): void {
-    this.#waiting += count;
+  /** Appends the payloads to the leader's log, and decides when they are due. See `ReplicatedLog.propose`. */
+  propose(payloads: readonly Uint8Array[], bytes: number, waitMs: number): number | ProposeRefusal {
+    const context = this.#context;
+    // Without followers, the storage gathers proposals while it writes.
+    const isBatched = waitMs === 0 && context.members.holders.length > 0;
+    if (isBatched) this.recordCommits();
+    const isSmall = this.#waitingBytes + bytes < batchBytes;
+    const delayMs = !isSmall ? 0 : isBatched && this.#mustWait(payloads.length) ? clientWaitMs : waitMs;
+    const first = this.#raft.propose(payloads, delayMs > 0);
+    if (typeof first !== 'number') return first;
+    if (isBatched) this.#waiting += payloads.length;
     this.#waitingBytes += bytes;
-    if (!isDelayed) {
+    if (delayMs === 0) {
       this.clear();
-      return;
+      context.requestTurn();
+      return first;
     }
-    const nowMs = this.#ports.clock.monotonicMs();
-    this.#dueMs = Math.min(this.#dueMs, nowMs + (count > 0 ? clientWaitMs : unawaitedWaitMs));
+    const nowMs = context.clock.monotonicMs();
+    this.#dueMs = Math.min(this.#dueMs, nowMs + delayMs);
     // A timer that fires earlier is left running and set again then: setting one for each proposal costs more.
     if (this.#dueMs < this.#timerMs) this.#setTimer(nowMs);
+    return first;
   }
 
   /** Whether proposals wait, or wait for their commit. Otherwise the loop has nothing to ask or report. */
@@ -89,11 +85,10 @@ export class ProposalDelay {
 
   /** Updates the usual values. Called in each turn while `isActive`, and before more proposals are sent. */
   recordCommits(): void {
-    const { node, clock } = this.#ports;
-    if (this.#sent === 0 || node.commitIndex < node.dueIndex) return;
+    if (this.#sent === 0 || this.#raft.commitIndex < this.#raft.dueIndex) return;
     const isMore = this.#sent + this.#waiting > this.#usuallyOpen;
     this.#usuallyOpen *= isMore ? 1 + commitShare : 1 - commitShare;
-    const tookMs = Math.min(2 * commitMsMin, clock.monotonicMs() - this.#sentMs);
+    const tookMs = Math.min(2 * commitMsMin, this.#context.clock.monotonicMs() - this.#sentMs);
     this.#commitMs += (tookMs - this.#commitMs) * commitShare;
     this.#sent = 0;
   }
@@ -106,11 +101,11 @@ export class ProposalDelay {
   /** Called when no proposals wait any more. */
   clear(): void {
     this.#dueMs = Infinity;
+    this.#waitingBytes = 0;
     if (this.#waiting === 0) return;
     this.#sent += this.#waiting;
-    this.#sentMs = this.#ports.clock.monotonicMs();
+    this.#sentMs = this.#context.clock.monotonicMs();
     this.#waiting = 0;
-    this.#waitingBytes = 0;
   }
 
   stop(): void {
@@ -119,22 +114,21 @@ export class ProposalDelay {
 
   /** `joining`: the number of proposals that the next batch gets besides those that wait already. */
   #mustWait(joining: number): boolean {
-    const { node } = this.#ports;
-    if (node.commitIndex < node.dueIndex) return true;
+    if (this.#raft.commitIndex < this.#raft.dueIndex) return true;
     return this.#commitMs >= commitMsMin && this.#waiting + joining < Math.round(this.#usuallyOpen * batchShare);
   }
 
   #setTimer(nowMs: number): void {
     this.#timer?.cancel();
     this.#timerMs = this.#dueMs;
-    this.#timer = this.#ports.clock.setTimer(this.#dueMs - nowMs, () => this.#checkDelay());
+    this.#timer = this.#context.clock.setTimer(this.#dueMs - nowMs, () => this.#checkDelay());
   }
 
   #checkDelay(): void {
     this.#timerMs = Infinity;
     if (this.#dueMs === Infinity) return;
-    const nowMs = this.#ports.clock.monotonicMs();
+    const nowMs = this.#context.clock.monotonicMs();
     if (nowMs < this.#dueMs) this.#setTimer(nowMs);
-    else this.#ports.sendDelayed();
+    else this.#context.input({ type: 'hurry' });
   }
 }

@@ -60,7 +60,7 @@ export class RaftLoop {
     this.#ticks = ticks;
     this.#commitIndex = context.appliedIndex;
     this.snapshots = new Snapshots(context, raft);
-    this.proposalDelay = new ProposalDelay({ clock, node: raft, sendDelayed: () => context.input({ type: 'hurry' }) });
+    this.proposalDelay = new ProposalDelay(context, raft);
     this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.recordReleased(position));
     this.#peerReads = new PeerReads(context, this.snapshots);
     this.#replicationTimes = new ReplicationTimes(clock, options.onReplicated ?? (() => {}));

@@ -70,8 +70,13 @@ t.test('clients that send again at the same time share their batches', async (t)
 t.test('a large batch is sent at once', async (t) => {
   const bench = new ProposalBench({ commitMs: 10 });
   bench.propose();
-  t.ok(bench.delay.joinsNextBatch(1, 16_000));
-  t.notOk(bench.delay.joinsNextBatch(1, 17_000));
+  await bench.pass(0.1);
+  bench.propose(1, () => {}, 16_000);
+  await bench.pass(0.1);
+  t.equal(bench.batches.length, 1);
+  bench.propose(1, () => {}, 1000);
+  await bench.pass(0.1);
+  t.equal(bench.batches.length, 2);
 });
 
 t.test('a proposal that a client waits for is sent within 3 ms, also while leader and members change', async (t) => {
@@ -90,7 +95,7 @@ t.test('a proposal that a client waits for is sent within 3 ms, also while leade
       // Now and then a burst, after which others are expected in vain.
       for (let left = random.chance(0.02) ? 50 : 1; left > 0; left--) {
         const canWait = random.chance(0.5);
-        const index = log!.propose([new Uint8Array(100)], canWait);
+        const index = log!.propose([new Uint8Array(100)], canWait ? 50 : 0);
         if (typeof index !== 'number' || canWait) continue;
         accepted++;
         const check = (): void => void (late += node.role === 'leader' && node.dueIndex < index ? 1 : 0);
