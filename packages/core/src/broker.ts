@@ -3,7 +3,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import { Edge } from './edge/edge.ts';
 import { ExpiredCounts } from './master/expired-counts.ts';
 import { Mastership } from './master/mastership.ts';
-import type { MastershipPorts } from './master/mastership-parts.ts';
+import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
@@ -50,7 +50,7 @@ export class Broker {
   readonly #replica: Replica;
   readonly #time: BrokerTime;
   /** What all masterships of this process have in common. */
-  readonly #masterPorts: Omit<MastershipPorts, 'state' | 'log' | 'gap'>;
+  readonly #masterOptions: Omit<MastershipOptions, 'state' | 'log' | 'gap'>;
   #master: Mastership | null = null;
   #masterships = 0;
   /** Effects collected by the current `apply` call. */
@@ -77,7 +77,7 @@ export class Broker {
       onMasterTime: (timeMs) => time.setFromMaster(timeMs),
     });
     const timers = new Timers(monotonicMs);
-    this.#masterPorts = { options: shared, names, timers, expired: new ExpiredCounts() };
+    this.#masterOptions = { options: shared, names, timers, expired: new ExpiredCounts() };
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;
     this.status = new StatusReader({ state, master: () => this.#master, records, monotonicMs, isUpToDate });
   }
@@ -99,7 +99,7 @@ export class Broker {
 
   /** Expired messages that this node has removed as the master. */
   get expiredMessages(): number {
-    return this.#masterPorts.expired.total;
+    return this.#masterOptions.expired.total;
   }
 
   /**
@@ -111,7 +111,7 @@ export class Broker {
     const { state } = this.#replica;
     const gap = this.#time.startMastership(state.mastershipStart.wallMs, state.loggedMs);
     this.#masterships++;
-    this.#master = new Mastership({ ...this.#masterPorts, state, log, gap });
+    this.#master = new Mastership({ ...this.#masterOptions, state, log, gap });
     return this.#master;
   }
 
@@ -123,7 +123,7 @@ export class Broker {
     if (this.#master === null) return;
     this.#master.close();
     this.#master = null;
-    this.#masterPorts.timers.clear();
+    this.#masterOptions.timers.clear();
     this.#time.endMastership();
   }
 
@@ -189,7 +189,7 @@ export class Broker {
 
   /** Milliseconds until the next necessary `flush`; Infinity: none is necessary. */
   get nextTimerMs(): number {
-    return this.#masterPorts.timers.nextInMs;
+    return this.#masterOptions.timers.nextInMs;
   }
 
   /**
@@ -198,7 +198,7 @@ export class Broker {
    * usually suffices.
    */
   flush(effects: BrokerEffect[], dispatch: boolean, sendToMaster?: () => unknown): void {
-    this.#masterPorts.timers.run();
+    this.#masterOptions.timers.run();
     this.status.updateTime();
     this.edge.flush(effects);
     sendToMaster?.();

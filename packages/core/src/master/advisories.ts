@@ -4,27 +4,21 @@ import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isRecord } from '../model/destinations/records.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
-import type { BrokerOptions } from '../model/options.ts';
 import { jobQueue } from '../schedule/job.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
-
-export interface AdvisoriesPorts extends Pick<BrokerOptions, 'node' | 'advisoryOf'> {
-  readonly topics: TopicDispatcher;
-  readonly now: () => number;
-  /** The connections of all nodes that have sent a message. */
-  readonly connections: () => Iterable<EdgeConnection>;
-  /** Identifies the mastership: no proposal stream has the same epoch. */
-  readonly epoch: () => number;
-}
+import type { MastershipStarts } from './mastership-starts.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /**
  * Publishes events as topic messages from the master, in a series of their own. Nodes report events only while
  * advisories have a subscriber. Advisories are never stored: a client that is not connected misses them.
  */
 export class Advisories {
-  readonly #ports: AdvisoriesPorts;
+  readonly #ports: MasterPorts;
+  readonly #topics: TopicDispatcher;
+  readonly #starts: MastershipStarts;
   /** Number of sending sessions by destination and node, counted since advisories have had a subscriber. */
   readonly #producers = new Map<string, Map<string, number>>();
   /** Nodes whose subscribers were told about this master. */
@@ -33,18 +27,21 @@ export class Advisories {
   /** The last value of `advised` that was sent to the nodes. */
   #wasAdvised = false;
 
-  constructor(ports: AdvisoriesPorts) {
+  constructor(ports: MasterPorts, topics: TopicDispatcher, starts: MastershipStarts) {
+    this.#topics = topics;
+    this.#starts = starts;
     this.#ports = ports;
   }
 
   /** Advisories have a subscriber. Otherwise `publishEvent` does nothing and need not be called. */
   get hasSubscribers(): boolean {
-    return this.#ports.topics.hasAdvisorySubscribers;
+    return this.#topics.hasAdvisorySubscribers;
   }
 
   /** `only`: sends the advisory to the subscribers of that node alone. */
   publishEvent(advisoryEvent: AdvisoryEvent, only: EdgeConnection | null = null): void {
-    const { topics, now, node, advisoryOf, epoch } = this.#ports;
+    const { now, options } = this.#ports;
+    const topics = this.#topics;
     if (!topics.hasAdvisorySubscribers || (advisoryEvent.destination !== null && !isPublic(advisoryEvent.destination)))
       return;
     const destination = advisoryTopic(advisoryEvent);
@@ -52,14 +49,14 @@ export class Advisories {
     const lines = topics.findConnections(destination);
     const receivers = only === null ? [...lines] : [only].filter((connection) => lines.has(connection));
     if (receivers.length === 0) return;
-    const message = advisoryOf({ ...advisoryEvent, timestampMs, master: node });
-    const published = { epoch: epoch(), number: ++this.#number, stored: 0, destination, timestampMs, message };
+    const message = options.advisoryOf({ ...advisoryEvent, timestampMs, master: options.node });
+    const published = { ...this.nextId(), stored: 0, destination, timestampMs, message };
     for (const connection of receivers) connection.send({ type: 'publish', ...published });
   }
 
-  /** Returns the id of a message that only this master has. */
+  /** Returns the id of a message that only this master has. No proposal stream has its epoch. */
   nextId(): { readonly epoch: number; readonly number: number } {
-    return { epoch: this.#ports.epoch(), number: ++this.#number };
+    return { epoch: this.#starts.startPosition ?? 0, number: ++this.#number };
   }
 
   /** Handles an event that a node reports. */
@@ -84,14 +81,14 @@ export class Advisories {
 
   /** Updates how many subscribers of the topic a node has. */
   updateInterest(connection: EdgeConnection, interest: TopicInterest): void {
-    const { topics } = this.#ports;
+    const topics = this.#topics;
     const { topic, consumers } = interest;
     const before = connection.topics.get(topic) ?? 0;
     topics.updateInterest(connection, interest);
     this.#announceDemand();
     if (!topics.hasAdvisorySubscribers || before === consumers || matchesAdvisories(topic)) return;
     let consumerCount = 0;
-    for (const other of this.#ports.connections()) consumerCount += other.topics.get(topic) ?? 0;
+    for (const other of this.#ports.connections.values()) consumerCount += other.topics.get(topic) ?? 0;
     const [event, change] =
       consumers > before ? (['started', 'created'] as const) : (['stopped', 'destroyed'] as const);
     const isFirstOrLast = consumerCount === (event === 'started' ? consumers - before : 0);
@@ -110,13 +107,13 @@ export class Advisories {
     if (this.hasSubscribers) connection.send({ type: 'advised', on: true });
     if (this.#informedNodes.has(connection.node)) return;
     this.#informedNodes.add(connection.node);
-    const { node } = this.#ports;
+    const { node } = this.#ports.options;
     this.publishEvent({ kind: 'MasterBroker', destination: null, details: { event: 'started', node } }, connection);
   }
 
   /** Handles a node that is gone or attaches again. */
   handleDetached(connection: EdgeConnection): void {
-    this.#ports.topics.removeNode(connection);
+    this.#topics.removeNode(connection);
     for (const [destination, byNode] of this.#producers) {
       byNode.delete(connection.node);
       if (byNode.size === 0) this.#producers.delete(destination);
@@ -129,8 +126,7 @@ export class Advisories {
     if (on === this.#wasAdvised) return;
     this.#wasAdvised = on;
     if (!on) this.#producers.clear();
-    for (const connection of this.#ports.connections())
-      if (connection.attachedNode !== null) connection.send({ type: 'advised', on });
+    this.#ports.connections.sendToAttached({ type: 'advised', on });
   }
 }
 

@@ -2,11 +2,11 @@ import { TurnBudget } from '@lockstep/kernel';
 import type { Steps, TurnList } from '@lockstep/kernel';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
 
@@ -41,13 +41,8 @@ export class Attachments {
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
 
-  constructor(
-    state: ReplicatedState,
-    dispatcher: Dispatcher,
-    marks: ConsumerMarks,
-    servingNodes: readonly string[],
-    turns: TurnList<boolean>,
-  ) {
+  constructor({ state, options, turns }: MasterPorts, dispatcher: Dispatcher, marks: ConsumerMarks) {
+    const servingNodes = options.servingNodes();
     this.#turns = turns;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
@@ -64,6 +59,11 @@ export class Attachments {
   /** Returns the awaited nodes for which the queue has to wait. */
   findAwaitedFor(queue: string): readonly string[] {
     return [...this.#awaited.values()].filter(({ marks }) => marks.has(queue)).map(({ node }) => node);
+  }
+
+  /** The queue has a consumer, or may have one on a node that has yet to attach. */
+  isUsed(queue: string): boolean {
+    return this.#dispatcher.countConsumers(queue).consumers > 0 || this.findAwaitedFor(queue).length > 0;
   }
 
   findNode(epoch: number): AttachedNode | undefined {

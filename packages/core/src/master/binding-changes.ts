@@ -1,15 +1,13 @@
-import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeBind, writeUnbind } from '../model/commands/topics.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
 import { expiryRecord } from '../model/destinations/records.ts';
-import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
 import type { Binding } from '../state/bindings.ts';
 import type { BindingOptions } from '../model/destinations/records.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterSettlements } from './master-settlements.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /**
  * Removing a binding deletes the queue's messages in the same command. Beyond this number, they are deleted in advance.
@@ -18,11 +16,8 @@ const deletedAtOnceMax = 4000;
 
 /** Binds and unbinds queues, and tracks the changes in flight. */
 export class BindingChanges {
-  readonly #state: ReplicatedState;
-  readonly #proposer: Proposer;
-  readonly #settlements: Pick<MasterSettlements, 'propose'>;
-  readonly #now: () => number;
-  readonly #turns: TurnList<boolean>;
+  readonly #ports: MasterPorts;
+  readonly #settlements: MasterSettlements;
   /**
    * Bindings whose queues are emptied before they are removed. If the master changes first, they remain, and the
    * request is repeated.
@@ -31,18 +26,9 @@ export class BindingChanges {
   /** The log position of the last change and the topics it affects, by queue; ordered by position. */
   readonly #inFlight = new Map<string, { readonly position: number; readonly topics: readonly DestinationPattern[] }>();
 
-  constructor(
-    state: ReplicatedState,
-    proposer: Proposer,
-    settlements: Pick<MasterSettlements, 'propose'>,
-    now: () => number,
-    turns: TurnList<boolean>,
-  ) {
-    this.#turns = turns;
-    this.#state = state;
-    this.#proposer = proposer;
+  constructor(ports: MasterPorts, settlements: MasterSettlements) {
+    this.#ports = ports;
     this.#settlements = settlements;
-    this.#now = now;
   }
 
   /** A change of the queue's binding was requested and is not applied yet. */
@@ -54,7 +40,7 @@ export class BindingChanges {
   #isProposed(queue: string): boolean {
     const change = this.#inFlight.get(queue);
     if (change === undefined) return false;
-    if (change.position > this.#state.applied) return true;
+    if (change.position > this.#ports.state.applied) return true;
     this.#inFlight.delete(queue);
     return false;
   }
@@ -74,11 +60,11 @@ export class BindingChanges {
 
   /** False: the log does not accept commands at present. */
   bind(queue: string, options: BindingOptions): boolean {
-    const existing = this.#state.bindings.get(queue);
+    const existing = this.#ports.state.bindings.get(queue);
     if (existing !== undefined && !isSameBinding(existing, options) && this.#isLarge(queue))
       return this.unbind(existing);
     const out = new ByteWriter(0);
-    writeBind(out, queue, options, this.#now());
+    writeBind(out, queue, options, this.#ports.now());
     return this.#propose(queue, options.topic, out);
   }
 
@@ -86,7 +72,7 @@ export class BindingChanges {
   unbind(binding: Binding): boolean {
     if (!this.#isLarge(binding.queue)) return this.#removeBinding(binding);
     this.#emptying.add(binding);
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
     return true;
   }
 
@@ -99,19 +85,19 @@ export class BindingChanges {
     for (const queue of this.#inFlight.keys()) if (this.#isProposed(queue)) break;
     for (const binding of this.#emptying) {
       const { queue, position } = binding;
-      const isOver = this.#state.bindings.get(queue)?.position !== position;
+      const isOver = this.#ports.state.bindings.get(queue)?.position !== position;
       if (isOver || (!this.#isLarge(queue) && this.#removeBinding(binding))) this.#emptying.delete(binding);
       else this.#deleteOldest(queue);
     }
   }
 
   #isLarge(queue: string): boolean {
-    return (this.#state.queues.get(queue)?.list.length ?? 0) > deletedAtOnceMax;
+    return (this.#ports.state.queues.get(queue)?.list.length ?? 0) > deletedAtOnceMax;
   }
 
   /** Deletes the oldest messages. Those already being settled are skipped. */
   #deleteOldest(queue: string): void {
-    const list = this.#state.queues.get(queue)?.list;
+    const list = this.#ports.state.queues.get(queue)?.list;
     const oldest: number[] = [];
     for (let from = 0; oldest.length < deletedAtOnceMax && list?.findFrom(from) === true; from = list.position + 1)
       oldest.push(list.position);
@@ -120,7 +106,7 @@ export class BindingChanges {
 
   /** Removes the binding together with the records of its queue's owner and expiry. */
   #removeBinding(binding: Binding): boolean {
-    const { bindings } = this.#state;
+    const { bindings } = this.#ports.state;
     const expiry = bindings.get(expiryRecord(binding.queue));
     const removed = [binding, ...bindings.ownersOf(binding.queue), ...(expiry === undefined ? [] : [expiry])];
     const commands = removed.map((record) => {
@@ -132,9 +118,9 @@ export class BindingChanges {
   }
 
   #propose(queue: string, topic: string, ...commands: readonly ByteWriter[]): boolean {
-    const position = this.#proposer.propose(commands.map((out) => out.view(0, out.length)));
+    const position = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (position === null) return false;
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
     this.#inFlight.delete(queue);
     this.#inFlight.set(queue, {
       position,

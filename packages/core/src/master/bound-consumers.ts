@@ -1,18 +1,15 @@
-import type { TurnList } from '@lockstep/kernel';
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopicBacklog, isSharedSubscription } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
 import { isSameBinding } from '../state/bindings.ts';
-import type { Binding } from '../state/bindings.ts';
 import type { BindingOptions } from '../model/destinations/records.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
-import type { Cancel, Timers } from '../time/timers.ts';
+import type { Cancel } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
-import type { BindingChanges } from './binding-changes.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import { durableSubscriptionInUse } from '../model/refusals.ts';
+import type { MasterContext } from './master-context.ts';
 
 /**
  * How long a request waits for other consumers to leave the queue. A client that reconnects to another node may arrive
@@ -47,37 +44,25 @@ interface Pending {
   waitsForNode: boolean;
 }
 
-export interface BoundConsumersParts {
-  readonly findBinding: (queue: string) => Binding | undefined;
-  readonly changes: BindingChanges;
-  /** Returns the queue's number of consumers. */
-  readonly countConsumers: (queue: string) => number;
-  readonly hasConsumerAt: (queue: string, node: string) => boolean;
-  readonly policyOf: (destination: string) => DestinationPolicy;
-  readonly declared: DeclaredQueues;
-  readonly timers: Timers;
-  readonly turns: TurnList<boolean>;
-  /** Adds the consumer once its queue is bound as requested. */
-  readonly subscribe: (attachedNode: AttachedNode, consumerRequest: ConsumerRequest) => void;
-}
-
 /**
  * Handles consumers of queues that are bound to topics or declared by their consumers. Each is accepted once the log
  * has its queue's binding.
  */
 export class BoundConsumers {
-  readonly #parts: BoundConsumersParts;
+  readonly #context: MasterContext;
+  readonly #declared: DeclaredQueues;
   /** In order of arrival. */
   #pending: Pending[] = [];
 
-  constructor(parts: BoundConsumersParts) {
-    this.#parts = parts;
+  constructor(context: MasterContext, declared: DeclaredQueues) {
+    this.#declared = declared;
+    this.#context = context;
   }
 
   /** The consumer has to wait for a change of its queue, and must be added by `subscribe`. */
   mustHandle({ destination, binding }: ConsumerRequest): boolean {
-    if (binding !== null || this.#parts.declared.isDeclared(destination, binding)) return true;
-    return destination.startsWith('/queue/') && this.#parts.changes.isInFlight(destination);
+    if (binding !== null || this.#declared.isDeclared(destination, binding)) return true;
+    return destination.startsWith('/queue/') && this.#context.changes.isInFlight(destination);
   }
 
   subscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumerRequest: ConsumerRequest): void {
@@ -120,10 +105,10 @@ export class BoundConsumers {
   /** The queue is bound as the consumer requests, or the consumer only waits for its last settlements. */
   isReady({ binding, destination, prefetchMessages }: AttachedConsumer): boolean {
     if (prefetchMessages === 0) return true;
-    const { declared } = this.#parts;
+    const declared = this.#declared;
     if (declared.isDeclared(destination, binding)) return declared.decide(destination, binding, true) === 'take';
     if (binding === null) return true;
-    const existing = this.#parts.findBinding(destination);
+    const existing = this.#context.state.bindings.get(destination);
     return existing !== undefined && isSameBinding(existing, binding);
   }
 
@@ -154,9 +139,9 @@ export class BoundConsumers {
     };
     if (this.#isOver(pending)) return;
     this.#pending.push(pending);
-    this.#parts.turns.add(this);
+    this.#context.turns.add(this);
     this.#startGrace(pending, graceMs);
-    this.#parts.timers.after(otherNodeGraceMs, () => {
+    this.#context.timers.after(otherNodeGraceMs, () => {
       pending.isOverdue = true;
     });
   }
@@ -164,7 +149,7 @@ export class BoundConsumers {
   #startGrace(pending: Pending, delayMs: number): void {
     pending.cancelGrace();
     pending.isLate = false;
-    pending.cancelGrace = this.#parts.timers.after(delayMs, () => {
+    pending.cancelGrace = this.#context.timers.after(delayMs, () => {
       pending.isLate = true;
     });
   }
@@ -179,7 +164,8 @@ export class BoundConsumers {
 
   #isSubscribed(pending: Pending, consumerRequest: ConsumerRequest): boolean {
     const { destination: queue, binding } = consumerRequest;
-    const { changes, declared } = this.#parts;
+    const { changes } = this.#context;
+    const declared = this.#declared;
     if (changes.isInFlight(queue)) return false;
     if (binding !== null && !declared.isDeclared(queue, binding))
       return this.#isBound(pending, { ...consumerRequest, binding });
@@ -203,15 +189,16 @@ export class BoundConsumers {
   /** Handles a consumer of a queue that is bound to a topic. */
   #isBound(pending: Pending, consumerRequest: BoundRequest): boolean {
     const { destination: queue, binding } = consumerRequest;
-    const { changes, policyOf } = this.#parts;
-    const existing = this.#parts.findBinding(queue);
+    const { changes, options, dispatcher } = this.#context;
+    const existing = this.#context.state.bindings.get(queue);
     const isSame = existing !== undefined && isSameBinding(existing, binding);
     const canBeShared =
       !isTopicBacklog(queue) ||
       isSharedSubscription(queue) ||
-      policyOf(splitComposite(binding.topic)[0]!).sharesDurable;
+      options.policyOf(splitComposite(binding.topic)[0]!).sharesDurable;
     const isShared = isSame && canBeShared;
-    const mayBeOwn = !canBeShared && !this.#parts.hasConsumerAt(queue, pending.connection.node);
+    const { node } = pending.connection;
+    const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
     const isLate = mayBeOwn ? pending.isOverdue : pending.isLate;
     const refusal = isShared ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
@@ -224,14 +211,14 @@ export class BoundConsumers {
   }
 
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {
-    if (refusal === null && attachedNode !== null) this.#parts.subscribe(attachedNode, consumerRequest);
+    if (refusal === null && attachedNode !== null) this.#context.attachments.subscribe(attachedNode, consumerRequest);
     connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
   }
 
   #isUnbound({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
-    const { changes } = this.#parts;
+    const { changes } = this.#context;
     if (changes.isInFlight(queue)) return false;
-    const existing = this.#parts.findBinding(queue);
+    const existing = this.#context.state.bindings.get(queue);
     const refusal = existing === undefined ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
     if (existing !== undefined && refusal === null) {
@@ -244,7 +231,7 @@ export class BoundConsumers {
 
   /** Null: the queue has no consumers. */
   #inUse(queue: string, isLate: boolean): Refusal | 'wait' | null {
-    if (this.#parts.countConsumers(queue) === 0) return null;
+    if (this.#context.dispatcher.countConsumers(queue).consumers === 0) return null;
     return isLate ? durableSubscriptionInUse(queue) : 'wait';
   }
 }

@@ -1,20 +1,9 @@
-import type { TurnList } from '@lockstep/kernel';
 import { isClientDestination, isSameOwner } from '../model/destinations/client-id.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { AttachedConsumer, MasterMessage } from '../stream/messages.ts';
+import type { AttachedConsumer } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { clientIdInUse } from '../model/refusals.ts';
-
-export interface ClientIdsPorts {
-  readonly turns: TurnList<boolean>;
-  readonly send: (node: string, message: MasterMessage) => void;
-  /** No node that has yet to attach may have the client-id's owner. */
-  readonly canDispatch: (destination: string) => boolean;
-  /** The connected consumers of a destination: the owner of a client-id, and those that claim it. */
-  readonly consumersOf: (destination: string) => Iterable<DispatchConsumer>;
-  /** Removes the consumer of a refused claim. */
-  readonly removeClaim: (consumer: DispatchConsumer) => void;
-}
+import type { MasterContext } from './master-context.ts';
 
 /**
  * Grants each client-id to one connection in the whole logical broker. To nodes and marks, a client-id is a queue
@@ -26,19 +15,19 @@ export interface ClientIdsPorts {
  * until the owner is gone, or as long as its own node allows.
  */
 export class ClientIds {
-  readonly #ports: ClientIdsPorts;
+  readonly #context: MasterContext;
   /** Holds no owner longer than the dispatcher does. */
   readonly #owners = new WeakSet<DispatchConsumer>();
   readonly #claims = new Set<DispatchConsumer>();
 
-  constructor(ports: ClientIdsPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   /** The answer is sent as `subscribed`. */
   claim(consumer: DispatchConsumer): void {
     this.#claims.add(consumer);
-    this.#ports.turns.add(this);
+    this.#context.turns.add(this);
     this.#checkOwner(destinationOf(consumer));
   }
 
@@ -72,17 +61,19 @@ export class ClientIds {
     for (const claim of this.#claims) {
       const name = destinationOf(claim);
       if (claim.isGone) this.#claims.delete(claim);
-      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#ports.canDispatch(name)) {
+      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#context.attachments.canDispatch(name)) {
         this.#claims.delete(claim);
         this.#owners.add(claim);
-        this.#ports.send(claim.receiver.node, { type: 'subscribed', consumer: claim.key, refusal: null });
+        this.#context.connections
+          .of(claim.receiver.node)
+          .send({ type: 'subscribed', consumer: claim.key, refusal: null });
         this.#checkOwner(name);
       }
     }
   }
 
   #ownerOf(name: string): DispatchConsumer | undefined {
-    for (const consumer of this.#ports.consumersOf(name)) if (this.#owners.has(consumer)) return consumer;
+    for (const consumer of this.#context.dispatcher.consumersOf(name)) if (this.#owners.has(consumer)) return consumer;
     return undefined;
   }
 
@@ -96,14 +87,14 @@ export class ClientIds {
       if (isSameOwner(claim.attributes, owner.attributes)) isContested = true;
       else this.#refuse(claim);
     }
-    if (isContested) this.#ports.send(owner.receiver.node, { type: 'contested', consumer: owner.key });
+    if (isContested) this.#context.connections.of(owner.receiver.node).send({ type: 'contested', consumer: owner.key });
   }
 
   #refuse(consumer: DispatchConsumer): void {
     this.#claims.delete(consumer);
     const refusal = clientIdInUse(destinationOf(consumer));
-    this.#ports.send(consumer.receiver.node, { type: 'subscribed', consumer: consumer.key, refusal });
-    this.#ports.removeClaim(consumer);
+    this.#context.connections.of(consumer.receiver.node).send({ type: 'subscribed', consumer: consumer.key, refusal });
+    this.#context.attachments.unsubscribe(consumer.receiver as AttachedNode, consumer.key);
   }
 }
 

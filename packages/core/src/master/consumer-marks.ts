@@ -1,10 +1,7 @@
-import type { TurnList } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeConsumerMark } from '../model/commands/stream-encoder.ts';
-import type { Proposer } from './proposer.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { AttachedNode } from './attached-node.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Approximate bytes of queue names in one command. */
 const namesBytesMax = 256 * 1024;
@@ -14,23 +11,17 @@ const namesBytesMax = 256 * 1024;
  * a queue. It is set before the first delivery, and removed after the last consumer.
  */
 export class ConsumerMarks {
-  readonly #state: ReplicatedState;
-  readonly #names: DestinationNames;
-  readonly #proposer: Proposer;
-  readonly #turns: TurnList<boolean>;
+  readonly #ports: MasterPorts;
   /** Queues by node whose marks may differ from what their consumers need. */
   readonly #toCheck = new Map<AttachedNode, Set<string>>();
 
-  constructor(state: ReplicatedState, names: DestinationNames, proposer: Proposer, turns: TurnList<boolean>) {
-    this.#turns = turns;
-    this.#state = state;
-    this.#names = names;
-    this.#proposer = proposer;
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
   }
 
   /** All replicas know that the node may hold messages of the queue, and no change of this is in flight. */
   isSet({ epoch, marksInFlight }: AttachedNode, queue: string): boolean {
-    return !marksInFlight.has(queue) && this.#state.openStream(epoch)?.marks.has(queue) === true;
+    return !marksInFlight.has(queue) && this.#ports.state.openStream(epoch)?.marks.has(queue) === true;
   }
 
   /** Schedules a check after the node's first consumer of the queue has come, or its last one is gone. */
@@ -38,7 +29,7 @@ export class ConsumerMarks {
     const queues = this.#toCheck.get(attachedNode);
     if (queues === undefined) this.#toCheck.set(attachedNode, new Set([queue]));
     else queues.add(queue);
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
   }
 
   /** Handles an applied mark of the node. */
@@ -65,7 +56,7 @@ export class ConsumerMarks {
   }
 
   #propose(attachedNode: AttachedNode, queues: ReadonlySet<string>, on: boolean): boolean {
-    const marks = this.#state.openStream(attachedNode.epoch)?.marks;
+    const marks = this.#ports.state.openStream(attachedNode.epoch)?.marks;
     if (marks === undefined) return true;
     const changedQueues: string[] = [];
     for (const queue of queues) {
@@ -74,7 +65,7 @@ export class ConsumerMarks {
     }
     const commands = this.#commands(attachedNode.epoch, on, changedQueues);
     if (commands.length === 0) return true;
-    if (this.#proposer.propose(commands) === null) return false;
+    if (this.#ports.proposer.propose(commands) === null) return false;
     for (const queue of changedQueues) {
       const count = (attachedNode.marksInFlight.get(queue)?.count ?? 0) + 1;
       attachedNode.marksInFlight.set(queue, { count, on });
@@ -87,7 +78,7 @@ export class ConsumerMarks {
     let names: Uint8Array[] = [];
     let bytes = 0;
     for (const [index, queue] of queues.entries()) {
-      const name = this.#names.bytesOf(queue);
+      const name = this.#ports.names.bytesOf(queue);
       names.push(name);
       bytes += name.length;
       if (bytes < namesBytesMax && index + 1 < queues.length) continue;

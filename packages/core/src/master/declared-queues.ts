@@ -1,19 +1,8 @@
 import { isDeclared, isExclusive } from '../model/destinations/declared-queue.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { BindingOptions } from '../model/destinations/records.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { BindingChanges } from './binding-changes.ts';
 import { queueExists, queueLocked } from '../model/refusals.ts';
-
-export interface DeclaredQueuesPorts {
-  readonly state: Pick<ReplicatedState, 'bindings' | 'queues' | 'temporaryQueues'>;
-  readonly changes: Pick<BindingChanges, 'isInFlight' | 'unbind'>;
-  /** The queue has a consumer, or may have one on a node that has yet to attach. */
-  readonly isUsed: (queue: string) => boolean;
-  /** The node is attached, and reports the disconnections of its clients. */
-  readonly isAttached: (node: string) => boolean;
-  readonly hasLeaseExpired: (node: string) => boolean;
-}
+import type { MasterContext } from './master-context.ts';
 
 /** Queues deleted in one turn. */
 const deletedAtOnceMax = 1000;
@@ -25,17 +14,17 @@ const deletedAtOnceMax = 1000;
  * uses it unchanged.
  */
 export class DeclaredQueues {
-  readonly #ports: DeclaredQueuesPorts;
+  readonly #context: MasterContext;
   /** Sum of ended owners and created exclusive queues when every exclusive queue last had its owner. */
   #checkedChanges = -1;
 
-  constructor(ports: DeclaredQueuesPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   /** Returns whether `decide` decides about the queue's consumers, or about one with that binding. */
   isDeclared(queue: string, request: BindingOptions | null): boolean {
-    const existing = this.#ports.state.bindings.get(queue);
+    const existing = this.#context.state.bindings.get(queue);
     return (existing !== undefined && isDeclared(existing)) || (request !== null && isDeclared(request));
   }
 
@@ -50,7 +39,7 @@ export class DeclaredQueues {
     request: BindingOptions | null,
     isAgain: boolean,
   ): 'take' | 'bind' | 'wait' | 'evict' | Refusal {
-    const { state, isAttached, hasLeaseExpired } = this.#ports;
+    const { state, connections, leaseExpiry } = this.#context;
     const { bindings, temporaryQueues: temporary } = state;
     const existing = bindings.get(queue);
     const wantsExclusive = request !== null && isExclusive(request);
@@ -62,19 +51,19 @@ export class DeclaredQueues {
     if (!isExclusive(existing)) return wantsExclusive ? queueExists(queue) : 'take';
     if (wantsExclusive && existing.notFrom === request.notFrom) return 'take';
     const node = temporary.nodeOf(existing.notFrom);
-    if (isAttached(node)) return queueLocked(queue);
-    return hasLeaseExpired(node) ? 'evict' : 'wait';
+    if (connections.isAttached(node)) return queueLocked(queue);
+    return leaseExpiry.hasExpired(node) ? 'evict' : 'wait';
   }
 
   /** Deletes an exclusive queue with its messages. The owner's node closes the connection when it returns. */
   evict(queue: string): void {
-    const { state, changes } = this.#ports;
+    const { state, changes } = this.#context;
     changes.unbind(state.bindings.get(queue)!);
   }
 
   /** True while an exclusive queue of one of the node's clients is being deleted. */
   isDeletingAt(node: string): boolean {
-    const { state, changes } = this.#ports;
+    const { state, changes } = this.#context;
     for (const { queue, notFrom } of state.bindings.exclusive)
       if (changes.isInFlight(queue) && state.temporaryQueues.nodeOf(notFrom) === node) return true;
     return false;
@@ -82,12 +71,12 @@ export class DeclaredQueues {
 
   /** See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return this.#ports.state.bindings.exclusive.size > 0;
+    return this.#context.state.bindings.exclusive.size > 0;
   }
 
   /** Deletes exclusive queues whose connections are gone. */
   flush(): void {
-    const { state, changes } = this.#ports;
+    const { state, changes } = this.#context;
     const changeCount = state.temporaryQueues.endedOwners + state.bindings.exclusiveCount;
     if (changeCount === this.#checkedChanges) return;
     let remaining = 0;
@@ -100,6 +89,6 @@ export class DeclaredQueues {
   }
 
   #isFree(queue: string): boolean {
-    return (this.#ports.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#ports.isUsed(queue);
+    return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.attachments.isUsed(queue);
   }
 }

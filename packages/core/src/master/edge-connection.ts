@@ -12,7 +12,8 @@ export class EdgeConnection {
   isBroken = false;
   /** The last topic message that the node has confirmed or gets from the log: see `TopicDistribution`. */
   confirmed = 0;
-  readonly #waiting = new Fifo<NodeMessage>();
+  /** Messages that can't be processed yet, in order. */
+  readonly waiting: Fifo<NodeMessage> = new Fifo();
   #messages: MasterMessage[] = [];
   /** Number of its clients' subscriptions by topic or queue pattern. */
   readonly topics: Map<string, number> = new Map();
@@ -27,14 +28,9 @@ export class EdgeConnection {
     return this.lastAttachedNode?.isAttached === true ? this.lastAttachedNode : null;
   }
 
-  /** Messages that can't be processed yet, in order. */
-  get waiting(): Fifo<NodeMessage> {
-    return this.#waiting;
-  }
-
   /** Queues the message with a copy of its bytes. */
   queueMessage(message: NodeMessage): void {
-    this.#waiting.push(withOwnBytes(message));
+    this.waiting.push(withOwnBytes(message));
   }
 
   send(message: MasterMessage): void {
@@ -54,8 +50,29 @@ export class EdgeConnection {
     this.lastAttachedNode?.detach();
     this.isBroken = false;
     this.#messages = [];
-    while (this.#waiting.shift() !== undefined);
+    while (this.waiting.shift() !== undefined);
     this.topics.clear();
+  }
+}
+
+/** The connections of all nodes that have sent a message, by node. */
+export class EdgeConnections extends Map<string, EdgeConnection> {
+  /** Returns the node's connection, and creates it if necessary. */
+  of(node: string): EdgeConnection {
+    let connection = this.get(node);
+    if (connection === undefined) this.set(node, (connection = new EdgeConnection(node)));
+    return connection;
+  }
+
+  isAttached(node: string): boolean {
+    return (this.get(node)?.attachedNode ?? null) !== null;
+  }
+
+  /** Returns the number of nodes that get the message. */
+  sendToAttached(message: MasterMessage, except: string | null = null): number {
+    const receivers = [...this.values()].filter(({ node, attachedNode }) => attachedNode !== null && node !== except);
+    for (const connection of receivers) connection.send(message);
+    return receivers.length;
   }
 }
 

@@ -1,7 +1,4 @@
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { Queue } from '../state/queue.ts';
-import type { Advisories } from './advisories.ts';
-import type { ExpiredCounts } from './expired-counts.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Pause between two passes through the queues, milliseconds. */
@@ -14,32 +11,26 @@ const stepsPerRun = 512;
 const removedPerRun = 2000;
 const pauseMs = 1;
 
-export interface ExpiryPorts extends MasterContext {
-  readonly policyOf: (destination: string) => DestinationPolicy;
-  readonly expired: ExpiredCounts;
-  readonly advisories: Pick<Advisories, 'hasSubscribers' | 'publishEvent'>;
-}
-
 /**
  * Removes expired messages from their queues, also from queues without consumers: it drops them or makes them dead
  * letters. It examines chunks of messages, and single messages only in chunks where some have expired. Unacknowledged
  * messages stay with their consumers. While no message has an expiry, it does nothing.
  */
 export class Expiry {
-  readonly #ports: ExpiryPorts;
+  readonly #context: MasterContext;
   #isTimerSet = false;
   /** The pass in progress. */
   #steps: Iterator<void> | null = null;
   /** Messages removed since the last pause. */
   #removed = 0;
 
-  constructor(ports: ExpiryPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   /** See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return !this.#isTimerSet && this.#ports.state.messages.counts.expiring > 0;
+    return !this.#isTimerSet && this.#context.state.messages.counts.expiring > 0;
   }
 
   /** Starts the timer of the next pass. */
@@ -52,7 +43,7 @@ export class Expiry {
    * store whether its sender asked for persistence, so it counts as asked unless the sender declined it.
    */
   expireAll(name: string): boolean {
-    const queue = this.#ports.state.queues.get(name);
+    const queue = this.#context.state.queues.get(name);
     if (queue === undefined) return true;
     const { list } = queue;
     const positions: number[] = [];
@@ -63,7 +54,7 @@ export class Expiry {
 
   #startTimer(ms: number): void {
     this.#isTimerSet = true;
-    this.#ports.timers.after(ms, () => this.#run());
+    this.#context.timers.after(ms, () => this.#run());
   }
 
   #run(): void {
@@ -73,13 +64,13 @@ export class Expiry {
     for (let i = 0; i < stepsPerRun && this.#removed < removedPerRun; i++) {
       if (steps.next().done !== true) continue;
       this.#steps = null;
-      return this.#ports.turns.add(this);
+      return this.#context.turns.add(this);
     }
     this.#startTimer(pauseMs);
   }
 
   *#pass(): Generator<void, void, undefined> {
-    for (const queue of this.#ports.state.queues.values()) {
+    for (const queue of this.#context.state.queues.values()) {
       for (const priority of queue.list.priorities) yield* this.#passList(queue, priority);
       yield;
     }
@@ -89,7 +80,7 @@ export class Expiry {
     for (let from = 0; from !== Infinity;) {
       const expired: number[] = [];
       // The list may have been removed since the last step.
-      from = queue.list.list(priority)?.findExpired(this.#ports.now(), from, expired) ?? Infinity;
+      from = queue.list.list(priority)?.findExpired(this.#context.now(), from, expired) ?? Infinity;
       // The log does not accept commands at present. The next pass finds the messages again.
       if (expired.length > 0 && !this.#remove(queue, expired)) return;
       yield;
@@ -97,8 +88,8 @@ export class Expiry {
   }
 
   #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
-    const { policyOf, settlements, expired: counts } = this.#ports;
-    const { expired, deadLetterQueue: to } = policyOf(name);
+    const { options, settlements, expired: counts } = this.#context;
+    const { expired, deadLetterQueue: to } = options.policyOf(name);
     this.#removed += positions.length;
     const dropped: number[] = [];
     const dead: number[] = [];
@@ -121,7 +112,7 @@ export class Expiry {
   }
 
   #publishAdvisories(destination: string, positions: readonly number[]): void {
-    const { advisories } = this.#ports;
+    const { advisories } = this.#context;
     if (!advisories.hasSubscribers) return;
     for (const position of positions) {
       advisories.publishEvent({ kind: 'Expired', destination, details: { messageId: String(position) } });

@@ -3,18 +3,12 @@ import type { LinkEntry } from '../model/commands/links.ts';
 import type { TopicBinding } from '../links/link-command.ts';
 import { removalSeriesOf } from '../links/series-id.ts';
 import type { PendingForward } from '../state/pending-forwards.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Proposer } from './proposer.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import type { BacklogRemoval, BacklogPort, RemoteBacklog } from '../links/link-port.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Messages removed by one command. */
 const messagesMax = 4000;
-
-export interface ForwardRemovalPorts {
-  readonly state: ReplicatedState;
-  readonly proposer: Proposer;
-}
 
 /**
  * Deletes the messages that wait for another broker, over as many turns as necessary. They are bound to series that no
@@ -22,7 +16,7 @@ export interface ForwardRemovalPorts {
  * too.
  */
 export class ForwardRemoval {
-  readonly #ports: ForwardRemovalPorts;
+  readonly #ports: MasterPorts;
   readonly #broker: string;
   /**
    * The entry that opened the first series. Later messages stay: the broker may have returned. 0: there is none yet.
@@ -35,7 +29,7 @@ export class ForwardRemoval {
   /** Position of the last proposed command. */
   #proposed = 0;
 
-  constructor(broker: string, ports: ForwardRemovalPorts) {
+  constructor(broker: string, ports: MasterPorts) {
     this.#ports = ports;
     this.#broker = broker;
     this.#rest = ports.state.links.forwards.values();
@@ -82,9 +76,9 @@ export class ForwardRemoval {
 
 /** The messages that this broker keeps for others. */
 export class RemoteBacklogs implements BacklogPort {
-  readonly #ports: ForwardRemovalPorts;
+  readonly #ports: MasterPorts;
 
-  constructor(ports: ForwardRemovalPorts) {
+  constructor(ports: MasterPorts) {
     this.#ports = ports;
   }
 

@@ -1,9 +1,9 @@
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { isAutoDelete, isExclusive } from '../model/destinations/declared-queue.ts';
 import { expiringQueue, expiryRecord, isCollectorRecord, isOwnerRecord } from '../model/destinations/records.ts';
 import { endsWithConsumers, isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { Binding } from '../state/bindings.ts';
-import type { BindingChanges } from './binding-changes.ts';
+import type { QueueAdmin } from './queue-admin.ts';
+import type { Timekeeping } from './timekeeping.ts';
 import type { MasterContext } from './master-context.ts';
 
 const checkIntervalMs = 1000;
@@ -17,24 +17,15 @@ const correctedMax = 1000;
 /** Maximum difference between the clocks of two masters. A later last use was recorded by a wrong clock. */
 const clockErrorMs = 60_000;
 
-export interface IdleBindingExpiryPorts extends Pick<MasterContext, 'state' | 'timers' | 'turns' | 'now'> {
-  readonly changes: BindingChanges;
-  readonly policyOf: (destination: string) => DestinationPolicy;
-  /** The queue has a consumer, or may have one on a node that has yet to attach. */
-  readonly isUsed: (queue: string) => boolean;
-  /** See `Timekeeping.idleFromMs`. */
-  readonly idleFromMs: () => number;
-  /** Expires messages of the queue. True: none is left, and the queue is being deleted with its records. */
-  readonly expireQueue: (queue: string) => boolean;
-}
-
 /**
  * Deletes durable subscriptions and virtual-topic queues that were unused for the time in their policy (`deleteIdle`),
  * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
  * consumers.
  */
 export class IdleBindingExpiry {
-  readonly #ports: IdleBindingExpiryPorts;
+  readonly #context: MasterContext;
+  readonly #timekeeping: Timekeeping;
+  readonly #queueAdmin: QueueAdmin;
   /** The last time at which this master saw a consumer, by the name of the queue's binding or expiry record. */
   readonly #seen = new Map<string, number>();
   /** Queues that end with their consumers and had none at the last check. */
@@ -44,13 +35,16 @@ export class IdleBindingExpiry {
   /** Expiry records whose time was over at the last check. */
   #due: Binding[] = [];
 
-  constructor(ports: IdleBindingExpiryPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
+    this.#timekeeping = timekeeping;
+    this.#queueAdmin = queueAdmin;
+    context.dispatcher.onUnsubscribed = (queue) => this.recordUse(queue);
+    this.#context = context;
   }
 
   /** A consumer has left the queue. It may have come after the last check. */
   recordUse(queue: string): void {
-    const { state, now } = this.#ports;
+    const { state, now } = this.#context;
     if (state.bindings.size === 0) return;
     for (const name of [queue, expiryRecord(queue)])
       if (state.bindings.get(name) !== undefined) this.#seen.set(name, now());
@@ -58,18 +52,18 @@ export class IdleBindingExpiry {
 
   /** See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return !this.#isTimerSet && this.#ports.state.bindings.size > 0;
+    return !this.#isTimerSet && this.#context.state.bindings.size > 0;
   }
 
   /** Starts the timer of the next check. */
   flush(): void {
     if (!this.hasWork) return;
     this.#isTimerSet = true;
-    this.#ports.timers.after(checkIntervalMs, () => {
+    this.#context.timers.after(checkIntervalMs, () => {
       this.#isTimerSet = false;
-      this.#ports.turns.add(this);
-      const nowMs = this.#ports.now();
-      const { bindings } = this.#ports.state;
+      this.#context.turns.add(this);
+      const nowMs = this.#context.now();
+      const { bindings } = this.#context.state;
       this.#corrected = 0;
       const wasExpiring = this.#due.length > 0;
       this.#due = [];
@@ -90,11 +84,11 @@ export class IdleBindingExpiry {
 
   /** The time begins anew with each master, and after the broker's time was set. */
   #isDue(record: Binding): boolean {
-    const { state, changes, isUsed, now, idleFromMs } = this.#ports;
+    const { state, changes, attachments, now } = this.#context;
     if (state.bindings.get(record.queue) !== record || changes.isInFlight(record.queue)) return false;
     const queue = expiringQueue(record.queue)!;
     const seenMs = this.#seen.get(record.queue) ?? -Infinity;
-    if (!isUsed(queue) && seenMs >= idleFromMs() && seenMs <= now())
+    if (!attachments.isUsed(queue) && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
       return now() - seenMs >= Number(record.notFrom) && !changes.isInFlight(queue);
     this.#seen.set(record.queue, now());
     return false;
@@ -102,20 +96,25 @@ export class IdleBindingExpiry {
 
   /** Expires queues in steps. A consumer that arrives in between keeps the rest. */
   #expireDue(): void {
-    const { expireQueue, timers } = this.#ports;
+    const { timers } = this.#context;
     for (let i = 0; i < expiredAtOnceMax && this.#due.length > 0; i++) {
       const record = this.#due.at(-1)!;
-      if (this.#isDue(record) && !expireQueue(expiringQueue(record.queue)!)) break;
+      if (this.#isDue(record) && !this.#expire(expiringQueue(record.queue)!)) break;
       this.#due.pop();
     }
     if (this.#due.length > 0) timers.after(expiryPauseMs, () => this.#expireDue());
+  }
+
+  /** Removes the queue's messages as expired, and then the queue. False: it takes another call. */
+  #expire(queue: string): boolean {
+    return this.#timekeeping.expiry.expireAll(queue) && this.#queueAdmin.forget(queue) !== null;
   }
 
   /**
    * Removes an ownership record whose durable subscription is gone. A master of an earlier version leaves it behind.
    */
   #removeOrphanedRecord(record: Binding, before: ReadonlySet<string>): void {
-    if (this.#ports.state.bindings.get(record.topic) === undefined) this.#removeUnused(record, before);
+    if (this.#context.state.bindings.get(record.topic) === undefined) this.#removeUnused(record, before);
   }
 
   /**
@@ -124,24 +123,24 @@ export class IdleBindingExpiry {
    */
   #removeUnused(binding: Binding, before: ReadonlySet<string>): void {
     const { queue } = binding;
-    const { changes, isUsed } = this.#ports;
-    if (isUsed(queue) || changes.isInFlight(queue)) return;
+    const { changes, attachments } = this.#context;
+    if (attachments.isUsed(queue) || changes.isInFlight(queue)) return;
     if (before.has(queue)) changes.unbind(binding);
     else this.#unused.add(queue);
   }
 
   #checkIdleTime(binding: Binding, nowMs: number): void {
     const { queue, usedMs } = binding;
-    const { policyOf, changes, isUsed, idleFromMs } = this.#ports;
-    const { deleteIdleMs } = policyOf(queue);
+    const { options, changes, attachments } = this.#context;
+    const { deleteIdleMs } = options.policyOf(queue);
     if (deleteIdleMs === Infinity || isRetainedQueue(queue) || changes.isInFlight(queue)) return;
     // Logged, so that the idle time does not restart with each master.
-    if (usedMs < idleFromMs() || usedMs > nowMs + clockErrorMs) {
+    if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
       this.#seen.delete(queue);
       if (this.#corrected++ < correctedMax) changes.bind(queue, binding);
       return;
     }
-    if (isUsed(queue)) this.#seen.set(queue, nowMs);
+    if (attachments.isUsed(queue)) this.#seen.set(queue, nowMs);
     const seenMs = this.#seen.get(queue);
     if (seenMs !== undefined && seenMs - usedMs >= deleteIdleMs * loggedFraction)
       return void changes.bind(queue, binding);

@@ -5,7 +5,6 @@ import { inspectCommand } from '../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts';
 import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
-import type { RecordPort } from '../model/record-port.ts';
 import { Cron } from '../schedule/cron.ts';
 import { jobQueue } from '../schedule/job.ts';
 import { repeatForever, firstRun } from '../schedule/turns.ts';
@@ -26,22 +25,18 @@ export type CorrectionSteps = Generator<'on' | 'later', void, undefined>;
 /** Jobs whose records are read together. */
 const jobsPerRead = 256;
 
-export interface JobCorrectionPorts extends MasterContext {
-  readonly records: RecordPort;
-}
-
 /**
  * Corrects jobs after the broker's time was set, as if it had always been right. A job with a crontab is due at its
  * next time from now; any other job keeps its remaining delay. The number of past runs follows only from a job's times.
  * A repeated job therefore continues as a new job with the remaining repetitions.
  */
 export class JobCorrection {
-  readonly #ports: JobCorrectionPorts;
+  readonly #context: MasterContext;
   readonly #records: MasterRecordReader;
 
-  constructor(ports: JobCorrectionPorts) {
-    this.#ports = ports;
-    this.#records = new MasterRecordReader(ports.records);
+  constructor(context: MasterContext) {
+    this.#context = context;
+    this.#records = new MasterRecordReader(context.options.records);
   }
 
   /** See `Mastership.recordsRead`. */
@@ -63,7 +58,7 @@ export class JobCorrection {
   }
 
   #find(from: number, { fromMs, through }: TimeStep): readonly LogPosition[] {
-    const list = this.#ports.state.queues.get(jobQueue)?.list;
+    const list = this.#context.state.queues.get(jobQueue)?.list;
     const jobs: LogPosition[] = [];
     for (let next = from; jobs.length < jobsPerRead && list?.findFrom(next) === true; next = list.position + 1) {
       if (list.position > through) break;
@@ -74,7 +69,7 @@ export class JobCorrection {
 
   /** False: its record must be read first, or the log does not accept commands at present. */
   #correct(job: LogPosition, step: TimeStep): boolean {
-    const { state, dispatcher, proposer, limits } = this.#ports;
+    const { state, dispatcher, proposer, limits } = this.#context;
     const list = state.queues.get(jobQueue)?.list;
     if (list?.find(job) !== true || list.holder !== 0) return true;
     const dueMs = list.notBeforeMs;
@@ -94,7 +89,7 @@ export class JobCorrection {
   }
 
   #command(job: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeStep): Uint8Array {
-    const nowMs = this.#ports.now();
+    const nowMs = this.#context.now();
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
     if (schedule === null) return postponed(job, dueMs + byMs);
@@ -105,7 +100,7 @@ export class JobCorrection {
     const remaining = repeat === repeatForever ? repeatForever : Math.max(0, repeat - done);
     const attributes = withSchedule(message, { cron, delayMs: dueMs - fromMs, periodMs, repeat: remaining }, nowMs);
     const out = new ByteWriter(0);
-    const destination = this.#ports.names.bytesOf(inspectCommand(record)?.queue ?? '');
+    const destination = this.#context.names.bytesOf(inspectCommand(record)?.queue ?? '');
     writeJobRun(out, { job, nextMs: 0 }, destination, nowMs, message, attributes);
     return out.view(0, out.length);
   }

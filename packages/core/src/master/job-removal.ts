@@ -8,18 +8,16 @@ import type { MasterContext } from './master-context.ts';
 /** Jobs removed by one command. */
 const jobsMax = 5000;
 
-type JobRemovalPorts = Pick<MasterContext, 'state' | 'names' | 'proposer' | 'dispatcher'>;
-
 /** Removes jobs permanently, over as many turns as necessary: a job that is running must return to its queue first. */
 export class JobRemoval {
-  readonly #ports: JobRemovalPorts;
+  readonly #context: MasterContext;
   readonly #remaining: Set<number>;
   #removed = 0;
 
   /** `jobs`: their positions; `all`: all existing jobs. */
-  constructor(jobs: readonly number[] | 'all', ports: JobRemovalPorts) {
-    this.#ports = ports;
-    this.#remaining = new Set(jobs === 'all' ? positionsOf(ports.state) : jobs);
+  constructor(jobs: readonly number[] | 'all', context: MasterContext) {
+    this.#context = context;
+    this.#remaining = new Set(jobs === 'all' ? positionsOf(context.state) : jobs);
   }
 
   /** The number of jobs removed so far. */
@@ -29,7 +27,7 @@ export class JobRemoval {
 
   /** Removes the next jobs. Returns true once none of them is left; otherwise call it again in a later turn. */
   advance(): boolean {
-    const { state, dispatcher, names, proposer } = this.#ports;
+    const { state, dispatcher, names, proposer } = this.#context;
     const list = state.queues.get(jobQueue)?.list;
     const settling: number[] = [];
     for (const job of this.#remaining) {

@@ -1,13 +1,9 @@
-import type { TurnList } from '@lockstep/kernel';
 import { writeLeaseExpiry } from '../model/commands/stream-encoder.ts';
-import type { Proposer } from './proposer.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Expires the leases of nodes that were detached for too long: their messages go to other consumers. */
 export class LeaseExpiry {
-  readonly #state: ReplicatedState;
-  readonly #proposer: Proposer;
-  readonly #turns: TurnList<boolean>;
+  readonly #ports: MasterPorts;
   /** Nodes whose lease expiry is yet to be proposed, and whether their processes have ended. */
   readonly #requested = new Map<string, boolean>();
   /** Epochs of the streams whose lease expiry is in flight. */
@@ -15,15 +11,13 @@ export class LeaseExpiry {
   /** Epochs of the streams whose lease has expired, and whose nodes have not attached since. */
   readonly #expired = new Set<number>();
 
-  constructor(state: ReplicatedState, proposer: Proposer, turns: TurnList<boolean>) {
-    this.#turns = turns;
-    this.#state = state;
-    this.#proposer = proposer;
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
   }
 
   request(node: string, gone: boolean): void {
     this.#requested.set(node, gone);
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
   }
 
   /** The node is attached again. */
@@ -37,7 +31,7 @@ export class LeaseExpiry {
   }
 
   #epochOf(node: string): number {
-    return this.#state.streams.get(node)?.epoch ?? 0;
+    return this.#ports.state.streams.get(node)?.epoch ?? 0;
   }
 
   isInFlight(epoch: number): boolean {
@@ -56,9 +50,9 @@ export class LeaseExpiry {
   /** Proposes the requested expiries. */
   flush(): void {
     for (const [node, gone] of this.#requested) {
-      const epoch = this.#state.streams.get(node)?.epoch;
+      const epoch = this.#ports.state.streams.get(node)?.epoch;
       if (epoch !== undefined && !this.#inFlight.has(epoch)) {
-        if (this.#proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone)) === null) return;
+        if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone)) === null) return;
         this.#inFlight.add(epoch);
       }
       this.#requested.delete(node);

@@ -1,22 +1,17 @@
 import { advisoryPrefix } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { LocalDemand, LocalCapacity } from '../links/link-port.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { EdgeConnection } from './edge-connection.ts';
-import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Capacity that a subscriber of a queue pattern announces for queues without local messages. */
 const patternCredit = 100;
 
 /** Summarizes the demand of all clients of this broker, for linked brokers. */
 export class LocalDemandTracker {
-  readonly #state: ReplicatedState;
-  readonly #dispatcher: Dispatcher;
-  readonly #topicDispatcher: TopicDispatcher;
-  readonly #connections: () => Iterable<EdgeConnection>;
+  readonly #context: MasterContext;
   readonly #incoming: IncomingLinkMessages;
   #changed = new Set<string>();
   /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
@@ -25,18 +20,11 @@ export class LocalDemandTracker {
     { readonly pattern: DestinationPattern | undefined; readonly queues: Set<string> }
   >();
 
-  constructor(
-    state: ReplicatedState,
-    dispatcher: Dispatcher,
-    topicDispatcher: TopicDispatcher,
-    connections: () => Iterable<EdgeConnection>,
-  ) {
-    this.#state = state;
-    this.#dispatcher = dispatcher;
-    this.#topicDispatcher = topicDispatcher;
-    this.#connections = connections;
+  constructor(context: MasterContext) {
+    const { state, dispatcher, connections } = context;
+    this.#context = context;
     this.#incoming = new IncomingLinkMessages(state);
-    for (const { topics, formerTopics } of connections())
+    for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const { topic } of state.bindings.all()) for (const part of splitComposite(topic)) this.#changed.add(part);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
@@ -44,13 +32,13 @@ export class LocalDemandTracker {
   }
 
   close(): void {
-    this.#dispatcher.changedDestinations = null;
-    this.#topicDispatcher.changedDestinations = null;
+    this.#context.dispatcher.changedDestinations = null;
+    this.#context.topicDispatcher.changedDestinations = null;
   }
 
   /** Returns the destinations whose demand may have changed since the last call. */
   takeChanged(): readonly string[] {
-    const topics = this.#state.links.changes?.topics;
+    const topics = this.#context.state.links.changes?.topics;
     if (this.#changed.size === 0 && (topics === undefined || topics.size === 0)) return [];
     const changed = [...this.#changed, ...(topics ?? [])].filter(isShared);
     topics?.clear();
@@ -62,16 +50,18 @@ export class LocalDemandTracker {
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
     if (destination.startsWith('/topic/')) {
-      const bound = [...this.#state.bindings.of(destination)].some(({ topic }) =>
+      const bound = [...this.#context.state.bindings.of(destination)].some(({ topic }) =>
         splitComposite(topic).includes(destination),
       );
-      const isAwaited = [...this.#connections()].some(({ formerTopics }) => formerTopics.has(destination));
+      const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
+        formerTopics.has(destination),
+      );
       if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) return null;
       return { credit: null, durable: bound, selectors: null };
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
     // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
-    if (this.#state.bindings.keeps(destination)) return null;
+    if (this.#context.state.bindings.keeps(destination)) return null;
     if (hasWildcard(destination)) {
       const count = this.#countSubscribers(destination);
       if (count === 0) this.#matchingQueues.delete(destination);
@@ -100,7 +90,7 @@ export class LocalDemandTracker {
   capacityFor(destination: string): Omit<LocalCapacity, 'queueSpace'> {
     const arriving = this.#incoming.countFor(destination);
     if (!hasWildcard(destination)) {
-      const found = this.#state.queues.get(destination);
+      const found = this.#context.state.queues.get(destination);
       let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
       for (const consumer of this.#consumersOf(destination)) {
         const { window, isServed, queue } = consumer;
@@ -117,7 +107,7 @@ export class LocalDemandTracker {
     const queues = this.#matchingQueues.get(destination)?.queues;
     let freeCapacity = totalCapacity;
     for (const queue of queues ?? []) {
-      const total = this.#state.queues.get(queue)?.list.length ?? 0;
+      const total = this.#context.state.queues.get(queue)?.list.length ?? 0;
       if (total === 0 && this.#incoming.countFor(queue) === 0) queues!.delete(queue);
       freeCapacity -= total;
       if (freeCapacity <= 0) break;
@@ -126,19 +116,19 @@ export class LocalDemandTracker {
   }
 
   #recordChanges(): void {
-    this.#dispatcher.changedDestinations = this.#changed;
-    this.#topicDispatcher.changedDestinations = this.#changed;
+    this.#context.dispatcher.changedDestinations = this.#changed;
+    this.#context.topicDispatcher.changedDestinations = this.#changed;
   }
 
   #consumersOf(queue: string): readonly DispatchConsumer[] {
-    return [...this.#dispatcher.consumersOf(queue)].filter(
+    return [...this.#context.dispatcher.consumersOf(queue)].filter(
       ({ isClosing, receiver }) => !isClosing && receiver.node !== '',
     );
   }
 
   #countSubscribers(topic: string): number {
     let count = 0;
-    for (const connection of this.#connections()) count += connection.topics.get(topic) ?? 0;
+    for (const connection of this.#context.connections.values()) count += connection.topics.get(topic) ?? 0;
     return count;
   }
 }

@@ -1,25 +1,66 @@
-import type { TurnList } from '@lockstep/kernel';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { MasterSettlements } from './master-settlements.ts';
-import type { Proposer } from './proposer.ts';
-import type { StoreLimits } from './store-limits.ts';
+import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
+import { Advisories } from './advisories.ts';
+import { Attachments } from './attachments.ts';
+import { BindingChanges } from './binding-changes.ts';
+import { ConsumerMarks } from './consumer-marks.ts';
+import { Dispatcher } from './dispatch/dispatcher.ts';
+import { EarlyPublications } from './early-publications.ts';
+import { LeaseExpiry } from './lease-expiry.ts';
+import { MasterSettlements } from './master-settlements.ts';
+import { MastershipStarts } from './mastership-starts.ts';
+import { SettlementWriter } from './settlement-writer.ts';
+import { StoreLimits } from './store-limits.ts';
+import { TopicCollectors } from './topic-collectors.ts';
+import { TopicDispatcher } from './topic-dispatcher.ts';
+import { TopicDistribution } from './topic-distribution.ts';
+import { TopicRetention } from './topic-retention.ts';
+import { TopicRouter } from './topic-router.ts';
+import type { ExpiredCounts } from './expired-counts.ts';
+import type { MasterPorts } from './master-ports.ts';
 
-/** What the parts of one mastership have in common. */
-export interface MasterContext {
-  readonly state: ReplicatedState;
-  readonly options: BrokerOptions;
-  readonly names: DestinationNames;
-  readonly proposer: Proposer;
+/** The ports of a mastership, with the parts that several others use. */
+export interface MasterContext extends MasterPorts {
+  readonly expired: ExpiredCounts;
+  readonly starts: MastershipStarts;
+  readonly topicDispatcher: TopicDispatcher;
+  readonly distribution: TopicDistribution;
+  readonly advisories: Advisories;
   readonly dispatcher: Dispatcher;
+  readonly writer: SettlementWriter;
   readonly settlements: MasterSettlements;
+  readonly marks: ConsumerMarks;
+  readonly attachments: Attachments;
+  readonly leaseExpiry: LeaseExpiry;
   readonly limits: StoreLimits;
-  readonly timers: Timers;
-  /** The parts with work are told whether the master may dispatch. */
-  readonly turns: TurnList<boolean>;
-  /** The logical broker's time, milliseconds since the epoch. */
-  readonly now: () => number;
+  readonly changes: BindingChanges;
+  readonly collectors: TopicCollectors;
+  readonly router: TopicRouter;
+  readonly retention: TopicRetention;
+}
+
+export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts): MasterContext {
+  const { state, options, names, timers, now } = ports;
+  const starts = new MastershipStarts(ports);
+  const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
+  const distribution = new TopicDistribution(ports, topicDispatcher);
+  const advisories = new Advisories(ports, topicDispatcher, starts);
+  const dispatcher: Dispatcher = new Dispatcher(state, {
+    ...{ ...options, now, timers, advisories },
+    canDispatch: (queue) => attachments.canDispatch(queue),
+    onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
+  });
+  const writer = new SettlementWriter(ports);
+  const settlements = new MasterSettlements(ports, dispatcher, writer);
+  const marks = new ConsumerMarks(ports);
+  const attachments = new Attachments(ports, dispatcher, marks);
+  const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
+  const changes = new BindingChanges(ports, settlements);
+  const collectors = new TopicCollectors(ports, changes);
+  return {
+    ...{ ...ports, expired, starts, topicDispatcher, distribution, advisories, dispatcher, writer, settlements },
+    ...{ marks, attachments, limits, changes, collectors },
+    leaseExpiry: new LeaseExpiry(ports),
+    router: new TopicRouter(ports, changes, collectors, limits),
+    retention: new TopicRetention(ports, changes, settlements),
+  };
 }

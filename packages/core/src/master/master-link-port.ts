@@ -28,8 +28,6 @@ import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { BoundCopy, LinkChanges } from '../state/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../state/message-chunk.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { EdgeConnection } from './edge-connection.ts';
-import type { Advisories } from './advisories.ts';
 import { LocalDemandTracker } from './local-demand-tracker.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import type { PublishedMessage } from '../stream/messages.ts';
@@ -37,26 +35,7 @@ import { settlementWaitMs } from './proposer.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
 import type { StoreLimits } from './store-limits.ts';
-import type { TopicDispatcher } from './topic-dispatcher.ts';
-import type { TopicDistribution } from './topic-distribution.ts';
-import type { TopicRouter } from './topic-router.ts';
 import type { MasterContext } from './master-context.ts';
-
-export interface MasterLinkPortParts extends MasterContext {
-  readonly router: TopicRouter;
-  readonly topicDispatcher: TopicDispatcher;
-  readonly distribution: TopicDistribution;
-  readonly connections: () => Iterable<EdgeConnection>;
-  /** Nodes that may have consumers and have yet to attach. */
-  readonly awaited: () => readonly string[];
-  readonly advisories: Advisories;
-  readonly startPosition: number;
-  /**
-   * The logical broker's time, except that setting it does not cause a jump. Linked brokers measure the age of messages
-   * by it.
-   */
-  readonly now: () => number;
-}
 
 /** Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
@@ -72,7 +51,7 @@ export class MasterLinkPort implements LinkPort {
   readonly now: () => number;
   readonly backlogs: RemoteBacklogs;
   readonly limits: StoreLimits;
-  readonly #parts: MasterLinkPortParts;
+  readonly #context: MasterContext;
   readonly #state: ReplicatedState;
   readonly #localDemand: LocalDemandTracker;
   readonly #records: MasterRecordReader;
@@ -86,27 +65,28 @@ export class MasterLinkPort implements LinkPort {
   /** The last incarnation for which a successor was proposed. */
   #proposed = -1;
 
-  constructor(parts: MasterLinkPortParts) {
-    const { state, dispatcher, topicDispatcher, connections, options, startPosition } = parts;
-    this.#parts = parts;
+  /** `now`: see `Timekeeping.steadyMs`. */
+  constructor(context: MasterContext, startPosition: number, now: () => number) {
+    const { state, topicDispatcher, options } = context;
+    this.#context = context;
     this.#state = state;
     this.startPosition = startPosition;
-    this.now = parts.now;
-    this.limits = parts.limits;
+    this.now = now;
+    this.limits = context.limits;
     this.#changes = { forwards: new Set(state.links.forwards.keys()), missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
-    this.#localDemand = new LocalDemandTracker(state, dispatcher, topicDispatcher, connections);
+    this.#localDemand = new LocalDemandTracker(context);
     this.#records = new MasterRecordReader(options.records);
-    this.backlogs = new RemoteBacklogs(parts);
+    this.backlogs = new RemoteBacklogs(context);
     topicDispatcher.onUnstored = (message) => this.#collectUnstored(message);
   }
 
   close(): void {
     this.#localDemand.close();
-    this.#parts.topicDispatcher.onUnstored = null;
+    this.#context.topicDispatcher.onUnstored = null;
     this.#state.links.changes = null;
-    this.#parts.dispatcher.changedQueues = null;
-    this.#parts.dispatcher.changedCapacity = null;
+    this.#context.dispatcher.changedQueues = null;
+    this.#context.dispatcher.changedCapacity = null;
     this.#linkConsumers?.close();
     this.#linkConsumers = null;
   }
@@ -122,7 +102,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   get isComplete(): boolean {
-    return this.#parts.awaited().length === 0;
+    return this.#context.attachments.awaited.length === 0;
   }
 
   bound(link: string): BoundSeries<BoundCopy> | null {
@@ -158,7 +138,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   takeChangedCapacity(): Iterable<string> {
-    const { dispatcher } = this.#parts;
+    const { dispatcher } = this.#context;
     const changed = dispatcher.changedCapacity;
     if (changed?.size === 0) return [];
     dispatcher.changedCapacity = new Set();
@@ -170,12 +150,12 @@ export class MasterLinkPort implements LinkPort {
   }
 
   capacityFor(destination: string): LocalCapacity {
-    const queueSpace = hasWildcard(destination) ? Infinity : this.#parts.limits.countFree(destination);
+    const queueSpace = hasWildcard(destination) ? Infinity : this.#context.limits.countFree(destination);
     return { ...this.#localDemand.capacityFor(destination), queueSpace };
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
-    const { dispatcher, options } = this.#parts;
+    const { dispatcher, options } = this.#context;
     const { timers } = dispatcher;
     const { queues, bindings } = this.#state;
     this.#remoteDemand = remoteDemand;
@@ -199,7 +179,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   handleLinkUp(link: string): void {
-    this.#parts.dispatcher.awaitedLinks.release(link, (queue, groups) =>
+    this.#context.dispatcher.awaitedLinks.release(link, (queue, groups) =>
       this.#linkConsumers?.restoreGroups(queue, link, groups),
     );
   }
@@ -225,28 +205,28 @@ export class MasterLinkPort implements LinkPort {
 
   propose(entry: LinkEntry): boolean {
     const waitMs = entry.type === 'settleSeries' ? settlementWaitMs : 0;
-    return this.#parts.proposer.propose([linkCommand(entry)], waitMs) !== null;
+    return this.#context.proposer.propose([linkCommand(entry)], waitMs) !== null;
   }
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
-    const message = withoutOldExpiry(received.message, this.#parts.options.policyOf);
+    const message = withoutOldExpiry(received.message, this.#context.options.policyOf);
     const command = message === received.message ? received : { ...received, message };
     const { destination, timestampMs } = command.message;
     let route = destination;
     if (isTopic(destination) && command.refusal === null) {
-      const { router } = this.#parts;
+      const { router } = this.#context;
       if (router.isRouteUncertain(destination)) return false;
       const published = { stored: 0, destination, timestampMs, message: command.message };
       route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
     }
-    const keepsHistory = this.#parts.options.featureLevel() >= 3;
+    const keepsHistory = this.#context.options.featureLevel() >= 3;
     let bytes = receiveMessageCommand(command, route, this.now(), keepsHistory);
     // The command also contains the message's path and the queues of its topic.
-    const isTooLarge = bytes.length > this.#parts.options.commandBytesMax;
+    const isTooLarge = bytes.length > this.#context.options.commandBytesMax;
     if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now(), false);
-    const position = this.#parts.proposer.propose([bytes]);
+    const position = this.#context.proposer.propose([bytes]);
     if (position === null) return false;
-    this.#parts.limits.recordProposed(bytes);
+    this.#context.limits.recordProposed(bytes);
     if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
     this.#localDemand.recordArrival(destination, position);
     return true;
@@ -300,7 +280,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
-    const { advisories, topicDispatcher, distribution } = this.#parts;
+    const { advisories, topicDispatcher, distribution } = this.#context;
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
     const publication = { type: 'publish', ...received } as const;
     // A node of an earlier version drops a message that an advisory has overtaken.
@@ -313,7 +293,7 @@ export class MasterLinkPort implements LinkPort {
     const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
     // The sender has no copy to which a refusal could return the message. Its credit limits what a full queue gets.
     if (limit !== null && limit.code !== 'queue-full') return true;
-    const position = this.#parts.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
+    const position = this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
     if (position === null) return false;
     this.#localDemand.recordArrival(destination, position);
     return true;
@@ -336,7 +316,7 @@ export class MasterLinkPort implements LinkPort {
   afterDispatch(): void {
     const assigned = this.#linkConsumers?.takeForwarded() ?? [];
     if (assigned.length === 0) return;
-    const marksExclusive = this.#parts.options.featureLevel() >= 3;
+    const marksExclusive = this.#context.options.featureLevel() >= 3;
     const byLink = new Map<string, Record<'bind' | 'bindExclusive', ForwardedQueueMessage[]>>();
     for (const message of assigned) {
       if (!byLink.has(message.link)) byLink.set(message.link, { bind: [], bindExclusive: [] });
@@ -350,7 +330,7 @@ export class MasterLinkPort implements LinkPort {
   }
 
   #bind(type: 'bind' | 'bindExclusive', link: string, messages: readonly ForwardedQueueMessage[]): void {
-    const { dispatcher } = this.#parts;
+    const { dispatcher } = this.#context;
     const settling: ForwardedQueueMessage[] = [];
     for (const message of messages) {
       // The consumer is gone by now, and another consumer may hold the message.
@@ -399,11 +379,11 @@ export class MasterLinkPort implements LinkPort {
 
   /** Handles a message that no other broker could accept, like one that clients returned `count` times. */
   #handleRefused(queue: string, position: number, count: number): void {
-    const { maxDeliveries, deadLetterQueue } = this.#parts.options.policyOf(queue);
+    const { maxDeliveries, deadLetterQueue } = this.#context.options.policyOf(queue);
     const list = this.#state.queues.get(queue)?.list;
     if (count < maxDeliveries || list?.find(position) !== true) return;
     const dead =
       deadLetterQueue === null || list.found.isNonPersistent ? null : { to: deadLetterQueue, reason: 'max-deliveries' };
-    this.#parts.settlements.propose(queue, [position], dead, 'expire');
+    this.#context.settlements.propose(queue, [position], dead, 'expire');
   }
 }

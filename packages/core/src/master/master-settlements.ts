@@ -1,32 +1,25 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeDeadLetters, writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
-import type { PendingCopies } from '../state/pending-copies.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { Proposer } from './proposer.ts';
+import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
+import type { SettlementWriter } from './settlement-writer.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Above this number, messages become dead letters only at a client's request. The others wait in their queues. */
 const pendingCopiesMax = 20_000;
 
-/** Settles messages that the master itself removes from a queue. No consumer holds or receives them. */
+/** Settles messages without a request of their consumer. */
 export class MasterSettlements {
-  readonly #proposer: Proposer;
+  readonly #ports: MasterPorts;
   readonly #dispatcher: Dispatcher;
-  readonly #names: DestinationNames;
-  readonly #copies: Pick<PendingCopies, 'size'>;
+  readonly #writer: SettlementWriter;
 
-  constructor(
-    proposer: Proposer,
-    dispatcher: Dispatcher,
-    names: DestinationNames,
-    copies: Pick<PendingCopies, 'size'>,
-  ) {
-    this.#copies = copies;
-    this.#proposer = proposer;
+  constructor(ports: MasterPorts, dispatcher: Dispatcher, writer: SettlementWriter) {
+    this.#writer = writer;
+    this.#ports = ports;
     this.#dispatcher = dispatcher;
-    this.#names = names;
   }
 
   /**
@@ -40,16 +33,38 @@ export class MasterSettlements {
     dead: DeadLetters | null,
     outcome: 'dead-letter' | 'expire' = 'dead-letter',
   ): number | null {
-    if (dead !== null && positions.length > 0 && this.#copies.size > pendingCopiesMax) return null;
+    if (dead !== null && positions.length > 0 && this.#ports.state.copies.size > pendingCopiesMax) return null;
     const settling = positions.filter((position) => this.#dispatcher.startSettlement(null, queue, position));
     if (settling.length === 0) return 0;
     const out = new ByteWriter(0);
     writeSettleHead(out);
-    const name = this.#names.bytesOf(queue);
+    const name = this.#ports.names.bytesOf(queue);
     if (dead === null) writeSettlementGroup(out, name, outcomeCode.discard, settling, 0, settling.length);
-    else writeDeadLetters(out, name, this.#names.bytesOf(dead.to), dead.reason, settling, outcome);
-    if (this.#proposer.propose([out.view(0, out.length)]) !== null) return settling.length;
+    else writeDeadLetters(out, name, this.#ports.names.bytesOf(dead.to), dead.reason, settling, outcome);
+    if (this.#ports.proposer.propose([out.view(0, out.length)]) !== null) return settling.length;
     for (const position of settling) this.#dispatcher.cancelSettlement(queue, position);
     return null;
+  }
+
+  /**
+   * Returns messages to their queue that the consumer held for longer than its `ack-timeout`. Each counts as a delivery.
+   * Until such a consumer settles a message, it is served only when no other consumer has capacity.
+   */
+  returnOverdue(consumer: DispatchConsumer): void {
+    if (consumer.isGone) return;
+    const { name: destination, list } = consumer.queue.queue;
+    const positions = consumer.findOverdue(list);
+    if (positions.length > 0) {
+      for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
+      const group = { consumer: consumer.key, destination, outcome: 'requeue' as const, positions };
+      const proposed = this.#ports.proposer.proposeOne((out) => {
+        writeSettleHead(out);
+        this.#writer.write(out, group, positions, consumer);
+      });
+      // The log does not accept commands at present: the ack timeout of these messages starts again.
+      if (proposed === null) for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
+      consumer.queue.serveLast(consumer);
+    }
+    consumer.ackTimeout?.restartTimer();
   }
 }

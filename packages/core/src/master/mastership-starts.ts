@@ -1,19 +1,16 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { Proposer } from './proposer.ts';
 import type { MastershipStart } from '../state/mastership-start.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Logs the start of a mastership, and logs it again when the broker's time was set. */
 export class MastershipStarts {
-  readonly #proposer: Proposer;
-  readonly #options: Pick<BrokerOptions, 'duplicateIdsMax' | 'duplicateAgeMs' | 'wallMs'>;
+  readonly #ports: MasterPorts;
   readonly #entries: MastershipStart[] = [];
   /** Extends the configured time in which duplicates are detected, milliseconds. */
   extraAgeMs = 0;
 
-  constructor(proposer: Proposer, options: Pick<BrokerOptions, 'duplicateIdsMax' | 'duplicateAgeMs' | 'wallMs'>) {
-    this.#proposer = proposer;
-    this.#options = options;
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
   }
 
   /** The broker's time when the mastership started; null: it has not started. */
@@ -23,16 +20,16 @@ export class MastershipStarts {
 
   /** Returns the log position; null: the log does not accept commands at present. */
   propose(wallMs: number): number | null {
-    const { duplicateIdsMax: idsMax, duplicateAgeMs: ageMs } = this.#options;
+    const { duplicateIdsMax: idsMax, duplicateAgeMs: ageMs } = this.#ports.options;
     const limits = { idsMax, ageMs: ageMs + Math.ceil(this.extraAgeMs) };
-    const position = this.#proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits));
+    const position = this.#ports.proposer.proposeOne((out) => writeMastershipStart(out, wallMs, limits));
     if (position !== null) this.#entries.push({ position, wallMs });
     return position;
   }
 
   /** Logs a new start entry, which voids an unfinished import. Returns null if the log accepts nothing now. */
   renew(): number | null {
-    return this.propose(this.#options.wallMs());
+    return this.propose(this.#ports.options.wallMs());
   }
 
   /** Log position of the entry with which the mastership started; null: it has not started. */

@@ -4,15 +4,28 @@ import type { LinkPort } from '../links/link-port.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
+import type { MastershipGap } from '../time/broker-time.ts';
+import { EdgeConnections } from './edge-connection.ts';
 import type { EdgeConnection } from './edge-connection.ts';
-import type { MasterLinkPort } from './master-link-port.ts';
-import type { Timekeeping } from './timekeeping.ts';
-import { createMastershipParts } from './mastership-parts.ts';
-import type { MastershipParts, MastershipPorts } from './mastership-parts.ts';
+import { createMasterContext } from './master-context.ts';
+import type { MasterContext } from './master-context.ts';
+import type { CommandLog } from './proposer.ts';
+import { IdleBindingExpiry } from './idle-binding-expiry.ts';
+import { MasterLinkPort } from './master-link-port.ts';
 import { NodeMessageHandler } from './node-message-handler.ts';
-import type { Proposer } from './proposer.ts';
-import type { QueueAdmin } from './queue-admin.ts';
+import { Proposer } from './proposer.ts';
+import { QueueAdmin } from './queue-admin.ts';
+import { QueueOverflow } from './queue-overflow.ts';
+import { RecordCopier } from './record-copier.ts';
+import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './stream-proposals.ts';
+
+/** What a mastership gets from its broker. */
+export interface MastershipOptions extends Pick<MasterContext, 'state' | 'options' | 'names' | 'timers' | 'expired'> {
+  readonly log: CommandLog;
+  /** The time between the previous mastership and this one. */
+  readonly gap: MastershipGap;
+}
 
 const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
 
@@ -27,9 +40,10 @@ export class Mastership {
   readonly timekeeping: Timekeeping;
   /** The budgets of this turn of the event loop, one for each kind of work. */
   readonly turnBudgets: readonly TurnBudget[];
-  readonly #parts: MastershipParts;
-  /** The parts are told whether the master may dispatch. */
-  readonly #turns: TurnList<boolean>;
+  readonly #context: MasterContext;
+  readonly #queueAdmin: QueueAdmin;
+  readonly #copier: RecordCopier;
+  readonly #overflow: QueueOverflow;
   readonly #handler: NodeMessageHandler;
   /** Starts of masterships up to this position are earlier ones or its own. */
   #checkedPosition: number;
@@ -42,45 +56,50 @@ export class Mastership {
       this.#waitingNodes.hasWork = this.#waiting.size > 0;
     },
   };
-  readonly #hasQueueLimits: () => boolean;
   #links: MasterLinkPort | null = null;
 
-  constructor(ports: MastershipPorts) {
-    const { state, options } = ports;
-    this.#checkedPosition = state.applied;
-    this.#hasQueueLimits = options.hasQueueLimits;
-    this.#turns = new TurnList(options.checksTurnLists);
-    this.#parts = createMastershipParts(ports, this.#turns);
-    this.#handler = new NodeMessageHandler(this.#parts);
-    const { proposer, dispatcher, timekeeping, attachments, topicBacklogs } = this.#parts;
-    const { collectors, receiver, retention, changes, declared, consumers, idle, router } = topicBacklogs;
-    const { leaseExpiry, copier, clientIds, marks, overflow } = this.#parts;
+  constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
+    const proposer = new Proposer(log, state.applied);
+    const turns = new TurnList<boolean>(options.checksTurnLists);
+    const connections = new EdgeConnections();
+    const ports = { state, options, names, timers, proposer, connections, turns, now: options.wallMs };
+    const context = createMasterContext(ports, expired);
+    const { dispatcher, router, attachments, leaseExpiry, collectors, retention, changes, marks } = context;
+    const timekeeping = new Timekeeping(context, gap);
     this.proposer = proposer;
     this.dispatcher = dispatcher;
     this.timekeeping = timekeeping;
     this.turnBudgets = [dispatcher.turnBudget, router.turnBudget, attachments.turnBudget];
-    this.#turns.setOrder(
+    this.#context = context;
+    this.#handler = new NodeMessageHandler(context, timekeeping);
+    this.#queueAdmin = new QueueAdmin(context);
+    this.#copier = new RecordCopier(context);
+    this.#overflow = new QueueOverflow(context);
+    this.#checkedPosition = state.applied;
+    const { receiver, declared, consumers, clientIds } = this.#handler;
+    const idle = new IdleBindingExpiry(context, timekeeping, this.#queueAdmin);
+    turns.setOrder(
       [
-        [leaseExpiry, attachments, copier, this.#waitingNodes],
+        [leaseExpiry, attachments, this.#copier, this.#waitingNodes],
         [collectors, receiver, retention, changes, declared, consumers, idle],
-        [clientIds, marks, timekeeping, timekeeping.expiry, overflow, timekeeping.schedules],
+        [clientIds, marks, timekeeping, timekeeping.expiry, this.#overflow, timekeeping.schedules],
       ].flat(),
     );
-    state.onRareChange = () => this.#turns.addAll();
+    state.onRareChange = () => turns.addAll();
     this.#proposeStart();
   }
 
   /** Ends the mastership: stops listening to the state. */
   close(): void {
-    this.#parts.state.onRareChange = null;
+    this.#context.state.onRareChange = null;
     this.#links?.close();
-    this.#parts.dispatcher.close();
-    this.#parts.overflow.close();
+    this.#context.dispatcher.close();
+    this.#overflow.close();
   }
 
   /** Administration of queues; null: the log does not accept commands yet. */
   get queueAdmin(): QueueAdmin | null {
-    return this.#parts.starts.startPosition === null ? null : this.#parts.queueAdmin;
+    return this.#context.starts.startPosition === null ? null : this.#queueAdmin;
   }
 
   /**
@@ -88,15 +107,15 @@ export class Mastership {
    * applied yet.
    */
   get links(): LinkPort | null {
-    const { starts, state, createLinks } = this.#parts;
+    const { starts, state } = this.#context;
     const { startPosition } = starts;
     if (startPosition === null || state.applied < startPosition) return null;
-    return (this.#links ??= createLinks(startPosition));
+    return (this.#links ??= new MasterLinkPort(this.#context, startPosition, () => this.timekeeping.steadyMs));
   }
 
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
   get awaitedNodes(): readonly string[] {
-    return this.#parts.attachments.awaited;
+    return this.#context.attachments.awaited;
   }
 
   /**
@@ -104,7 +123,7 @@ export class Mastership {
    * (`handleNodeDetached`); the node may attach again.
    */
   handleNodeMessage(node: string, message: NodeMessage): boolean {
-    const connection = this.#parts.connectionOf(node);
+    const connection = this.#context.connections.of(node);
     if (connection.isBroken) return false;
     if (connection.waiting.size > 0) connection.queueMessage(message);
     else this.#processOrQueue(connection, message);
@@ -116,10 +135,10 @@ export class Mastership {
    * effect.
    */
   handleNodeDetached(node: string): void {
-    const connection = this.#parts.connections.get(node);
+    const connection = this.#context.connections.get(node);
     if (connection === undefined) return;
-    this.#parts.advisories.handleDetached(connection);
-    this.#parts.topicBacklogs.consumers.dropRequests(connection);
+    this.#context.advisories.handleDetached(connection);
+    this.#handler.consumers.dropRequests(connection);
     connection.disconnect();
     this.#waiting.delete(connection);
   }
@@ -129,10 +148,10 @@ export class Mastership {
    * node's process has ended, and its clients' temporary queues end too. Has no effect while the node is attached.
    */
   expireLease(node: string, gone: boolean): void {
-    const connection = this.#parts.connections.get(node);
+    const connection = this.#context.connections.get(node);
     if (connection !== undefined && (connection.attachedNode !== null || connection.waiting.size > 0)) return;
-    this.#parts.leaseExpiry.request(node, gone);
-    if (this.#parts.starts.startPosition !== null) this.#parts.leaseExpiry.flush();
+    this.#context.leaseExpiry.request(node, gone);
+    if (this.#context.starts.startPosition !== null) this.#context.leaseExpiry.flush();
   }
 
   /**
@@ -140,17 +159,17 @@ export class Mastership {
    * told of changes.
    */
   setWindow(bytes: number, reason: string): void {
-    this.#parts.sendLimits.setWindow(bytes, reason);
+    this.#handler.sendLimits.setWindow(bytes, reason);
   }
 
   /** `BrokerOptions.collectors` has changed. Another turn must follow. */
   updateCollectors(): void {
-    this.#parts.topicBacklogs.collectors.invalidate();
+    this.#context.collectors.invalidate();
   }
 
   /** False: another master has started, so this mastership is over, even if its node has not been notified. */
   handleApplied(command: Uint8Array): boolean {
-    const { state, starts, limits } = this.#parts;
+    const { state, starts, limits } = this.#context;
     if (state.mastershipStart.position > this.#checkedPosition) {
       if (!starts.includes(state.mastershipStart)) return false;
       this.#checkedPosition = state.mastershipStart.position;
@@ -161,20 +180,20 @@ export class Mastership {
 
   /** Handles applied marks of the stream's node. */
   handleMarked(epoch: number, queues: readonly string[]): void {
-    const attachedNode = this.#parts.attachments.findNode(epoch);
+    const attachedNode = this.#context.attachments.findNode(epoch);
     if (attachedNode === undefined) return;
-    for (const queue of queues) this.#parts.attachments.handleMarked(attachedNode, queue);
+    for (const queue of queues) this.#context.attachments.handleMarked(attachedNode, queue);
   }
 
   /** Handles the applied lease expiry of the stream's node: its messages may go to other consumers. */
   handleLeaseExpiry(epoch: number): void {
-    this.#parts.leaseExpiry.handleApplied(epoch);
-    const attachedNode = this.#parts.attachments.handleLeaseExpiry(epoch);
-    if (attachedNode !== undefined) this.#parts.topicBacklogs.receiver.removeNode(attachedNode);
-    const connection = attachedNode === undefined ? undefined : this.#parts.connections.get(attachedNode.node);
+    this.#context.leaseExpiry.handleApplied(epoch);
+    const attachedNode = this.#context.attachments.handleLeaseExpiry(epoch);
+    if (attachedNode !== undefined) this.#handler.receiver.removeNode(attachedNode);
+    const connection = attachedNode === undefined ? undefined : this.#context.connections.get(attachedNode.node);
     if (attachedNode === undefined || connection?.lastAttachedNode !== attachedNode) return;
-    this.#parts.advisories.handleDetached(connection);
-    this.#parts.topicDispatcher.forgetFormerTopics(connection);
+    this.#context.advisories.handleDetached(connection);
+    this.#context.topicDispatcher.forgetFormerTopics(connection);
     connection.lastAttachedNode = null;
   }
 
@@ -183,11 +202,11 @@ export class Mastership {
    * from a majority.
    */
   flush(mayDispatch: boolean): void {
-    const { starts, overflow, dispatcher, now } = this.#parts;
+    const { starts, options, turns, dispatcher, now } = this.#context;
     if (starts.startPosition === null && !this.#proposeStart()) return;
     // Limits come from the configuration, which reports no changes.
-    if (this.#hasQueueLimits()) this.#turns.add(overflow);
-    this.#turns.run(mayDispatch);
+    if (options.hasQueueLimits()) turns.add(this.#overflow);
+    turns.run(mayDispatch);
     if (!mayDispatch) return;
     this.#links?.beforeDispatch();
     if (dispatcher.hasWork) {
@@ -203,24 +222,24 @@ export class Mastership {
    * Another turn must follow.
    */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
-    this.#parts.dispatcher.inspection.receiveRecords(positions, records);
-    this.#parts.timekeeping.recordsRead(positions, records);
-    this.#parts.copier.recordsRead(positions, records);
+    this.#context.dispatcher.inspection.receiveRecords(positions, records);
+    this.timekeeping.recordsRead(positions, records);
+    this.#copier.recordsRead(positions, records);
     this.#links?.recordsRead(positions, records);
   }
 
   /** Describes the dispatch state of the queue. `depth`: its number of messages. */
   describeQueue(queue: string, depth: number): DispatchDetails & { readonly expired: number } {
-    const awaited = this.#parts.attachments.findAwaitedFor(queue);
-    const expired = this.#parts.expired.countFor(queue);
+    const awaited = this.#context.attachments.findAwaitedFor(queue);
+    const expired = this.#context.expired.countFor(queue);
     return { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs, expired };
   }
 
   /** Returns the messages to each node since the last call. Nodes without messages are left out. */
   takeMessages(): ReadonlyMap<string, readonly MasterMessage[]> {
     let result: Map<string, MasterMessage[]> | null = null;
-    for (const connection of this.#parts.connections.values()) {
-      const messages = connection.takeMessages(this.#parts.state.applied);
+    for (const connection of this.#context.connections.values()) {
+      const messages = connection.takeMessages(this.#context.state.applied);
       if (messages.length > 0) (result ??= new Map()).set(connection.node, messages);
     }
     return result ?? noMessages;
@@ -243,7 +262,7 @@ export class Mastership {
     else if (result === 'later') {
       connection.queueMessage(message);
       this.#waiting.add(connection);
-      this.#turns.add(this.#waitingNodes);
+      this.#context.turns.add(this.#waitingNodes);
     }
   }
 
@@ -253,11 +272,11 @@ export class Mastership {
   }
 
   #process(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
-    return this.#parts.starts.startPosition === null ? 'later' : this.#handler.handle(connection, message);
+    return this.#context.starts.startPosition === null ? 'later' : this.#handler.handle(connection, message);
   }
 
   /** Returns false if the log does not accept commands at present. */
   #proposeStart(): boolean {
-    return this.#parts.starts.propose(this.#parts.now()) !== null;
+    return this.#context.starts.propose(this.#context.now()) !== null;
   }
 }

@@ -2,21 +2,9 @@ import type { LogPosition } from '@lockstep/kernel';
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import { ownerRecord } from '../model/destinations/records.ts';
-import type { Proposer } from './proposer.ts';
 import { isSameBinding } from '../state/bindings.ts';
 import type { BindingOptions } from '../model/destinations/records.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { BindingChanges } from './binding-changes.ts';
-import type { MastershipStarts } from './mastership-starts.ts';
-
-export interface MessageImportPorts {
-  readonly state: ReplicatedState;
-  readonly proposer: Proposer;
-  readonly starts: MastershipStarts;
-  readonly bindings: Pick<BindingChanges, 'bind'>;
-  /** Maximum size of a command in the log. */
-  readonly commandBytesMax: number;
-}
+import type { MasterContext } from './master-context.ts';
 
 /** A queue with its binding to topics. */
 export interface ImportedBinding extends BindingOptions {
@@ -31,30 +19,32 @@ export interface ImportedBinding extends BindingOptions {
  * mastership start entry voids.
  */
 export class MessageImport {
-  readonly #ports: MessageImportPorts;
+  readonly #context: MasterContext;
   readonly #writer = new ImportWriter();
   readonly #bindings: (BindingOptions & { readonly queue: string })[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
+  readonly #commandBytesMax: number;
   #messages = 0;
   #last: number;
   /** An encoded command that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
-  constructor(ports: MessageImportPorts, startPosition: number) {
-    this.#ports = ports;
+  constructor(context: MasterContext, startPosition: number, commandBytesMax: number) {
+    this.#commandBytesMax = commandBytesMax;
+    this.#context = context;
     this.#startPosition = startPosition;
     this.#last = startPosition;
   }
 
   /** All added messages are committed, and applied on this node. */
   get isStored(): boolean {
-    return this.#ports.state.applied >= this.#last;
+    return this.#context.state.applied >= this.#last;
   }
 
   /** A later start entry has voided the added messages. */
   get isVoid(): boolean {
-    return this.#ports.starts.last !== this.#startPosition;
+    return this.#context.starts.last !== this.#startPosition;
   }
 
   /**
@@ -62,9 +52,9 @@ export class MessageImport {
    * import has failed.
    */
   add(message: ImportedMessage): 'accepted' | 'later' | 'too-large' {
-    const { proposer, commandBytesMax } = this.#ports;
+    const { proposer } = this.#context;
     this.#command ??= this.#writer.message(message);
-    if (this.#command.length > commandBytesMax) return 'too-large';
+    if (this.#command.length > this.#commandBytesMax) return 'too-large';
     const position = proposer.propose([this.#command]);
     if (position === null) return 'later';
     this.#command = null;
@@ -76,7 +66,7 @@ export class MessageImport {
   /** Takes effect just before the messages become visible. Returns false if the queue exists with another binding. */
   bind({ owner, ...binding }: ImportedBinding): boolean {
     const { queue } = binding;
-    const known = this.#ports.state.bindings.get(queue);
+    const known = this.#context.state.bindings.get(queue);
     if (known !== undefined) return isSameBinding(known, binding);
     if (owner !== null) {
       this.#bindings.push({ queue: ownerRecord(queue, owner), topic: queue, selector: '', notFrom: owner });
@@ -90,14 +80,14 @@ export class MessageImport {
    * those of `add`.
    */
   end(): LogPosition | 'later' | 'void' | 'too-large' {
-    const { state, proposer, bindings, commandBytesMax } = this.#ports;
+    const { state, proposer, changes } = this.#context;
     if (!this.isStored) return 'later';
     // Every member would stop at a command that names other parts than the log contains.
     if (this.isVoid || state.transactions.unstreamed.length !== this.#messages) return 'void';
     this.#command ??= this.#writer.end();
-    if (this.#command.length > commandBytesMax) return 'too-large';
+    if (this.#command.length > this.#commandBytesMax) return 'too-large';
     for (let next = this.#bindings[0]; next !== undefined; next = this.#bindings[0]) {
-      if (!bindings.bind(next.queue, next)) return 'later';
+      if (!changes.bind(next.queue, next)) return 'later';
       this.#bindings.shift();
     }
     return proposer.propose([this.#command]) ?? 'later';

@@ -2,22 +2,17 @@ import type { LogPosition } from '@lockstep/kernel';
 import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/commands/queue-admin.ts';
 import type { HolderDetails } from '../model/status.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { expiryRecord } from '../model/destinations/records.ts';
 import { isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { MessageReference } from '../model/effects.ts';
-import type { Proposer } from './proposer.ts';
-import type { BindingChanges } from './binding-changes.ts';
 import { JobRemoval } from './job-removal.ts';
 import { MessageImport } from './message-import.ts';
-import type { MastershipStarts } from './mastership-starts.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import { settingsCommand } from '../state/settings-history.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Selects messages, in the order in which they were sent. */
 export interface MessageSearch {
@@ -61,31 +56,14 @@ export interface BrowsedMessage extends MessageReference {
  * thousand messages. Null: the log does not accept commands at present, and nothing has changed.
  */
 export class QueueAdmin {
-  readonly #state: ReplicatedState;
-  readonly #dispatcher: Dispatcher;
-  readonly #names: DestinationNames;
-  readonly #proposer: Proposer;
-  readonly #bindings: Pick<BindingChanges, 'bind' | 'unbind'>;
-  readonly #starts: MastershipStarts;
+  readonly #context: MasterContext;
 
-  constructor(
-    state: ReplicatedState,
-    dispatcher: Dispatcher,
-    names: DestinationNames,
-    proposer: Proposer,
-    bindings: Pick<BindingChanges, 'bind' | 'unbind'>,
-    starts: MastershipStarts,
-  ) {
-    this.#starts = starts;
-    this.#bindings = bindings;
-    this.#state = state;
-    this.#dispatcher = dispatcher;
-    this.#names = names;
-    this.#proposer = proposer;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   find({ queue, from, through, of, foundMax, seenMax }: MessageSearch): MessageSearchResult {
-    const list = this.#state.queues.get(queue)?.list;
+    const list = this.#context.state.queues.get(queue)?.list;
     const positions: number[] = [];
     let next = from;
     for (let examined = 0; list?.findFrom(next) === true && list.position <= through; examined++) {
@@ -102,12 +80,12 @@ export class QueueAdmin {
 
   /** Returns up to `max` messages from that position on, in the order in which they were sent. */
   browse(queue: string, from: number, max: number): readonly BrowsedMessage[] {
-    const found = this.#state.queues.get(queue);
+    const found = this.#context.state.queues.get(queue);
     const messages: BrowsedMessage[] = [];
     for (let next = from; messages.length < max && found?.list.findFrom(next) === true;) {
       const { position, deadLetter, size, priority, count } = found.list;
       const redelivered = found.foundWasDelivered;
-      const { state } = this.#dispatcher.findHolder(found.list);
+      const { state } = this.#context.dispatcher.findHolder(found.list);
       messages.push({ position, destination: queue, deadLetter, size, priority, count, redelivered, state });
       next = position + 1;
     }
@@ -116,17 +94,17 @@ export class QueueAdmin {
 
   /** The commands in flight. They may return messages to their queues, or make them dead letters. */
   get inFlight(): ProposedAdminWork {
-    return { messages: 0, through: this.#proposer.position as LogPosition };
+    return { messages: 0, through: this.#context.proposer.position as LogPosition };
   }
 
   /** See `Proposer.answeredThrough`. */
   get answeredThrough(): LogPosition {
-    return this.#proposer.answeredThrough as LogPosition;
+    return this.#context.proposer.answeredThrough as LogPosition;
   }
 
   /** True if messages wait for a copy of their record. No operation finds them until then. */
   get isCopying(): boolean {
-    return this.#state.copies.size > 0;
+    return this.#context.state.copies.size > 0;
   }
 
   /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */
@@ -134,23 +112,19 @@ export class QueueAdmin {
     const settling = positions.filter((position) => this.#beginDropping(queue, position, forced));
     const out = new ByteWriter(0);
     writeSettleHead(out);
-    writeSettlementGroup(out, this.#names.bytesOf(queue), outcomeCode.discard, settling, 0, settling.length);
+    writeSettlementGroup(out, this.#context.names.bytesOf(queue), outcomeCode.discard, settling, 0, settling.length);
     return this.#propose(queue, settling, [out]);
   }
 
   /** Removes scheduled jobs (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
   removeJobs(jobs: readonly number[] | 'all'): JobRemoval {
-    const [state, dispatcher, names, proposer] = [this.#state, this.#dispatcher, this.#names, this.#proposer];
-    return new JobRemoval(jobs, { state, dispatcher, names, proposer });
+    return new JobRemoval(jobs, this.#context);
   }
 
   /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */
   beginImport(commandBytesMax: number): MessageImport | null {
-    const [state, proposer, starts, bindings] = [this.#state, this.#proposer, this.#starts, this.#bindings];
-    const startPosition = starts.renew();
-    return startPosition === null
-      ? null
-      : new MessageImport({ state, proposer, starts, bindings, commandBytesMax }, startPosition);
+    const startPosition = this.#context.starts.renew();
+    return startPosition === null ? null : new MessageImport(this.#context, startPosition, commandBytesMax);
   }
 
   /**
@@ -161,11 +135,11 @@ export class QueueAdmin {
     const settling: number[] = [];
     const targets = new Map<string, number[]>();
     for (const position of positions) {
-      const list = this.#state.queues.get(queue)?.list;
+      const list = this.#context.state.queues.get(queue)?.list;
       if (list?.find(position) !== true) continue;
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
       const isGone = to === null ? this.#isOriginGone(target) : this.#isGone(target);
-      if (target === queue || isGone || !this.#dispatcher.startSettlement(null, queue, position)) continue;
+      if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;
       settling.push(position);
       const others = targets.get(target);
       if (others === undefined) targets.set(target, [position]);
@@ -173,7 +147,7 @@ export class QueueAdmin {
     }
     const commands = [...targets].map(([target, moved]) => {
       const out = new ByteWriter(0);
-      writeMoveMessages(out, this.#names.bytesOf(queue), this.#names.bytesOf(target), moved);
+      writeMoveMessages(out, this.#context.names.bytesOf(queue), this.#context.names.bytesOf(target), moved);
       return out;
     });
     return this.#propose(queue, settling, commands);
@@ -181,7 +155,7 @@ export class QueueAdmin {
 
   /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
   countWithoutOrigin(queue: string, positions: readonly number[]): number {
-    const list = this.#state.queues.get(queue)?.list;
+    const list = this.#context.state.queues.get(queue)?.list;
     return positions.filter((position) => {
       const origin = list?.find(position) === true ? list.deadLetter?.originalDestination : undefined;
       return origin !== undefined && this.#isOriginGone(origin);
@@ -190,14 +164,14 @@ export class QueueAdmin {
 
   /** Proposes a revision of the broker's settings: see `SettingsHistory.add`. */
   addSettings(revision: SettingsRevision): ProposedAdminWork | null {
-    const through = this.#proposer.propose([settingsCommand(revision)]);
+    const through = this.#context.proposer.propose([settingsCommand(revision)]);
     return through === null ? null : { messages: 0, through };
   }
 
   /** Pauses delivery from the queue under any master, or (`on` false) resumes it. */
   pause(queue: string, on: boolean): ProposedAdminWork | null {
     const out = new ByteWriter(0);
-    writePauseQueue(out, this.#names.bytesOf(queue), on);
+    writePauseQueue(out, this.#context.names.bytesOf(queue), on);
     return this.#propose(queue, null, [out]);
   }
 
@@ -206,11 +180,11 @@ export class QueueAdmin {
    * binding to a topic is removed as well, which ends a durable subscription.
    */
   forget(queue: string): ProposedAdminWork | null {
-    const binding = this.#state.bindings.get(queue) ?? this.#state.bindings.get(expiryRecord(queue));
-    const hasConsumers = this.#dispatcher.countConsumers(queue).consumers > 0;
-    if (binding !== undefined && !hasConsumers && !this.#bindings.unbind(binding)) return null;
+    const binding = this.#context.state.bindings.get(queue) ?? this.#context.state.bindings.get(expiryRecord(queue));
+    const hasConsumers = this.#context.dispatcher.countConsumers(queue).consumers > 0;
+    if (binding !== undefined && !hasConsumers && !this.#context.changes.unbind(binding)) return null;
     const out = new ByteWriter(0);
-    writeForgetQueue(out, this.#names.bytesOf(queue));
+    writeForgetQueue(out, this.#context.names.bytesOf(queue));
     return this.#propose(queue, null, [out]);
   }
 
@@ -219,24 +193,24 @@ export class QueueAdmin {
    * received. A dead letter from another broker can also name a topic, for a subscription at that broker.
    */
   #isGone(queue: string): boolean {
-    const { temporaryQueues: temporary, bindings } = this.#state;
+    const { temporaryQueues: temporary, bindings } = this.#context.state;
     if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
     return temporary.isGone(queue) || (isTopicBacklog(queue) && bindings.get(queue) === undefined);
   }
 
   /** The queue of a virtual topic belongs to the broker at which it is bound: links do not take its messages there. */
   #isOriginGone(queue: string): boolean {
-    return this.#isGone(queue) || (isVirtualTopicQueue(queue) && this.#state.bindings.get(queue) === undefined);
+    return this.#isGone(queue) || (isVirtualTopicQueue(queue) && this.#context.state.bindings.get(queue) === undefined);
   }
 
   #beginDropping(queue: string, position: number, forced: boolean): boolean {
-    const list = this.#state.queues.get(queue)?.list;
+    const list = this.#context.state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return false;
-    const { state, consumer } = this.#dispatcher.findHolder(list);
+    const { state, consumer } = this.#context.dispatcher.findHolder(list);
     // No consumer holds or settles it.
     if (state === 'set-aside') return true;
     if (state === 'settling' || (state === 'held' && !forced)) return false;
-    return this.#dispatcher.startSettlement(consumer, queue, position);
+    return this.#context.dispatcher.startSettlement(consumer, queue, position);
   }
 
   /** `settling`: the messages that the commands settle; null: none are affected. */
@@ -246,12 +220,12 @@ export class QueueAdmin {
     commands: readonly ByteWriter[],
   ): ProposedAdminWork | null {
     if (settling?.length === 0) return { messages: 0, through: 0 };
-    const first = this.#proposer.propose(commands.map((out) => out.view(0, out.length)));
+    const first = this.#context.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (first !== null) {
       const through = (first + commands.length - 1) as LogPosition;
       return { messages: settling?.length ?? 0, through };
     }
-    for (const position of settling ?? []) this.#dispatcher.cancelSettlement(queue, position);
+    for (const position of settling ?? []) this.#context.dispatcher.cancelSettlement(queue, position);
     return null;
   }
 }

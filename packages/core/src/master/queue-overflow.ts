@@ -1,9 +1,5 @@
-import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { BrokerOptions } from '../model/options.ts';
 import type { Queue } from '../state/queue.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Advisories } from './advisories.ts';
-import type { MasterSettlements } from './master-settlements.ts';
+import type { MasterContext } from './master-context.ts';
 
 /** Messages removed from a queue at a time. More follow once these are gone. */
 const removedMax = 10_000;
@@ -14,46 +10,32 @@ const removedMax = 10_000;
  * limit by these.
  */
 export class QueueOverflow {
-  readonly #state: ReplicatedState;
-  readonly #options: BrokerOptions;
-  readonly #dispatcher: Dispatcher;
-  readonly #settlements: MasterSettlements;
+  readonly #context: MasterContext;
   /** Queues from which messages are being removed, with one of these messages. */
   readonly #inFlight = new Map<Queue, number>();
-  readonly #advisories: Pick<Advisories, 'hasSubscribers' | 'publishEvent'>;
   /** Queues whose FULL advisory was sent. */
   readonly #full = new Set<Queue>();
 
-  constructor(
-    state: ReplicatedState,
-    options: BrokerOptions,
-    dispatcher: Dispatcher,
-    settlements: MasterSettlements,
-    advisories: Pick<Advisories, 'hasSubscribers' | 'publishEvent'>,
-  ) {
-    this.#state = state;
-    this.#options = options;
-    this.#dispatcher = dispatcher;
-    this.#settlements = settlements;
-    this.#advisories = advisories;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   /** The mastership lists this part while queues have limits. */
   get hasWork(): boolean {
-    return this.#state.messages.grownQueues !== null;
+    return this.#context.state.messages.grownQueues !== null;
   }
 
   /** Trims the queues that have grown. */
   flush(): void {
-    const limits = this.#options.hasQueueLimits();
+    const limits = this.#context.options.hasQueueLimits();
     // Queues that exceed a new limit may receive no more messages, so all of them are checked once.
-    if (limits && this.#state.messages.grownQueues === null)
-      this.#state.messages.grownQueues = new Set(this.#state.queues.values());
-    else if (!limits) this.#state.messages.grownQueues = null;
-    const { grownQueues } = this.#state.messages;
+    if (limits && this.#context.state.messages.grownQueues === null)
+      this.#context.state.messages.grownQueues = new Set(this.#context.state.queues.values());
+    else if (!limits) this.#context.state.messages.grownQueues = null;
+    const { grownQueues } = this.#context.state.messages;
     if (grownQueues === null || grownQueues.size === 0) return;
     for (const queue of grownQueues) {
-      if (this.#advisories.hasSubscribers) this.#advise(queue);
+      if (this.#context.advisories.hasSubscribers) this.#advise(queue);
       if (this.#trim(queue)) grownQueues.delete(queue);
     }
   }
@@ -61,7 +43,7 @@ export class QueueOverflow {
   /** Sends the FULL advisory once, until the queue has been below its limit again. */
   #advise(queue: Queue): void {
     const { name: destination, bytes, list } = queue;
-    const { messagesMax, bytesMax, whenFull } = this.#options.policyOf(destination);
+    const { messagesMax, bytesMax, whenFull } = this.#context.options.policyOf(destination);
     const isFullOfMessages = list.length >= messagesMax;
     if (!isFullOfMessages && bytes < bytesMax) this.#full.delete(queue);
     else if (!this.#full.has(queue)) {
@@ -69,12 +51,12 @@ export class QueueOverflow {
       const usage = isFullOfMessages
         ? { usageName: 'messages', usageCount: list.length, usageMax: messagesMax }
         : { usageName: 'bytes', usageCount: bytes, usageMax: bytesMax };
-      this.#advisories.publishEvent({ kind: 'FULL', destination, details: { ...usage, whenFull } });
+      this.#context.advisories.publishEvent({ kind: 'FULL', destination, details: { ...usage, whenFull } });
     }
   }
 
   close(): void {
-    this.#state.messages.grownQueues = null;
+    this.#context.state.messages.grownQueues = null;
   }
 
   /** False: the queue must be checked again. */
@@ -83,9 +65,9 @@ export class QueueOverflow {
     const removed = this.#inFlight.get(queue);
     if (removed !== undefined && list.find(removed)) return false;
     this.#inFlight.delete(queue);
-    const { messagesMax, bytesMax, whenFull, deadLetterQueue } = this.#options.policyOf(name);
+    const { messagesMax, bytesMax, whenFull, deadLetterQueue } = this.#context.options.policyOf(name);
     if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return true;
-    const messages = list.length - this.#dispatcher.countSettling(name) - messagesMax;
+    const messages = list.length - this.#context.dispatcher.countSettling(name) - messagesMax;
     const bytes = queue.bytes - bytesMax;
     if (messages <= 0 && bytes <= 0) return true;
     const { dropped, dead } = this.#findOldest(
@@ -98,8 +80,8 @@ export class QueueOverflow {
     if (first === undefined) return true;
     const to = deadLetterQueue === null ? null : { to: deadLetterQueue, reason: 'queue-full' };
     const counts = [
-      this.#settlements.propose(name, dropped, null),
-      this.#settlements.propose(name, dead, to, 'expire'),
+      this.#context.settlements.propose(name, dropped, null),
+      this.#context.settlements.propose(name, dead, to, 'expire'),
     ];
     // If nothing is in flight, the log does not accept commands at present, or a node that has yet to attach may hold
     // the messages.

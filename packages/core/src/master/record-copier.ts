@@ -1,10 +1,8 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeEnableCopies, writeRecordCopy } from '../model/commands/queue-admin.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
-import type { Proposer } from './proposer.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** The feature level from which all members know copies (ADR 0011). */
 const copiesLevel = 3;
@@ -12,37 +10,31 @@ const copiesLevel = 3;
 const batchMessagesMax = 500;
 const batchBytesMax = 4 * 1024 * 1024;
 
-type CopierOptions = Pick<BrokerOptions, 'featureLevel' | 'records' | 'storeBytesMax' | 'sendsRefused'>;
-
 /** Writes a record of its own for each of the state's `PendingCopies`. A surplus command has no effect. */
 export class RecordCopier {
-  readonly #state: ReplicatedState;
-  readonly #proposer: Proposer;
-  readonly #options: CopierOptions;
+  readonly #ports: MasterPorts;
   readonly #reader: MasterRecordReader;
   /** Their messages wait for the next master, which may be able to read them. */
   readonly #unreadable = new Set<number>();
   /** Position of the last proposed command. */
   #through = 0;
 
-  constructor(state: ReplicatedState, proposer: Proposer, options: CopierOptions) {
-    this.#state = state;
-    this.#proposer = proposer;
-    this.#options = options;
-    this.#reader = new MasterRecordReader(options.records);
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+    this.#reader = new MasterRecordReader(ports.options.records);
   }
 
   /** Only a shared record can need a copy. See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return this.#state.messages.hasSharedRecords || this.#state.copies.size > 0;
+    return this.#ports.state.messages.hasSharedRecords || this.#ports.state.copies.size > 0;
   }
 
   /** Runs before messages are dispatched or expire. */
   flush(): void {
-    const { copies, messages, applied } = this.#state;
+    const { copies, messages, applied } = this.#ports.state;
     if (applied < this.#through) return;
     if (copies.size > 0) this.#copyBatch();
-    else if (!copies.isEnabled && messages.hasSharedRecords && this.#options.featureLevel() >= copiesLevel) {
+    else if (!copies.isEnabled && messages.hasSharedRecords && this.#ports.options.featureLevel() >= copiesLevel) {
       const out = new ByteWriter(0);
       writeEnableCopies(out);
       this.#propose([out]);
@@ -55,8 +47,9 @@ export class RecordCopier {
   }
 
   #copyBatch(): void {
-    const { copies, messages, queues } = this.#state;
-    const isFull = messages.counts.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
+    const { copies, messages, queues } = this.#ports.state;
+    const isFull =
+      messages.counts.storeBytes >= this.#ports.options.storeBytesMax || this.#ports.options.sendsRefused() !== null;
     const records = new Map<LogPosition, Uint8Array | null | undefined>();
     const commands: ByteWriter[] = [];
     let [count, bytes] = [0, 0];
@@ -80,7 +73,7 @@ export class RecordCopier {
   }
 
   #propose(commands: readonly ByteWriter[]): void {
-    const first = this.#proposer.propose(commands.map((out) => out.view(0, out.length)));
+    const first = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (first !== null) this.#through = first + commands.length - 1;
   }
 }

@@ -4,7 +4,6 @@ import type { MessageAttributes } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts';
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopic, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { ConsumerNode } from './dispatch/consumer.ts';
@@ -12,11 +11,9 @@ import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecordCache } from './record-cache.ts';
-import type { RecordPort } from '../model/record-port.ts';
 import { Cron } from '../schedule/cron.ts';
 import { jobQueue } from '../schedule/job.ts';
 import { firstRun, nextRun } from '../schedule/turns.ts';
-import type { TopicRouter } from './topic-router.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Limits of the jobs that run at a time. */
@@ -25,12 +22,6 @@ const runningBytesMax = 16 * 1024 * 1024;
 /** Retry delay when the log does not accept commands or has no capacity. */
 const retryMs = 200;
 
-export interface SchedulesPorts extends MasterContext {
-  readonly router: TopicRouter;
-  readonly records: RecordPort;
-  readonly policyOf: (destination: string) => DestinationPolicy;
-}
-
 /**
  * Runs scheduled jobs. It consumes the queue of jobs, which delivers each job when it is due. One log entry contains
  * both the job's message and its next due time. No message is therefore sent twice or lost when the master changes.
@@ -38,24 +29,24 @@ export interface SchedulesPorts extends MasterContext {
 export class Schedules implements ConsumerNode {
   readonly node = '';
   readonly isAttached = true;
-  readonly #ports: SchedulesPorts;
+  readonly #context: MasterContext;
   #consumer: DispatchConsumer | null = null;
   #due: number[] = [];
   readonly #cache = new RecordCache(runningBytesMax);
   readonly #requested = new Set<number>();
 
-  constructor(ports: SchedulesPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext) {
+    this.#context = context;
   }
 
   deliver(_consumer: number, position: number): void {
     this.#due.push(position);
-    this.#ports.turns.add(this);
+    this.#context.turns.add(this);
   }
 
   /** See `ReplicatedState.onRareChange` for the first job. */
   get hasWork(): boolean {
-    return this.#consumer === null ? this.#ports.state.queues.has(jobQueue) : this.#due.length > 0;
+    return this.#consumer === null ? this.#context.state.queues.has(jobQueue) : this.#due.length > 0;
   }
 
   flush(mayDispatch: boolean): void {
@@ -65,7 +56,7 @@ export class Schedules implements ConsumerNode {
   }
 
   #subscribe(): void {
-    const { state, dispatcher } = this.#ports;
+    const { state, dispatcher } = this.#context;
     if (this.#consumer !== null || !state.queues.has(jobQueue)) return;
     const request = {
       consumer: 0,
@@ -82,7 +73,7 @@ export class Schedules implements ConsumerNode {
     if (this.#due.length === 0) return;
     const due = this.#due;
     this.#due = due.filter((position) => !this.#runJob(position as LogPosition));
-    if (this.#due.some((position) => !this.#requested.has(position))) this.#ports.timers.after(retryMs, () => {});
+    if (this.#due.some((position) => !this.#requested.has(position))) this.#context.timers.after(retryMs, () => {});
   }
 
   /** See `Mastership.recordsRead`. */
@@ -94,7 +85,8 @@ export class Schedules implements ConsumerNode {
 
   /** False: the job must be tried again. */
   #runJob(position: LogPosition): boolean {
-    const { records, state } = this.#ports;
+    const { state, options } = this.#context;
+    const { records } = options;
     const list = state.queues.get(jobQueue)?.list;
     if (list?.find(position) !== true) {
       // The job was removed.
@@ -117,7 +109,7 @@ export class Schedules implements ConsumerNode {
   }
 
   #command(job: LogPosition, record: Uint8Array, dueMs: number): Uint8Array | null {
-    const { now, names, router, limits } = this.#ports;
+    const { now, names, router, limits } = this.#context;
     const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
     const out = new ByteWriter(0);
@@ -148,12 +140,12 @@ export class Schedules implements ConsumerNode {
     const { expiresAtMs, schedule } = attributes ?? persistentAttributes;
     const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, expiresAtMs - timestampMs - (schedule?.delayMs ?? 0));
     const sent = { ...(attributes ?? persistentAttributes), schedule: null, duplicateId: '', expiresAtMs: 0, ttlMs };
-    const lifetimes = splitComposite(destination).map((part) => this.#ports.policyOf(part).timeToLiveMs);
+    const lifetimes = splitComposite(destination).map((part) => this.#context.options.policyOf(part).timeToLiveMs);
     return withTimestamp(sent, nowMs, Math.min(...lifetimes));
   }
 
   #propose(position: number, command: Uint8Array): boolean {
-    const { dispatcher, proposer, limits } = this.#ports;
+    const { dispatcher, proposer, limits } = this.#context;
     // The job is being removed.
     if (!dispatcher.startSettlement(this.#consumer, jobQueue, position)) return true;
     if (proposer.propose([command]) === null) {

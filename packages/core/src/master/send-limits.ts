@@ -1,18 +1,15 @@
-import type { BrokerOptions } from '../model/options.ts';
 import type { EdgeConnection } from './edge-connection.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Tells the nodes how much their clients may send: the window of unconfirmed SENDs. */
 export class SendLimits {
-  readonly #options: Pick<BrokerOptions, 'featureLevel'>;
-  readonly #connections: () => Iterable<EdgeConnection>;
+  readonly #ports: MasterPorts;
   #windowBytes = 0;
   /** The reason for the current window, for people. */
   #reason = '';
 
-  /** `connections`: those of all nodes. */
-  constructor(options: Pick<BrokerOptions, 'featureLevel'>, connections: () => Iterable<EdgeConnection>) {
-    this.#options = options;
-    this.#connections = connections;
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
   }
 
   /** How many bytes the unconfirmed SENDs of each node may have. */
@@ -25,15 +22,13 @@ export class SendLimits {
     if (bytes === this.#windowBytes && reason === this.#reason) return;
     this.#windowBytes = bytes;
     this.#reason = reason;
-    for (const connection of this.#connections()) {
-      if (connection.attachedNode !== null) connection.send({ type: 'window', bytes, reason });
-    }
+    this.#ports.connections.sendToAttached({ type: 'window', bytes, reason });
   }
 
   /** Sends a node the limits that its `attached` message does not contain. */
   sendTo(connection: EdgeConnection): void {
     if (this.#reason !== '') connection.send({ type: 'window', bytes: this.#windowBytes, reason: this.#reason });
     // A node of an earlier version then sends non-persistent queue messages through the log, too.
-    if (this.#options.featureLevel() < 4) connection.send({ type: 'memory', isFull: true });
+    if (this.#ports.options.featureLevel() < 4) connection.send({ type: 'memory', isFull: true });
   }
 }

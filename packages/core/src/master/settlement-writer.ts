@@ -1,13 +1,12 @@
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeDeadLetters, writeDelays, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { SettlementGroup } from '../stream/messages.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** The decision about each message of one group. */
 interface GroupDecisions {
@@ -23,22 +22,11 @@ interface GroupDecisions {
  * policies.
  */
 export class SettlementWriter {
-  readonly #state: ReplicatedState;
-  readonly #names: DestinationNames;
-  readonly #policyOf: (destination: string) => DestinationPolicy;
-  readonly #now: () => number;
+  readonly #ports: MasterPorts;
 
   /** `now`: the logical broker's time. */
-  constructor(
-    state: ReplicatedState,
-    names: DestinationNames,
-    policyOf: (destination: string) => DestinationPolicy,
-    now: () => number,
-  ) {
-    this.#state = state;
-    this.#names = names;
-    this.#policyOf = policyOf;
-    this.#now = now;
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
   }
 
   /** `positions`: the settled messages of the group. `consumer`: the consumer that settles them, if it is known. */
@@ -48,23 +36,23 @@ export class SettlementWriter {
     positions: readonly number[],
     consumer: DispatchConsumer | null,
   ): void {
-    const queue = this.#names.bytesOf(destination);
+    const queue = this.#ports.names.bytesOf(destination);
     if (outcome === 'ack' || outcome === 'discard' || outcome === 'return') {
       writeSettlementGroup(out, queue, outcomeCode[outcome], positions, 0, positions.length);
       return;
     }
-    const policy = this.#policyOf(destination);
+    const policy = this.#ports.options.policyOf(destination);
     const isRejected = outcome === 'dead-letter';
     const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
     const terms = redeliveryPolicyOf(policy, consumer?.attributes ?? noConsumerAttributes, isRejected, delayMs);
-    const nowMs = this.#now();
+    const nowMs = this.#ports.now();
     for (const position of positions) this.#decide(destination, position, terms, nowMs, decisions);
     const { requeued, delayed, dead, discarded } = decisions;
     writeSettlementGroup(out, queue, outcomeCode.requeue, requeued, 0, requeued.length);
     for (const [notBeforeMs, delayedPositions] of delayed) writeDelays(out, queue, notBeforeMs, delayedPositions);
     writeSettlementGroup(out, queue, outcomeCode.discard, discarded, 0, discarded.length);
     if (policy.deadLetterQueue === null) return;
-    const to = this.#names.bytesOf(policy.deadLetterQueue);
+    const to = this.#ports.names.bytesOf(policy.deadLetterQueue);
     writeDeadLetters(out, queue, to, isRejected ? 'rejected' : 'max-deliveries', dead);
   }
 
@@ -76,7 +64,7 @@ export class SettlementWriter {
     nowMs: number,
     decisions: GroupDecisions,
   ): void {
-    const list = this.#state.queues.get(destination)?.list;
+    const list = this.#ports.state.queues.get(destination)?.list;
     if (list === undefined || !list.find(position)) {
       // The message was settled in the meantime, so the entry has no effect.
       decisions.requeued.push(position);

@@ -44,15 +44,15 @@ export class StreamProposals {
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
   readonly #limits: StoreLimits;
-  readonly #settlements: SettlementWriter;
+  readonly #writer: SettlementWriter;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
-  constructor({ state, proposer, dispatcher, limits }: MasterContext, settlements: SettlementWriter) {
+  constructor({ state, proposer, dispatcher, limits, writer }: MasterContext) {
     this.#state = state;
     this.#proposer = proposer;
     this.#dispatcher = dispatcher;
     this.#limits = limits;
-    this.#settlements = settlements;
+    this.#writer = writer;
   }
 
   propose(attachedNode: AttachedNode, { number, lastCompleted, commands: all, sessions }: Propose): ProposalAcceptance {
@@ -86,7 +86,7 @@ export class StreamProposals {
       const positions = this.#beginSettling(attachedNode, group);
       if (positions.length === 0) continue;
       settling.push({ ...group, positions });
-      this.#settlements.write(this.#scratch, group, positions, consumerOf(attachedNode, group));
+      this.#writer.write(this.#scratch, group, positions, consumerOf(attachedNode, group));
     }
     // Returned messages are for other consumers, which may be waiting for them.
     const isOver = settling.every(({ outcome }) => outcome === 'ack');
@@ -119,7 +119,7 @@ export class StreamProposals {
     writeStreamedHead(this.#scratch, attachedNode.epoch, last, commandType.transactionEnd);
     this.#scratch.number(all.length);
     for (const group of groups) {
-      this.#settlements.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
+      this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
     }
     const result = this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
     if (result === 'accepted') for (const command of commands) this.#limits.recordProposed(command);

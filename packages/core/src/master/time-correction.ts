@@ -15,24 +15,20 @@ const retryMs = 200;
 /** Delay after the time was set back: until then, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
 
-export interface TimeCorrectionPorts extends MasterContext {
-  readonly jobs: JobCorrection;
-  /** See `Attachments.canDispatch`. */
-  readonly canDispatch: (queue: string) => boolean;
-}
-
 /**
  * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. Their times
  * are in the log. Each message is therefore given a new time as if a consumer had returned it with that delay, which
  * counts one more delivery. If the master changes in the meantime, the remaining messages keep their old times.
  */
 export class TimeCorrection {
-  readonly #ports: TimeCorrectionPorts;
+  readonly #context: MasterContext;
+  readonly #jobs: JobCorrection;
   #pass: CorrectionSteps | null = null;
   #isScheduled = false;
 
-  constructor(ports: TimeCorrectionPorts) {
-    this.#ports = ports;
+  constructor(context: MasterContext, jobs: JobCorrection) {
+    this.#jobs = jobs;
+    this.#context = context;
   }
 
   get isRunning(): boolean {
@@ -40,7 +36,7 @@ export class TimeCorrection {
   }
 
   start(fromMs: number, byMs: number): void {
-    const { timers, proposer } = this.#ports;
+    const { timers, proposer } = this.#context;
     this.#isScheduled = true;
     const begin = (): void => {
       this.#isScheduled = false;
@@ -58,16 +54,16 @@ export class TimeCorrection {
         this.#pass = null;
         return;
       }
-      if (value === 'later') return void this.#ports.timers.after(retryMs, () => this.#run());
+      if (value === 'later') return void this.#context.timers.after(retryMs, () => this.#run());
     }
-    this.#ports.timers.after(pauseMs, () => this.#run());
+    this.#context.timers.after(pauseMs, () => this.#run());
   }
 
   *#steps(step: TimeStep): CorrectionSteps {
-    const { state, canDispatch, jobs } = this.#ports;
+    const { state, attachments } = this.#context;
     for (const queue of [...state.queues.values()]) {
-      while (!canDispatch(queue.name)) yield 'later';
-      if (queue.name === jobQueue) yield* jobs.steps(step);
+      while (!attachments.canDispatch(queue.name)) yield 'later';
+      if (queue.name === jobQueue) yield* this.#jobs.steps(step);
       else
         for (let priority = priorityMax; priority >= 0; priority--)
           if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step);
@@ -100,7 +96,7 @@ export class TimeCorrection {
 
   /** False: the log does not accept commands at present, and nothing has changed. */
   #delay(queue: string, waiting: ReadonlyMap<number, readonly number[]>): boolean {
-    const { names, proposer, dispatcher } = this.#ports;
+    const { names, proposer, dispatcher } = this.#context;
     const delayed: number[] = [];
     const out = new ByteWriter(0);
     writeSettleHead(out);

@@ -1,9 +1,6 @@
-import type { TurnList } from '@lockstep/kernel';
 import { collectorRecord, queueRecordsLevel } from '../model/destinations/records.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
-import type { Timers } from '../time/timers.ts';
 import type { BindingChanges } from './binding-changes.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** Bindings that are changed before the master waits for the log. */
 const changedAtOnceMax = 1000;
@@ -14,33 +11,21 @@ const levelCheckMs = 1000;
  * collecting a topic.
  */
 export class TopicCollectors {
-  readonly #state: ReplicatedState;
+  readonly #ports: MasterPorts;
   readonly #changes: BindingChanges;
-  readonly #options: Pick<BrokerOptions, 'collectors' | 'featureLevel'>;
-  readonly #timers: Timers;
-  readonly #turns: TurnList<boolean>;
   #isOutdated = true;
   /** The record of the last change. */
   #lastChanged = '';
 
-  constructor(
-    state: ReplicatedState,
-    changes: BindingChanges,
-    options: BrokerOptions,
-    timers: Timers,
-    turns: TurnList<boolean>,
-  ) {
-    this.#turns = turns;
-    this.#state = state;
+  constructor(ports: MasterPorts, changes: BindingChanges) {
+    this.#ports = ports;
     this.#changes = changes;
-    this.#options = options;
-    this.#timers = timers;
   }
 
   /** The policies have changed. */
   invalidate(): void {
     this.#isOutdated = true;
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
   }
 
   get hasWork(): boolean {
@@ -55,13 +40,13 @@ export class TopicCollectors {
   update(): boolean {
     if (!this.#isOutdated) return true;
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
-    const wanted = new Map(this.#options.collectors().map((one) => [collectorRecord(one), one]));
-    if (this.#options.featureLevel() < queueRecordsLevel) {
-      if (wanted.size > 0) this.#timers.after(levelCheckMs, () => this.invalidate());
+    const wanted = new Map(this.#ports.options.collectors().map((one) => [collectorRecord(one), one]));
+    if (this.#ports.options.featureLevel() < queueRecordsLevel) {
+      if (wanted.size > 0) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
       this.#isOutdated = false;
       return true;
     }
-    const { bindings } = this.#state;
+    const { bindings } = this.#ports.state;
     const changes: (readonly [record: string, propose: () => boolean])[] = [];
     for (const [record, { topic, selector }] of wanted) {
       const bind = (): boolean => this.#changes.bind(record, { topic, selector, notFrom: '' });

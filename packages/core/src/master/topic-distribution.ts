@@ -1,28 +1,16 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeRelayed } from '../model/commands/topics.ts';
 import { Fifo } from '../model/fifo.ts';
-import type { BrokerOptions } from '../model/options.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Publication } from '../stream/messages.ts';
-import type { Timers } from '../time/timers.ts';
 import type { EdgeConnection } from './edge-connection.ts';
-import type { Proposer } from './proposer.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 /** A node that takes longer to confirm messages gets them through the log, and producers do not wait for it. */
 export const confirmWaitMs = 200;
 
 /** While no client waits, the nodes are asked at most this often, because each answer wakes two processes. */
 export const confirmIntervalMs = 10;
-
-export interface TopicDistributionParts {
-  readonly state: Pick<ReplicatedState, 'applied'>;
-  readonly options: Pick<BrokerOptions, 'featureLevel' | 'servingNodes' | 'monotonicMs'>;
-  readonly proposer: Proposer;
-  readonly timers: Timers;
-  readonly topicDispatcher: TopicDispatcher;
-  readonly connections: ReadonlyMap<string, EdgeConnection>;
-}
 
 interface Entry {
   /** Null: the nodes read the message from the log. */
@@ -38,7 +26,8 @@ interface Entry {
  * has applied the earlier ones. The messages are numbered from 1.
  */
 export class TopicDistribution {
-  readonly #parts: TopicDistributionParts;
+  readonly #ports: MasterPorts;
+  readonly #topicDispatcher: TopicDispatcher;
   /** The messages after `#completed`. */
   readonly #entries = new Fifo<Entry>();
   #completed = 0;
@@ -66,9 +55,10 @@ export class TopicDistribution {
   /** Called when `flush` becomes necessary. Messages come from nodes and from links. */
   onWork: () => void = () => {};
 
-  constructor(parts: TopicDistributionParts) {
-    this.#parts = parts;
-    this.#barrier = parts.state.applied;
+  constructor(ports: MasterPorts, topicDispatcher: TopicDispatcher) {
+    this.#topicDispatcher = topicDispatcher;
+    this.#ports = ports;
+    this.#barrier = ports.state.applied;
   }
 
   /**
@@ -76,7 +66,7 @@ export class TopicDistribution {
    * then complete when it is forwarded.
    */
   get isConfirmed(): boolean {
-    return this.#parts.options.featureLevel() >= 3;
+    return this.#ports.options.featureLevel() >= 3;
   }
 
   /** The number of the last message. */
@@ -102,7 +92,7 @@ export class TopicDistribution {
   store(publication: Publication, command: Uint8Array): number | null {
     const { isConfirmed } = this;
     this.#requireLog();
-    const position = this.#writeLog() ? this.#parts.proposer.propose([command]) : null;
+    const position = this.#writeLog() ? this.#ports.proposer.propose([command]) : null;
     if (position === null) return null;
     this.#entries.push({ publication: isConfirmed ? null : { ...publication, stored: position }, position });
     if (isConfirmed) this.#logged = this.last;
@@ -125,7 +115,7 @@ export class TopicDistribution {
   /** Ends a turn. `mayForward`: a majority has answered recently. */
   flush(mayForward: boolean): void {
     if (this.#entries.size === 0) return;
-    const { options, timers } = this.#parts;
+    const { options, timers } = this.#ports;
     const nowMs = options.monotonicMs();
     while ((this.#requests.peek()?.sentMs ?? Infinity) <= nowMs - confirmWaitMs)
       this.#overdue = Math.max(this.#overdue, this.#requests.shift()!.number);
@@ -141,8 +131,8 @@ export class TopicDistribution {
   }
 
   #isNodeAbsentOrLate(): boolean {
-    const { connections, options } = this.#parts;
-    if (options.servingNodes().some((node) => (connections.get(node)?.attachedNode ?? null) === null)) return true;
+    const { connections, options } = this.#ports;
+    if (options.servingNodes().some((node) => !connections.isAttached(node))) return true;
     for (const connection of connections.values()) if (this.#isLate(connection)) return true;
     return false;
   }
@@ -169,7 +159,7 @@ export class TopicDistribution {
     for (; this.#logged < this.#mustLog; this.#logged++) {
       const entry = this.#entry(this.#logged + 1);
       writeRelayed(out, entry.publication!);
-      const position = this.#parts.proposer.propose([out.view(0, out.length)]);
+      const position = this.#ports.proposer.propose([out.view(0, out.length)]);
       out.clear();
       if (position === null) return false;
       entry.publication = null;
@@ -180,7 +170,7 @@ export class TopicDistribution {
 
   /** Passes the messages that are applied, and forwards those that follow. */
   #release(mayForward: boolean): void {
-    const { state, topicDispatcher } = this.#parts;
+    const { state } = this.#ports;
     const { isConfirmed, last } = this;
     for (; this.#released < last; this.#released++) {
       const { publication, position } = this.#entry(this.#released + 1);
@@ -192,14 +182,14 @@ export class TopicDistribution {
       }
       if (!mayForward || this.#released < this.#mustLog) break;
       if (isConfirmed && !this.#isBarrierSent) this.#requestConfirmation();
-      topicDispatcher.publish(publication, !isConfirmed);
+      this.#topicDispatcher.publish(publication, !isConfirmed);
     }
   }
 
   /** A request also tells the nodes of a commit, so messages from the log do not wait. */
   #isRequestDue(nowMs: number): boolean {
     if (this.#requested >= this.#released || !this.isConfirmed) return false;
-    if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#parts.connections.size === 1) return true;
+    if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;
     return nowMs - this.#requestedMs >= confirmIntervalMs;
   }
 
@@ -209,10 +199,10 @@ export class TopicDistribution {
    */
   #requestConfirmation(): void {
     const number = this.#released;
-    for (const connection of this.#parts.connections.values())
+    for (const connection of this.#ports.connections.values())
       if (connection.attachedNode !== null) connection.send({ type: 'confirm', number, applied: this.#barrier });
     this.#requested = number;
-    this.#requestedMs = this.#parts.options.monotonicMs();
+    this.#requestedMs = this.#ports.options.monotonicMs();
     this.#requests.push({ number, sentMs: this.#requestedMs });
     this.#isBarrierSent = true;
   }
@@ -224,7 +214,7 @@ export class TopicDistribution {
   #confirmed(): number {
     let number = this.#released;
     if (!this.isConfirmed) return number;
-    for (const connection of this.#parts.connections.values())
+    for (const connection of this.#ports.connections.values())
       if (connection.attachedNode !== null && !this.#isLate(connection))
         number = Math.min(number, connection.confirmed);
     return number;

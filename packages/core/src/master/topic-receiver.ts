@@ -9,32 +9,19 @@ import { duplicateKey } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { NodeMessage, Publication } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
-import type { JobRemoval } from './job-removal.ts';
+import { JobRemoval } from './job-removal.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { predecessorRefused } from '../model/refusals.ts';
-import type { TopicDispatcher } from './topic-dispatcher.ts';
-import type { TopicDistribution } from './topic-distribution.ts';
-import type { TopicRetention } from './topic-retention.ts';
-import type { TopicRouter } from './topic-router.ts';
 import type { MasterContext } from './master-context.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
-
-export interface TopicReceiverParts extends Pick<MasterContext, 'state' | 'proposer' | 'limits' | 'turns'> {
-  readonly router: TopicRouter;
-  readonly topicDispatcher: TopicDispatcher;
-  readonly distribution: TopicDistribution;
-  readonly retention: TopicRetention;
-  readonly isAttached: (node: string) => boolean;
-  readonly removeJobs: (message: Publish['message']) => JobRemoval | null;
-}
 
 /**
  * Receives topic messages, which are not part of the nodes' streams. It decides which are stored, passes them on in each
  * node's order, and tells the node when they are complete.
  */
 export class TopicReceiver {
-  readonly #parts: TopicReceiverParts;
+  readonly #context: MasterContext;
   /** Log positions of topic messages in flight by duplicate id (`duplicateKey`). */
   readonly #idsInFlight = new Map<string, number>();
   /** For messages that delete jobs; null: the message deletes none. */
@@ -42,9 +29,9 @@ export class TopicReceiver {
   /** Nodes with waiting messages. */
   readonly #waiting = new Set<AttachedNode>();
 
-  constructor(parts: TopicReceiverParts) {
-    this.#parts = parts;
-    parts.distribution.onWork = () => parts.turns.add(this);
+  constructor(context: MasterContext) {
+    this.#context = context;
+    context.distribution.onWork = () => context.turns.add(this);
   }
 
   /** Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present. */
@@ -52,11 +39,11 @@ export class TopicReceiver {
     const { number, destination, timestampMs, message } = received;
     if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
     else if (isTopic(destination)) {
-      this.#parts.retention.applyPolicy(destination);
+      this.#context.retention.applyPolicy(destination);
       this.#add(attachedNode, number, { ...received, message: copyMessage(message) });
     } else {
       // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
-      if (this.#parts.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
+      if (this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
       this.#add(attachedNode, number, null);
     }
     return 'accepted';
@@ -71,11 +58,11 @@ export class TopicReceiver {
   /** A client of the node waits for the messages received so far. */
   hurry({ publisher }: AttachedNode): void {
     publisher.awaited = publisher.lastReceived;
-    this.#parts.distribution.hurry();
+    this.#context.distribution.hurry();
   }
 
   get hasWork(): boolean {
-    const { distribution } = this.#parts;
+    const { distribution } = this.#context;
     return this.#waiting.size > 0 || distribution.completed < distribution.last || this.#idsInFlight.size > 0;
   }
 
@@ -84,7 +71,7 @@ export class TopicReceiver {
    * more. `mayForward`: a majority has answered recently.
    */
   flush(mayForward: boolean): void {
-    const { distribution, state } = this.#parts;
+    const { distribution, state } = this.#context;
     const nodes = [...this.#waiting];
     for (const attachedNode of nodes) this.#decideWaiting(attachedNode);
     distribution.flush(mayForward);
@@ -109,7 +96,7 @@ export class TopicReceiver {
     if (message === null && publisher.waiting.size === 0) return publisher.recordCompleted(number);
     publisher.waiting.push({ number, message, position: 0, completeWith: Infinity, refusal: null });
     this.#waiting.add(attachedNode);
-    this.#parts.turns.add(this);
+    this.#context.turns.add(this);
     this.#decideWaiting(attachedNode);
   }
 
@@ -118,7 +105,7 @@ export class TopicReceiver {
    * producer does not want stored, since a consumer may be waiting there.
    */
   #isStoredForBrokers(topic: string, { attributes }: Publish['message']): boolean {
-    return attributes?.persistence !== 'no' && this.#parts.state.links.hasRemoteDemand(topic);
+    return attributes?.persistence !== 'no' && this.#context.state.links.hasRemoteDemand(topic);
   }
 
   #decideWaiting(attachedNode: AttachedNode): void {
@@ -129,8 +116,8 @@ export class TopicReceiver {
       const decided = message === null ? 'done' : this.#decide(attachedNode, message);
       if (decided === null) return;
       // A duplicate waits for its original, which may be any earlier message.
-      publication.completeWith = this.#parts.distribution.last;
-      if (publication.number <= publisher.awaited) this.#parts.distribution.hurry();
+      publication.completeWith = this.#context.distribution.last;
+      if (publication.number <= publisher.awaited) this.#context.distribution.hurry();
       if (typeof decided === 'number') publication.position = decided;
       else publication.message = null;
       if (typeof decided !== 'object') continue;
@@ -140,7 +127,7 @@ export class TopicReceiver {
   }
 
   #completeWaiting(attachedNode: AttachedNode): void {
-    const { distribution, retention, topicDispatcher } = this.#parts;
+    const { distribution, retention, topicDispatcher } = this.#context;
     const { publisher } = attachedNode;
     const { waiting } = publisher;
     while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
@@ -160,7 +147,7 @@ export class TopicReceiver {
    * from it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
    */
   #decide({ epoch, publisher }: AttachedNode, publish: Publish): number | 'done' | Refusal | null {
-    const { state, router, distribution } = this.#parts;
+    const { state, router, distribution } = this.#context;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
     if (stored === 0 && publisher.isRefused(from)) return predecessorRefused();
@@ -203,18 +190,18 @@ export class TopicReceiver {
    * may have received it, and then see the same message id again.
    */
   #publishOrphan(publication: Publication, id: string): void {
-    const { state, distribution, isAttached } = this.#parts;
+    const { state, distribution, connections } = this.#context;
     const key = duplicateKey({ destination: publication.destination, id });
     const original = state.committedTopicIds.get(key);
     if (original === undefined) return;
     const node = state.openStream(original.epoch)?.node;
-    if (node !== undefined && isAttached(node)) return;
+    if (node !== undefined && connections.isAttached(node)) return;
     state.committedTopicIds.delete(key);
     distribution.add({ ...publication, stored: original.position });
   }
 
   #store(publication: Publication, route: string): number | Refusal | null {
-    const { limits, distribution } = this.#parts;
+    const { limits, distribution } = this.#context;
     const out = new ByteWriter(0);
     writePublished(out, publication, route, distribution.isConfirmed);
     const command = out.view(0, out.length);
@@ -230,12 +217,15 @@ export class TopicReceiver {
 
   #removalOf(publish: Publish): JobRemoval | null {
     let removal = this.#jobRemovals.get(publish);
-    if (removal === undefined) this.#jobRemovals.set(publish, (removal = this.#parts.removeJobs(publish.message)));
+    if (removal !== undefined) return removal;
+    const jobs = this.#context.options.jobsEndedBy(publish.message);
+    removal = jobs === null ? null : new JobRemoval(jobs, this.#context);
+    this.#jobRemovals.set(publish, removal);
     return removal;
   }
 
   #isDuplicate(known: StoredDuplicateId): boolean {
-    return this.#idsInFlight.has(duplicateKey(known)) || this.#parts.state.duplicateIds.isDuplicate(known);
+    return this.#idsInFlight.has(duplicateKey(known)) || this.#context.state.duplicateIds.isDuplicate(known);
   }
 }
 

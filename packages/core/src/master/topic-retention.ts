@@ -1,9 +1,7 @@
-import type { TurnList } from '@lockstep/kernel';
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { retainedQueueName } from '../model/destinations/topic-route.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import type { MasterSettlements } from './master-settlements.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 const removedAtOnceMax = 4000;
 
@@ -12,39 +10,29 @@ const removedAtOnceMax = 4000;
  * the oldest messages are removed.
  */
 export class TopicRetention {
-  readonly #state: ReplicatedState;
+  readonly #ports: MasterPorts;
   readonly #changes: BindingChanges;
   readonly #settlements: MasterSettlements;
-  readonly #policyOf: (destination: string) => DestinationPolicy;
-  readonly #turns: TurnList<boolean>;
   /** Topics whose queue may have grown since the last turn. */
   readonly #grown = new Set<string>();
 
-  constructor(
-    state: ReplicatedState,
-    changes: BindingChanges,
-    settlements: MasterSettlements,
-    policyOf: (destination: string) => DestinationPolicy,
-    turns: TurnList<boolean>,
-  ) {
-    this.#turns = turns;
-    this.#state = state;
+  constructor(ports: MasterPorts, changes: BindingChanges, settlements: MasterSettlements) {
+    this.#ports = ports;
     this.#changes = changes;
     this.#settlements = settlements;
-    this.#policyOf = policyOf;
   }
 
   /** Records that a message of the topic was added to its queues. */
   recordGrowth(topic: string): void {
-    if (this.#policyOf(topic).retained === 0) return;
+    if (this.#ports.options.policyOf(topic).retained === 0) return;
     this.#grown.add(topic);
-    this.#turns.add(this);
+    this.#ports.turns.add(this);
   }
 
   /** Applies the current policy when a message for the topic arrives. */
   applyPolicy(topic: string): void {
-    const { retained } = this.#policyOf(topic);
-    const bindings = this.#state.bindings;
+    const { retained } = this.#ports.options.policyOf(topic);
+    const bindings = this.#ports.state.bindings;
     if (retained === 0 && bindings.size === 0) return;
     const queue = retainedQueueName(topic);
     const bound = bindings.get(queue);
@@ -65,9 +53,9 @@ export class TopicRetention {
   /** False: more messages may have to be removed soon. */
   #trim(topic: string): boolean {
     const queue = retainedQueueName(topic);
-    const list = this.#state.queues.get(queue)?.list;
+    const list = this.#ports.state.queues.get(queue)?.list;
     if (list === undefined) return true;
-    const excess = list.length - this.#policyOf(topic).retained;
+    const excess = list.length - this.#ports.options.policyOf(topic).retained;
     const oldest: number[] = [];
     const count = Math.min(excess, removedAtOnceMax);
     for (let from = 0; oldest.length < count && list.findFrom(from); from = list.position + 1)

@@ -1,7 +1,6 @@
 import { TurnBudget } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
@@ -18,11 +17,12 @@ import type { Message } from '../model/effects.ts';
 import type { MessageFilter } from '../model/message-filter.ts';
 import { readMessage } from '../model/read-message.ts';
 import type { Binding } from '../state/bindings.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { NodeMessage } from '../stream/messages.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import type { TopicCollectors } from './topic-collectors.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
+import type { StoreLimits } from './store-limits.ts';
+import type { MasterPorts } from './master-ports.ts';
 
 type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'commands' | 'sender'>;
 
@@ -39,31 +39,20 @@ const comparisonsPerTurn = 10_000;
 export class TopicRouter {
   /** The comparisons that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(comparisonsPerTurn);
-  readonly #state: ReplicatedState;
+  readonly #ports: MasterPorts;
   readonly #changes: BindingChanges;
   readonly #collectors: TopicCollectors;
-  readonly #names: DestinationNames;
-  readonly #filterOf: (selector: string) => MessageFilter;
   /** A full queue misses the message, unless its policy removes old ones. */
-  readonly #hasRoom: (queue: string) => boolean;
+  readonly #limits: StoreLimits;
   readonly #reader: StreamedMessageReader;
   readonly #filters = new WeakMap<Binding, MessageFilter>();
 
-  constructor(
-    state: ReplicatedState,
-    changes: BindingChanges,
-    collectors: TopicCollectors,
-    names: DestinationNames,
-    filterOf: (selector: string) => MessageFilter,
-    hasRoom: (queue: string) => boolean,
-  ) {
-    this.#hasRoom = hasRoom;
-    this.#state = state;
+  constructor(ports: MasterPorts, changes: BindingChanges, collectors: TopicCollectors, limits: StoreLimits) {
+    this.#limits = limits;
+    this.#ports = ports;
     this.#changes = changes;
     this.#collectors = collectors;
-    this.#names = names;
-    this.#filterOf = filterOf;
-    this.#reader = new StreamedMessageReader(names);
+    this.#reader = new StreamedMessageReader(ports.names);
   }
 
   /** The topic's queues can't be determined in this turn. */
@@ -81,7 +70,7 @@ export class TopicRouter {
    * client-id.
    */
   route(topic: string, message: Message, sender: string): string | null {
-    const bound = this.#state.bindings.of(topic);
+    const bound = this.#ports.state.bindings.of(topic);
     if (bound.size === 0) return null;
     this.turnBudget.spend(bound.size);
     const selected: string[] = [];
@@ -89,7 +78,7 @@ export class TopicRouter {
     for (const binding of bound)
       (this.#selects(binding, message, sender) ? selected : rejected).push(receivingQueue(binding.queue));
     if (selected.length === 0) return null;
-    if (rejected.length > 0 && this.#state.bindings.collectors.size > 0) {
+    if (rejected.length > 0 && this.#ports.state.bindings.collectors.size > 0) {
       // A collecting queue can have several bindings, and one that selects the message suffices.
       const receiving = new Set(selected);
       rejected = rejected.filter((queue) => !receiving.has(queue));
@@ -99,7 +88,7 @@ export class TopicRouter {
 
   /** Returns the parts of a transaction, with routes for topics; null: a later turn must decide. */
   routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
-    if (this.#state.bindings.size === 0 && !this.#changes.hasAny) return commands;
+    if (this.#ports.state.bindings.size === 0 && !this.#changes.hasAny) return commands;
     if (this.turnBudget.isSpent) return null;
     const routedParts: Uint8Array[] = [];
     for (const [i, command] of commands.entries()) {
@@ -119,7 +108,7 @@ export class TopicRouter {
     if (route === destination) return part;
     const out = new ByteWriter(0);
     writeStreamedHead(out, epoch, number, commandType.transactionPart);
-    writeStoredMessage(out, this.#names.bytesOf(route), message.timestampMs, message, message.attributes);
+    writeStoredMessage(out, this.#ports.names.bytesOf(route), message.timestampMs, message, message.attributes);
     return out.view(0, out.length);
   }
 
@@ -128,10 +117,10 @@ export class TopicRouter {
     // `TopicRetention` removes old messages from these queues.
     if (isRetainedQueue(binding.queue) && binding.queue === retainedQueueName(binding.topic))
       return message.attributes?.persistence !== 'no';
-    if (!this.#hasRoom(receivingQueue(binding.queue))) return false;
+    if (!this.#limits.hasCapacity(receivingQueue(binding.queue))) return false;
     if (binding.selector === '') return true;
     let filter = this.#filters.get(binding);
-    if (filter === undefined) this.#filters.set(binding, (filter = this.#filterOf(binding.selector)));
+    if (filter === undefined) this.#filters.set(binding, (filter = this.#ports.options.filterOf(binding.selector)));
     return filter.matches(message, false, 1);
   }
 }

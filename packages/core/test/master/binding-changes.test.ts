@@ -3,20 +3,14 @@ import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import { BindingChanges } from '../../src/master/binding-changes.ts';
 import { Proposer } from '../../src/master/proposer.ts';
-import type { ReplicatedState } from '../../src/state/replicated-state.ts';
 
 t.test('changes are forgotten at the end of the turn in which they are applied', async (t) => {
   const state = { applied: 0, bindings: new Map(), queues: new Map() };
   let position = 0;
   const proposer = new Proposer({ propose: () => ++position as LogPosition }, 0);
   const settlements = { propose: () => null };
-  const changes = new BindingChanges(
-    state as unknown as ReplicatedState,
-    proposer,
-    settlements,
-    () => 0,
-    new TurnList(false),
-  );
+  const ports = { state, proposer, now: () => 0, turns: new TurnList(false) };
+  const changes = new BindingChanges(ports as never, settlements as never);
   const options = { topic: '/auto-delete/', selector: '', notFrom: '' };
   for (const queue of ['/queue/a', '/queue/b', '/queue/a']) changes.bind(queue, options);
   state.applied = 2;

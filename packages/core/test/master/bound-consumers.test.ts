@@ -1,9 +1,7 @@
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import type { AttachedNode } from '../../src/master/attached-node.ts';
-import type { BindingChanges } from '../../src/master/binding-changes.ts';
 import { BoundConsumers } from '../../src/master/bound-consumers.ts';
-import type { DeclaredQueues } from '../../src/master/declared-queues.ts';
 import { EdgeConnection } from '../../src/master/edge-connection.ts';
 import { defaultPolicy } from '../../src/model/destination-policy.ts';
 import type { ConsumerRequest } from '../../src/stream/messages.ts';
@@ -18,17 +16,16 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
   const timers = new Timers(() => nowMs);
   const connection = new EdgeConnection(node);
   connection.lastAttachedNode = { isAttached: true, collectMessages() {} } as unknown as AttachedNode;
-  const bound = new BoundConsumers({
-    findBinding: () => ({ queue, ...binding, usedMs: 0 }) as never,
-    changes: { isInFlight: () => false } as unknown as BindingChanges,
-    countConsumers: () => consumers,
-    hasConsumerAt: (_, at) => at === 'a',
-    policyOf: () => defaultPolicy,
-    declared: { isDeclared: () => false } as unknown as DeclaredQueues,
+  const context = {
+    state: { bindings: new Map([[queue, { queue, ...binding, usedMs: 0 }]]) },
+    options: { policyOf: () => defaultPolicy },
+    changes: { isInFlight: () => false },
+    dispatcher: { countConsumers: () => ({ consumers }), consumersOf: () => [{ receiver: { node: 'a' } }] },
+    attachments: { subscribe: () => {} },
     timers,
     turns: new TurnList(false),
-    subscribe: () => {},
-  });
+  };
+  const bound = new BoundConsumers(context as never, { isDeclared: () => false } as never);
   const request = { consumer: 7, destination: queue, binding } as unknown as ConsumerRequest;
   const answer = (): string | undefined => {
     bound.flush();

@@ -1,17 +1,18 @@
 import t from 'tap';
 import type { AttachedNode } from '../../src/master/attached-node.ts';
-import { EdgeConnection } from '../../src/master/edge-connection.ts';
+import { EdgeConnections } from '../../src/master/edge-connection.ts';
 import { TimeBroadcast } from '../../src/master/time-broadcast.ts';
 import { Timers } from '../../src/time/timers.ts';
 
 t.test('the master sends the time to each attached node every second', async (t) => {
   let nowMs = 5000;
   const timers = new Timers(() => nowMs);
-  const [own, other] = [new EdgeConnection('a'), new EdgeConnection('b')];
+  const connections = new EdgeConnections();
+  const [own, other] = [connections.of('a'), connections.of('b')];
   const attachedNode = { isAttached: true, collectMessages() {} } as unknown as AttachedNode;
   own.lastAttachedNode = attachedNode;
   other.lastAttachedNode = attachedNode;
-  const broadcast = new TimeBroadcast({ node: 'a', connections: () => [own, other], timers, now: () => nowMs });
+  const broadcast = new TimeBroadcast({ options: { node: 'a' }, connections, timers, now: () => nowMs } as never);
   t.equal(broadcast.addNode(own), 5000);
   t.equal(timers.nextInMs, Infinity, 'the master’s own node needs no messages');
   t.equal(broadcast.addNode(other), 5000);

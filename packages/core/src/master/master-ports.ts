@@ -1,0 +1,22 @@
+import type { TurnList } from '@lockstep/kernel';
+import type { DestinationNames } from '../model/commands/destination-names.ts';
+import type { BrokerOptions } from '../model/options.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { Timers } from '../time/timers.ts';
+import type { EdgeConnections } from './edge-connection.ts';
+import type { Proposer } from './proposer.ts';
+
+/** What every part of a mastership gets. */
+export interface MasterPorts {
+  readonly state: ReplicatedState;
+  readonly options: BrokerOptions;
+  readonly names: DestinationNames;
+  /** Due ones run before `Mastership.flush`. They are cancelled when the mastership ends. */
+  readonly timers: Timers;
+  readonly proposer: Proposer;
+  readonly connections: EdgeConnections;
+  /** The parts with work are told whether the master may dispatch. */
+  readonly turns: TurnList<boolean>;
+  /** The logical broker's time, milliseconds since the epoch. */
+  readonly now: () => number;
+}
