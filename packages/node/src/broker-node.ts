@@ -18,8 +18,7 @@ import { createDestinationDirectory } from './destination-directory.ts';
 import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
-import { nodeStatus, membersAnswer, readiness } from './node-status.ts';
-import { RoleChanges } from './role-changes.ts';
+import { nodeRole, nodeStatus, membersAnswer, ownMemberRole, readiness } from './node-status.ts';
 import { SessionHost } from './session-host.ts';
 import type { MembersChange } from './member-request.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
@@ -44,7 +43,8 @@ export class BrokerNode implements RunningNode {
   readonly #clients: ClientServer;
   readonly appliedSettings: AppliedSettings;
   readonly publishAdvisory = (event: AdvisoryEvent): void => this.#host.publishAdvisory(event);
-  readonly #roleChanges = new RoleChanges();
+  readonly #roleListeners: ((role: NodeRole, master: NodeId | null) => void)[] = [];
+  #reported: { readonly role: NodeRole; readonly master: NodeId | null } = { role: 'candidate', master: null };
   /**
    * Null until the log is open. Code that needs the log is called from outside the node or by the log itself, so it
    * runs later.
@@ -236,7 +236,7 @@ export class BrokerNode implements RunningNode {
   }
 
   onRoleChange(listener: (role: NodeRole, master: NodeId | null) => void): void {
-    this.#roleChanges.listen(listener);
+    this.#roleListeners.push(listener);
   }
 
   /** The position of the last command applied to this replica. */
@@ -372,7 +372,13 @@ export class BrokerNode implements RunningNode {
     this.#services?.admin.work.notifyProgress();
     this.#services?.handover.update();
     this.#updateListeners();
-    this.#roleChanges.update(leadership, this.#log?.status ?? null);
+    // Listeners hear of a new role or master, not of every step of an election.
+    const status = this.#log?.status;
+    const role = nodeRole(status?.raft ?? null, leadership, status === undefined ? null : ownMemberRole(status));
+    const master = role === 'candidate' ? null : leadership.leader;
+    if (role === this.#reported.role && master === this.#reported.master) return;
+    this.#reported = { role, master };
+    for (const listener of this.#roleListeners) listener(role, master);
   }
 
   #restore(refersTo: (position: LogPosition) => void): SnapshotRestore {

@@ -1,23 +1,17 @@
 import { toDelivery } from '@lockstep/core';
-import type { Broker, BrokerEffect, Effect, SlowSubscriber, StoredDelivery } from '@lockstep/core';
-import type { LogPosition, Logger } from '@lockstep/kernel';
+import type { BrokerEffect, Effect, SlowSubscriber, StoredDelivery } from '@lockstep/core';
+import type { LogPosition } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
 
 import type { ClientSessions } from './client-sessions.ts';
+import type { HostLog, HostOptions } from './host-options.ts';
 import type { SessionEffect, SessionOutbox, WaitingEffect } from './session-outbox.ts';
 import type { Traffic } from './watch/traffic.ts';
 
 /** Provides the records of stored messages. */
-export interface DeliveryRecordSource {
-  /** Returns the record at once if it is in memory, otherwise null. */
-  payload(position: LogPosition): Uint8Array | null;
-  readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]>;
-}
+export type DeliveryRecordSource = Pick<HostLog, 'payload' | 'readPayloads'>;
 
-export interface EffectDeliveryParts {
-  readonly edge: Broker['edge'];
-  readonly records: () => DeliveryRecordSource;
-  readonly log: Logger;
+export interface EffectDeliveryParts extends HostOptions {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
   /** Requests a turn. */
@@ -135,9 +129,9 @@ export class EffectDelivery {
   #passOrQueue(outbox: SessionOutbox, effect: SessionEffect): void {
     if (!outbox.isWaiting) {
       if (effect.type !== 'deliverStored') return this.#pass(outbox, effect);
-      const record = this.#hasCapacity(outbox) ? this.#parts.records().payload(effect.position) : null;
+      const record = this.#hasCapacity(outbox) ? this.#parts.log().payload(effect.position) : null;
       if (record !== null) {
-        if (!this.#parts.edge.confirmDelivery(effect, record)) return this.#parts.wake();
+        if (!this.#parts.broker.edge.confirmDelivery(effect, record)) return this.#parts.wake();
         this.#addHeldBytes(outbox, effect.size);
         return this.#pass(outbox, toDelivery(effect, record));
       }
@@ -160,12 +154,12 @@ export class EffectDelivery {
   }
 
   #reportSlowSubscriber(effect: SlowSubscriber, outbox: SessionOutbox | undefined): void {
-    const { log, edge, wake } = this.#parts;
+    const { logger, broker, wake } = this.#parts;
     const { session, subscription, destination, whenSlow, waitingBytes, droppedMessages } = effect;
     const text = `a subscriber of ${destination} does not keep up: ${slowConsequences[whenSlow]}`;
-    log.warn(text, { session, client: outbox?.endpoint.client ?? null, waitingBytes, droppedMessages });
+    logger.warn(text, { session, client: outbox?.endpoint.client ?? null, waitingBytes, droppedMessages });
     const details = { session, subscription, whenSlow, waitingBytes, droppedMessages };
-    edge.publishAdvisory({ kind: 'SlowConsumer', destination, details });
+    broker.edge.publishAdvisory({ kind: 'SlowConsumer', destination, details });
     wake();
   }
 
@@ -194,7 +188,7 @@ export class EffectDelivery {
 
   #deliver(outbox: SessionOutbox, effect: StoredDelivery, record: PayloadRead): void {
     this.#addRequestedBytes(outbox, -effect.size);
-    if (typeof record !== 'string' && this.#parts.edge.confirmDelivery(effect, record)) {
+    if (typeof record !== 'string' && this.#parts.broker.edge.confirmDelivery(effect, record)) {
       this.#pass(outbox, toDelivery(effect, record));
       return;
     }
@@ -202,9 +196,9 @@ export class EffectDelivery {
     // The consumer may get another message instead.
     this.#parts.wake();
     if (typeof record !== 'string') return;
-    if (!this.#parts.edge.handleUndeliverable(effect)) return;
+    if (!this.#parts.broker.edge.handleUndeliverable(effect)) return;
     const { position, destination, session } = effect;
-    this.#parts.log.error(
+    this.#parts.logger.error(
       `message ${position} in ${destination} can't be read: ${unreadableReasons[record]}. It stays in its queue and is not delivered until there is a new master`,
       { message: position, destination, session },
     );
@@ -223,7 +217,7 @@ export class EffectDelivery {
         }
         this.#addRequestedBytes(outbox, effect.size);
         this.#addHeldBytes(outbox, effect.size);
-        if (!isReading) next.record = this.#parts.records().payload(effect.position);
+        if (!isReading) next.record = this.#parts.log().payload(effect.position);
         if (next.record === null) {
           isReading = true;
           this.#addToBatch(outbox, next, effect);
@@ -248,7 +242,7 @@ export class EffectDelivery {
     if (batch.positions.length === 0) return;
     this.#batch = new Batch();
     void this.#parts
-      .records()
+      .log()
       .readPayloads(batch.positions)
       .then((records) => this.#storeRecords(batch, records));
   }

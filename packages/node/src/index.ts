@@ -78,6 +78,6 @@ export type { FeedListener } from './watch/event-feed.ts';
 export type { FiguresEvent } from './watch/events.ts';
 export type { FiguresSample } from './history/broker-history.ts';
 export type { QueueSample } from './history/sample-store.ts';
-export type { WatchedSend } from './watch/receipt-times.ts';
+export type { WatchedSend } from './watch/traffic.ts';
 export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';

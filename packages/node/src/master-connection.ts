@@ -1,11 +1,11 @@
 import type { MasterMessage, NodeMessage } from '@lockstep/core';
-import type { Clock, Connection, Logger, NodeId, Timer } from '@lockstep/kernel';
+import type { Connection, NodeId, Timer } from '@lockstep/kernel';
 import type { LeadershipState } from '@lockstep/raft-log';
 
 import { Channel } from './channel/channel.ts';
-import type { ChannelLimits } from './channel/channel.ts';
 import { ChannelFrameWriter } from './channel/channel-frame-writer.ts';
 import { readMasterMessage, writeHello, writeNodeMessage } from './channel/message-codec.ts';
+import type { HostOptions } from './host-options.ts';
 import type { MasterWait } from './explain/types.ts';
 
 /**
@@ -14,16 +14,7 @@ import type { MasterWait } from './explain/types.ts';
  */
 const retryMs = 25;
 
-export interface MasterConnectionPorts {
-  readonly node: NodeId;
-  /** Identifies this process. */
-  readonly run: string;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly limits: ChannelLimits;
-  readonly masterWaitMs: number;
-  /** Rejects if that node does not lead or can't be reached. */
-  dial(master: NodeId): Promise<Connection>;
+export interface MasterConnectionHandlers {
   /** A connection to the master is open; the master is this node or another one. */
   onConnected(): void;
   /** The connection is lost. */
@@ -43,7 +34,8 @@ const codec = { write: writeNodeMessage, read: readMasterMessage };
  * is dialled until it opens.
  */
 export class MasterConnection {
-  readonly #ports: MasterConnectionPorts;
+  readonly #options: HostOptions;
+  readonly #handlers: MasterConnectionHandlers;
   #master: NodeId | null = null;
   #connection: MasterChannel | 'here' | null = null;
   /** Results of earlier attempts are ignored. */
@@ -54,16 +46,17 @@ export class MasterConnection {
   #outageSinceMs = 0;
   #outageTimer: Timer | null = null;
 
-  constructor(ports: MasterConnectionPorts) {
-    this.#ports = ports;
+  constructor(options: HostOptions, handlers: MasterConnectionHandlers) {
+    this.#options = options;
+    this.#handlers = handlers;
     this.#beginOutage();
   }
 
   /** How long there has been no connection; null while there is one. */
   get outage(): Omit<MasterWait, 'clients'> | null {
     if (this.isOpen) return null;
-    const forMs = Math.round(this.#ports.clock.monotonicMs() - this.#outageSinceMs);
-    return { forMs, closedInMs: this.#outageTimer === null ? null : Math.max(0, this.#ports.masterWaitMs - forMs) };
+    const forMs = Math.round(this.#options.clock.monotonicMs() - this.#outageSinceMs);
+    return { forMs, closedInMs: this.#outageTimer === null ? null : Math.max(0, this.#options.masterWaitMs - forMs) };
   }
 
   get isOpen(): boolean {
@@ -76,7 +69,7 @@ export class MasterConnection {
   }
 
   leadershipChanged({ leading, leader }: Pick<LeadershipState, 'leading' | 'leader'>): void {
-    const { node } = this.#ports;
+    const { node } = this.#options;
     const master = leading ? node : leader === node ? null : leader;
     if (master === this.#master || this.#closed) return;
     this.#disconnect();
@@ -113,15 +106,15 @@ export class MasterConnection {
   #connect(connection: MasterChannel | 'here'): void {
     this.#connection = connection;
     this.#outageTimer?.cancel();
-    this.#ports.onConnected();
+    this.#handlers.onConnected();
   }
 
   #beginOutage(): void {
-    const { clock, masterWaitMs } = this.#ports;
+    const { clock, masterWaitMs } = this.#options;
     this.#outageSinceMs = clock.monotonicMs();
     this.#outageTimer = clock.setTimer(masterWaitMs, () => {
       this.#outageTimer = null;
-      this.#ports.onOutageTimeout();
+      this.#handlers.onOutageTimeout();
     });
   }
 
@@ -134,20 +127,22 @@ export class MasterConnection {
     this.#connection = null;
     if (connection !== 'here') connection.close();
     this.#beginOutage();
-    this.#ports.onDisconnected();
+    this.#handlers.onDisconnected();
   }
 
   async #dial(master: NodeId): Promise<void> {
     this.#attempt++;
     const attempt = this.#attempt;
-    const connection = await this.#ports.dial(master).catch(() => null);
+    // It is rejected if that node does not lead or can't be reached.
+    const dial = async (): Promise<Connection> => this.#options.log().dialChannel(master);
+    const connection = await dial().catch(() => null);
     if (attempt !== this.#attempt) connection?.destroy();
     else if (connection === null) this.#scheduleRetry(master);
     else this.#open(connection, master);
   }
 
   #scheduleRetry(master: NodeId): void {
-    const { node, clock } = this.#ports;
+    const { node, clock } = this.#options;
     this.#retry = clock.setTimer(retryMs, () => {
       if (master === node) this.#connect('here');
       else void this.#dial(master);
@@ -155,7 +150,7 @@ export class MasterConnection {
   }
 
   #open(connection: Connection, master: NodeId): void {
-    const { node, run, clock, limits, logger } = this.#ports;
+    const { node, run, clock, channelLimits: limits, logger } = this.#options;
     const hello = new ChannelFrameWriter();
     writeHello(hello, { node, run });
     const channel: MasterChannel = new Channel(
@@ -164,7 +159,7 @@ export class MasterConnection {
       limits,
       {
         onMessage: (message) => {
-          this.#ports.onMessage(message);
+          this.#handlers.onMessage(message);
           return true;
         },
         onClose: (reason) => {

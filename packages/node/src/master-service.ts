@@ -1,19 +1,11 @@
-import type { Broker, CommandLog, MasterMessage, Mastership, NodeMessage } from '@lockstep/core';
+import type { MasterMessage, Mastership, NodeMessage } from '@lockstep/core';
 import { alignedDelay } from '@lockstep/kernel';
-import type { Clock, Connection, Logger, NodeId, Timer } from '@lockstep/kernel';
-import type { ReplicatedLog } from '@lockstep/raft-log';
+import type { Connection, NodeId, Timer } from '@lockstep/kernel';
 
 import { ActiveNodes } from './active-nodes.ts';
-import type { ChannelLimits } from './channel/channel.ts';
 import { NodeChannels } from './channel/node-channels.ts';
+import type { HostOptions } from './host-options.ts';
 import { NodeLeases } from './node-leases.ts';
-
-/** What the master uses of the `ReplicatedLog`. */
-export interface MasterLog
-  extends CommandLog, Pick<ReplicatedLog, 'leading' | 'isMember' | 'isSilent' | 'notifyCommits'> {
-  readonly raft: { readonly persistedIndex: number } | null;
-  readonly dead: { has(node: NodeId): boolean };
-}
 
 /**
  * Interval of the check for nodes that are silent although their channels are open, because a process is suspended or a
@@ -21,31 +13,10 @@ export interface MasterLog
  */
 const checkIntervalMs = 200;
 
-export interface MasterServiceOptions {
-  readonly node: NodeId;
-  readonly clock: Clock;
-  readonly broker: Broker;
-  /** Called only while the log is open. */
-  readonly log: () => MasterLog;
-  readonly logger: Logger;
-  readonly limits: ChannelLimits;
-  /**
-   * How many bytes of one node's SENDs may be in flight. When all nodes together have this much in flight, none may
-   * send more.
-   */
-  readonly windowBytes: number;
-  readonly leaseMs: number;
-  /** A node without a master disconnects its clients after this time. */
-  readonly masterWaitMs: number;
-  /** See `Disk.avoidBlocking`. */
-  readonly avoidBlocking: () => void;
-  /** There is new input: a turn must follow. */
-  readonly wake: () => void;
-}
-
 /** The master's service for the other nodes: their channels, their limits for SENDs in flight, and their leases. */
 export class MasterService {
-  readonly #options: MasterServiceOptions;
+  readonly #options: HostOptions;
+  readonly #wake: () => void;
   readonly #channels: NodeChannels;
   readonly #leases: NodeLeases;
   readonly #activeNodes: ActiveNodes;
@@ -60,10 +31,12 @@ export class MasterService {
   /** Nodes with clients that were no longer members at the last check. */
   #removedNodes: readonly NodeId[] = [];
 
-  constructor(options: MasterServiceOptions) {
+  /** `wake` requests a turn. */
+  constructor(options: HostOptions, wake: () => void) {
+    this.#wake = wake;
     this.#options = options;
     this.#windowBytes = options.windowBytes;
-    const { clock, broker, leaseMs, masterWaitMs, logger, limits } = options;
+    const { clock, broker, leaseMs, masterWaitMs, logger, channelLimits: limits } = options;
     this.#leases = new NodeLeases({
       clock,
       leaseMs,
@@ -75,7 +48,7 @@ export class MasterService {
           : `the lease of node ${node} has expired: the unacknowledged messages of its clients are redelivered`;
         logger.info(text, { silent: node, silentMs: Math.round(silentMs) });
         broker.master?.expireLease(node, gone);
-        options.wake();
+        wake();
       },
     });
     this.#activeNodes = new ActiveNodes((nodes) => options.log().notifyCommits(nodes));
@@ -85,7 +58,7 @@ export class MasterService {
       limits,
       onMessage: (node, message) => {
         this.#activeNodes.add(node);
-        options.wake();
+        wake();
         return this.handleNodeMessage(node, message);
       },
       onChange: (node, isOpen) => {
@@ -147,7 +120,7 @@ export class MasterService {
     if (broker.master === null) return;
     broker.master.handleNodeDetached(node);
     this.#startLease(node);
-    this.#options.wake();
+    this.#wake();
   }
 
   /** See `NodeLeases.remainingMs`. */
@@ -174,14 +147,14 @@ export class MasterService {
    */
   pauseSends(isPaused: boolean): void {
     this.#areSendsPaused = isPaused;
-    this.#options.wake();
+    this.#wake();
   }
 
-  /** See `MasterServiceOptions.windowBytes`. */
+  /** See `HostOptions.windowBytes`. */
   limitWindow(bytes: number, reason: string): void {
     this.#windowBytes = bytes;
     this.#windowReason = reason;
-    this.#options.wake();
+    this.#wake();
   }
 
   /**

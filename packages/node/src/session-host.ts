@@ -7,27 +7,20 @@ import type {
   Request,
 } from '@lockstep/core';
 import { TurnList } from '@lockstep/kernel';
-import type { Clock, LogPosition, Logger, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
-import type {
-  CommittedCommand,
-  LeadershipState,
-  LivePositionSource,
-  PayloadRead,
-  ReplicatedLog,
-} from '@lockstep/raft-log';
+import type { LogPosition, SessionId, TurnTask } from '@lockstep/kernel';
+import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
 import type { BrokerPort, InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
 
-import type { ChannelLimits } from './channel/channel.ts';
 import { ClientSessions } from './client-sessions.ts';
 import { EffectDelivery } from './effect-delivery.ts';
 import type { MasterWait } from './explain/types.ts';
 import { MasterService } from './master-service.ts';
-import type { MasterLog } from './master-service.ts';
 import { MasterConnection } from './master-connection.ts';
-import type { DeliveryRecordSource, StoredDeliveriesOptions } from './effect-delivery.ts';
+import type { StoredDeliveriesOptions } from './effect-delivery.ts';
 import { StallDetector } from './stall-detector.ts';
 import { PausedReaders } from './paused-readers.ts';
-import { TurnScheduler } from './turn-scheduler.ts';
+import { WakeTimer } from './wake-timer.ts';
+import type { HostOptions } from './host-options.ts';
 import { Traffic } from './watch/traffic.ts';
 
 /**
@@ -36,29 +29,18 @@ import { Traffic } from './watch/traffic.ts';
  */
 const changesPerTurn = 2500;
 
-export interface SessionHostOptions {
-  readonly node: NodeId;
-  /** Identifies this process. */
-  readonly run: string;
-  readonly clock: Clock;
-  readonly broker: Broker;
-  /** Returns the replicated log, which opens later. Called only while it is open. */
-  readonly log: () => MasterLog & DeliveryRecordSource & Pick<ReplicatedLog, 'dialChannel'>;
-  /** Log for operators. */
-  readonly logger: Logger;
-  /** How many bytes of this node's SENDs may be in flight. Above that, the node stops reading from its clients. */
-  readonly windowBytes: number;
-  readonly channelLimits: ChannelLimits;
-  readonly leaseMs: number;
-  /** How long clients stay connected without a master, or to a node that makes no progress. */
-  readonly masterWaitMs: number;
+/**
+ * There is no event for a majority that responds again or a slow disk that has caught up. While something waits for one
+ * of these, turns run at this interval.
+ */
+const recheckMs = 20;
+
+export interface SessionHostOptions extends HostOptions {
   /**
    * Distributes the turns of the event loop among the node's clients. Work that concerns all sessions takes several
    * turns.
    */
   readonly turns: Pick<InputScheduler, 'runClose'>;
-  /** See `Disk.avoidBlocking`. */
-  readonly avoidBlocking: () => void;
   readonly deliveries?: StoredDeliveriesOptions;
   /** See `BrokerOptions.checksTurnLists`. */
   readonly checksTurnLists?: boolean;
@@ -84,7 +66,9 @@ export class SessionHost implements BrokerPort {
   #effects: BrokerEffect[] = [];
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
-  readonly #scheduler: TurnScheduler;
+  #isTurnRequested = false;
+  #isNextTurnRequested = false;
+  readonly #wakeTimer: WakeTimer;
   readonly #pausedReaders = new PausedReaders({
     isAccepting: () => this.isAccepting,
     isFull: (destination) => this.sendStatusOf(destination)?.isFull === true,
@@ -103,18 +87,13 @@ export class SessionHost implements BrokerPort {
 
   constructor(options: SessionHostOptions) {
     this.#options = options;
-    const { clock, broker, log, logger, channelLimits, deliveries } = options;
+    const { clock, broker, deliveries } = options;
     this.#broker = broker;
     this.#turnEnd = new TurnList(options.checksTurnLists ?? false);
     this.#turnEnd.setOrder([this.#pausedReaders, this.#idleWaiters]);
-    this.traffic = new Traffic({ clock, timeMs: () => broker.time.now() });
-    this.#scheduler = new TurnScheduler(
-      clock,
-      () => this.#runTurn(),
-      () => broker.beginTurn(),
-    );
-    const wake = this.#scheduler.schedule;
-    const publishAdvisory = (event: AdvisoryEvent): void => this.publishAdvisory(event);
+    this.traffic = new Traffic(clock, broker.time);
+    const { wake } = this;
+    this.#wakeTimer = new WakeTimer(clock, wake);
     this.sessions = new ClientSessions({
       turns: options.turns,
       endSession: (session) => {
@@ -122,13 +101,10 @@ export class SessionHost implements BrokerPort {
         wake();
       },
       onRemoved: (outbox) => this.#delivery.removeSession(outbox),
-      publishAdvisory,
+      publishAdvisory: (event) => this.publishAdvisory(event),
     });
-    this.masterService = new MasterService({ ...options, limits: channelLimits, wake });
-    this.#masterConnection = new MasterConnection({
-      ...options,
-      limits: channelLimits,
-      dial: async (master) => log().dialChannel(master),
+    this.masterService = new MasterService(options, wake);
+    this.#masterConnection = new MasterConnection(options, {
       onConnected: () => this.#handleMasterConnected(),
       onOutageTimeout: () => this.#disconnectClients('no master'),
       onDisconnected: () => this.#handleMasterLost(),
@@ -137,9 +113,10 @@ export class SessionHost implements BrokerPort {
         wake();
       },
     });
-    const { sessions, traffic } = this;
-    const parts = { edge: broker.edge, records: log, log: logger, sessions, traffic, wake };
-    this.#delivery = new EffectDelivery(parts, deliveries);
+    this.#delivery = new EffectDelivery(
+      { ...options, sessions: this.sessions, traffic: this.traffic, wake },
+      deliveries,
+    );
     this.#stallDetector = new StallDetector({
       clock,
       waitMs: options.masterWaitMs,
@@ -298,7 +275,7 @@ export class SessionHost implements BrokerPort {
     for (const session of [...this.sessions.outboxes.keys()]) this.sessions.close(session);
     this.#masterConnection.close();
     this.masterService.resign();
-    this.#scheduler.cancel();
+    this.#wakeTimer.cancel();
     this.#stallDetector.reset();
   }
 
@@ -344,14 +321,32 @@ export class SessionHost implements BrokerPort {
   }
 
   /** Requests a turn because there is new input for the broker. */
-  wake(): void {
-    this.#scheduler.schedule();
+  readonly wake = (): void => {
+    if (this.#isTurnRequested) return;
+    this.#isTurnRequested = true;
+    this.#options.clock.atTurnEnd(this.#endTurn);
+  };
+
+  readonly #endTurn = (): void => {
+    this.#isTurnRequested = false;
+    this.#runTurn();
+  };
+
+  /** Continues in the next turn of the event loop, so that input that has arrived meanwhile is processed first. */
+  #requestNextTurn(): void {
+    if (this.#isNextTurnRequested) return;
+    this.#isNextTurnRequested = true;
+    this.#options.clock.atNextTurn(() => {
+      this.#isNextTurnRequested = false;
+      this.#broker.beginTurn();
+      this.wake();
+    });
   }
 
   /** Requests a turn, at whose end the part does its work. */
   wakeFor(part: TurnTask): void {
     this.#turnEnd.add(part);
-    this.#scheduler.schedule();
+    this.wake();
   }
 
   /** Names the node's links, which do their work after the broker's. */
@@ -384,9 +379,8 @@ export class SessionHost implements BrokerPort {
     else this.masterService.flush();
     this.#turnEnd.run();
     this.#stallDetector.startChecks();
-    if (broker.needsTurn) this.#scheduler.scheduleNext();
-    if (needsRecheck) this.#scheduler.scheduleRecheck();
-    this.#scheduler.scheduleIn(broker.nextTimerMs);
+    if (broker.needsTurn) this.#requestNextTurn();
+    this.#wakeTimer.schedule(needsRecheck ? Math.min(recheckMs, broker.nextTimerMs) : broker.nextTimerMs);
   }
 
   /** Passes on the master's messages. Returns true if this node has answered them, so that the master has new work. */

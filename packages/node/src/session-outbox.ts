@@ -3,7 +3,7 @@ import type { SessionId } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
 import type { SessionEndpoint } from '@lockstep/stomp-server';
 
-import type { WatchedSend, WatchedSession } from './watch/receipt-times.ts';
+import type { WatchedSend, WatchedSession } from './watch/traffic.ts';
 
 /** An effect for a session, in the order in which the session gets it. */
 export type SessionEffect = Effect | StoredDelivery;

@@ -1,9 +1,7 @@
-import type { Effect, Request } from '@lockstep/core';
+import type { Broker, Effect, Request } from '@lockstep/core';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import { DurationCounts } from './duration-counts.ts';
-import { ReceiptTimes } from './receipt-times.ts';
-import type { WatchedSession } from './receipt-times.ts';
 
 /** Messages since the process started. */
 export interface TrafficCounts {
@@ -26,26 +24,41 @@ export interface TrafficTimes {
   readonly replication: ReadonlyMap<NodeId, DurationCounts>;
 }
 
-export interface TrafficPorts {
-  readonly clock: Clock;
-  /** The broker's time, see `Broker.time`. */
-  readonly timeMs: () => number;
+/** A SEND whose reply is measured on behalf of all SENDs that were read in the same turn. */
+export interface WatchedSend {
+  readonly token: number;
+  readonly readAtMs: number;
+  /** Number of SENDs that this one represents, itself included. */
+  count: number;
 }
 
-/** Counts the messages of this node's clients and measures their latency. */
+/** A session with its measured SENDs in the order in which they were read. */
+export interface WatchedSession {
+  readonly watched: WatchedSend[];
+}
+
+/**
+ * Counts the messages of this node's clients and measures their latency. SENDs that are read in one turn of the event
+ * loop also reach the disks together, so only the first one is measured and counts for all. This needs two clock reads
+ * per turn instead of one for each of 100,000 messages per second.
+ */
 export class Traffic {
-  readonly #ports: TrafficPorts;
-  readonly #receipts: ReceiptTimes;
+  readonly #clock: Clock;
+  readonly #brokerTime: Broker['time'];
+  readonly #receipt = new DurationCounts();
   readonly #endToEnd = new DurationCounts();
   readonly #replication = new Map<NodeId, DurationCounts>();
   #received = 0;
   #delivered = 0;
   /** The broker's time in this turn; null until it is needed. */
   #timeMs: number | null = null;
+  /** The measured SEND of this turn. */
+  #sample: WatchedSend | null = null;
+  readonly #repliedSamples: WatchedSend[] = [];
 
-  constructor(ports: TrafficPorts) {
-    this.#ports = ports;
-    this.#receipts = new ReceiptTimes(ports.clock);
+  constructor(clock: Clock, brokerTime: Broker['time']) {
+    this.#clock = clock;
+    this.#brokerTime = brokerTime;
   }
 
   get counts(): TrafficCounts {
@@ -53,23 +66,32 @@ export class Traffic {
   }
 
   get times(): TrafficTimes {
-    return { receipt: this.#receipts.counts, endToEnd: this.#endToEnd, replication: this.#replication };
+    return { receipt: this.#receipt, endToEnd: this.#endToEnd, replication: this.#replication };
   }
 
   countRequest(request: Request, sessions: ReadonlyMap<SessionId, WatchedSession>): void {
-    if (request.type === 'send') {
-      this.#received++;
-      this.#receipts.recordSend(request.session, request.token, sessions);
-    } else if (request.type === 'commit') this.#received += request.sends.length;
+    if (request.type === 'commit') this.#received += request.sends.length;
+    if (request.type !== 'send') return;
+    this.#received++;
+    if (this.#sample !== null) this.#sample.count++;
+    else {
+      this.#sample = { token: request.token, readAtMs: this.#clock.monotonicMs(), count: 1 };
+      sessions.get(request.session)?.watched.push(this.#sample);
+    }
   }
 
-  countEffect(session: WatchedSession, effect: Effect): void {
+  countEffect({ watched }: WatchedSession, effect: Effect): void {
     if (effect.type === 'deliver') {
       this.#delivered++;
-      this.#timeMs ??= this.#ports.timeMs();
+      this.#timeMs ??= this.#brokerTime.now();
       this.#endToEnd.add(this.#timeMs - effect.message.timestampMs);
-    } else if (effect.type === 'reply') {
-      this.#receipts.recordReply(session, effect.token, effect.refusal !== null);
+    } else if (effect.type === 'reply' && watched.length > 0 && effect.token >= watched[0]!.token) {
+      // The reply to a topic message may overtake earlier ones.
+      let at = 0;
+      while (at < watched.length && watched[at]!.token !== effect.token) at++;
+      if (at === watched.length) return;
+      const [send] = watched.splice(at, 1);
+      if (effect.refusal === null) this.#repliedSamples.push(send!);
     }
   }
 
@@ -82,6 +104,10 @@ export class Traffic {
   /** Called at the end of a turn, when all output has been written. */
   endTurn(): void {
     this.#timeMs = null;
-    this.#receipts.endTurn();
+    this.#sample = null;
+    if (this.#repliedSamples.length === 0) return;
+    const nowMs = this.#clock.monotonicMs();
+    for (const { readAtMs, count } of this.#repliedSamples) this.#receipt.add(nowMs - readAtMs, count);
+    this.#repliedSamples.length = 0;
   }
 }

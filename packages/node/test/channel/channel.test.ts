@@ -75,15 +75,14 @@ class Bench {
         node.clock.atNextTurn(callback);
       },
     };
-    this.masterConnection = new MasterConnection({
-      masterWaitMs: 30_000,
+    const dialChannel = async () => {
+      this.dials++;
+      if (!this.leading) throw new Error('it does not lead');
+      return this.#dial();
+    };
+    const options = { node: 'b', run: 'r', clock, logger, channelLimits: limits, masterWaitMs: 30_000 };
+    this.masterConnection = new MasterConnection({ ...options, log: () => ({ dialChannel }) } as never, {
       onOutageTimeout() {},
-      ...{ node: 'b' as NodeId, run: 'r', clock, logger, limits },
-      dial: async () => {
-        this.dials++;
-        if (!this.leading) throw new Error('it does not lead');
-        return this.#dial();
-      },
       onConnected: () => {
         this.atNode.push('opened');
         this.masterConnection.flush();

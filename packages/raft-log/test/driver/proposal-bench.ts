@@ -63,7 +63,7 @@ export class ProposalBench {
   propose(count = 1, onCommit: () => void = () => {}, bytes: number = count * commandBytes): void {
     const waitMs = this.#options.waitsForCommitOnly === true && this.#isCommitting ? 2 : 0;
     this.#append(count, onCommit);
-    this.delay.propose(new Array(count), bytes, waitMs);
+    this.delay.propose(Array.from({ length: count }), bytes, waitMs);
   }
 
   /** Proposes a command that no client waits for. */
