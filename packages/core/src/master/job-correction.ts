@@ -69,7 +69,7 @@ export class JobCorrection {
 
   /** False: its record must be read first, or the log does not accept commands at present. */
   #correct(job: LogPosition, step: TimeStep): boolean {
-    const { state, dispatcher, proposer, limits } = this.#context;
+    const { state, dispatcher, proposer } = this.#context;
     const list = state.queues.get(jobQueue)?.list;
     if (list?.find(job) !== true || list.holder !== 0) return true;
     const dueMs = list.notBeforeMs;
@@ -84,7 +84,6 @@ export class JobCorrection {
       dispatcher.cancelSettlement(jobQueue, job);
       return false;
     }
-    limits.recordProposed(command);
     return true;
   }
 

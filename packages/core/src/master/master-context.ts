@@ -1,4 +1,3 @@
-import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import { Advisories } from './advisories.ts';
 import { Attachments } from './attachments.ts';
 import { BindingChanges } from './binding-changes.ts';
@@ -9,7 +8,6 @@ import { LeaseExpiry } from './lease-expiry.ts';
 import { MasterSettlements } from './master-settlements.ts';
 import { MastershipStarts } from './mastership-starts.ts';
 import { SettlementWriter } from './settlement-writer.ts';
-import { StoreLimits } from './store-limits.ts';
 import { TopicCollectors } from './topic-collectors.ts';
 import { TopicDispatcher } from './topic-dispatcher.ts';
 import { TopicDistribution } from './topic-distribution.ts';
@@ -31,7 +29,6 @@ export interface MasterContext extends MasterPorts {
   readonly marks: ConsumerMarks;
   readonly attachments: Attachments;
   readonly leaseExpiry: LeaseExpiry;
-  readonly limits: StoreLimits;
   readonly changes: BindingChanges;
   readonly collectors: TopicCollectors;
   readonly router: TopicRouter;
@@ -39,7 +36,7 @@ export interface MasterContext extends MasterPorts {
 }
 
 export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts): MasterContext {
-  const { state, options, names, timers, now } = ports;
+  const { state, options, timers, now } = ports;
   const starts = new MastershipStarts(ports);
   const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.streams.keys(), options));
   const distribution = new TopicDistribution(ports, topicDispatcher);
@@ -53,14 +50,13 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const settlements = new MasterSettlements(ports, dispatcher, writer);
   const marks = new ConsumerMarks(ports);
   const attachments = new Attachments(ports, dispatcher, marks);
-  const limits = new StoreLimits(state, options, new StreamedMessageReader(names));
   const changes = new BindingChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
   return {
     ...{ ...ports, expired, starts, topicDispatcher, distribution, advisories, dispatcher, writer, settlements },
-    ...{ marks, attachments, limits, changes, collectors },
+    ...{ marks, attachments, changes, collectors },
     leaseExpiry: new LeaseExpiry(ports),
-    router: new TopicRouter(ports, changes, collectors, limits),
+    router: new TopicRouter(ports, changes, collectors),
     retention: new TopicRetention(ports, changes, settlements),
   };
 }

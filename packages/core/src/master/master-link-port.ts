@@ -226,7 +226,6 @@ export class MasterLinkPort implements LinkPort {
     if (isTooLarge) bytes = receiveMessageCommand({ ...command, refusal: 'message' }, route, this.now(), false);
     const position = this.#context.proposer.propose([bytes]);
     if (position === null) return false;
-    this.#context.limits.recordProposed(bytes);
     if (isTooLarge || command.refusal !== null || isTopic(destination)) return true;
     this.#localDemand.recordArrival(destination, position);
     return true;

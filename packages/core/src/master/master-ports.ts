@@ -5,6 +5,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { Timers } from '../time/timers.ts';
 import type { EdgeConnections } from './edge-connection.ts';
 import type { Proposer } from './proposer.ts';
+import type { StoreLimits } from './store-limits.ts';
 
 /** What every part of a mastership gets. */
 export interface MasterPorts {
@@ -14,6 +15,7 @@ export interface MasterPorts {
   /** Due ones run before `Mastership.flush`. They are cancelled when the mastership ends. */
   readonly timers: Timers;
   readonly proposer: Proposer;
+  readonly limits: StoreLimits;
   readonly connections: EdgeConnections;
   /** The parts with work are told whether the master may dispatch. */
   readonly turns: TurnList<boolean>;

@@ -17,6 +17,7 @@ import { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
 import { RecordCopier } from './record-copier.ts';
+import { StoreLimits } from './store-limits.ts';
 import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './stream-proposals.ts';
 
@@ -59,10 +60,11 @@ export class Mastership {
   #links: MasterLinkPort | null = null;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
-    const proposer = new Proposer(log, state.applied);
+    const limits = new StoreLimits(state, options, names);
+    const proposer = new Proposer(log, state.applied, limits);
     const turns = new TurnList<boolean>(options.checksTurnLists);
     const connections = new EdgeConnections();
-    const ports = { state, options, names, timers, proposer, connections, turns, now: options.wallMs };
+    const ports = { state, options, names, timers, proposer, limits, connections, turns, now: options.wallMs };
     const context = createMasterContext(ports, expired);
     const { dispatcher, router, attachments, leaseExpiry, collectors, retention, changes, marks } = context;
     const timekeeping = new Timekeeping(context, gap);

@@ -1,6 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { Fifo } from '../model/fifo.ts';
+import type { StoreLimits } from './store-limits.ts';
 
 /**
  * The longest delay of a settlement that no client waits for. At 20 messages per second and more, the next message
@@ -14,9 +15,10 @@ export interface CommandLog {
   propose(commands: readonly Uint8Array[], waitMs: number): LogPosition | object | null;
 }
 
-/** Proposes the commands of one mastership to the log, and knows how much of them is in flight. */
+/** Proposes the commands of one mastership to the log, and counts each of them while it is in flight. */
 export class Proposer {
   readonly #log: CommandLog;
+  readonly #limits: StoreLimits;
   /** Entries in the log have this position or a lower one; later proposals have higher ones. */
   position: number;
   /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EarlyReplies`. */
@@ -26,7 +28,8 @@ export class Proposer {
   #bytes = 0;
 
   /** `position`: the last entry in the log. */
-  constructor(log: CommandLog, position: number) {
+  constructor(log: CommandLog, position: number, limits: StoreLimits) {
+    this.#limits = limits;
     this.#log = log;
     this.position = position;
   }
@@ -41,7 +44,10 @@ export class Proposer {
     const first = this.#log.propose(commands, waitMs);
     if (typeof first !== 'number') return null;
     let bytes = 0;
-    for (let i = 0; i < commands.length; i++) bytes += commands[i]!.length;
+    for (const command of commands) {
+      bytes += command.length;
+      this.#limits.recordProposed(command);
+    }
     this.position = first + commands.length - 1;
     this.#inFlight.push({ position: this.position, bytes });
     this.#bytes += bytes;

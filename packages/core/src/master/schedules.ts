@@ -145,14 +145,13 @@ export class Schedules implements ConsumerNode {
   }
 
   #propose(position: number, command: Uint8Array): boolean {
-    const { dispatcher, proposer, limits } = this.#context;
+    const { dispatcher, proposer } = this.#context;
     // The job is being removed.
     if (!dispatcher.startSettlement(this.#consumer, jobQueue, position)) return true;
     if (proposer.propose([command]) === null) {
       dispatcher.cancelSettlement(jobQueue, position);
       return false;
     }
-    limits.recordProposed(command);
     return true;
   }
 }

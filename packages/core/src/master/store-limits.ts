@@ -7,7 +7,9 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { storeFull, tooLarge } from '../model/refusals.ts';
-import type { StreamedMessage, StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
+import type { DestinationNames } from '../model/commands/destination-names.ts';
+import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
+import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
 
 const storeLimit = 'waiting messages take all of journal.hardLimitBytes';
 const indexLimit = 'the index of waiting messages takes all of limits.indexBytes';
@@ -29,10 +31,10 @@ export class StoreLimits {
   #messages = 0;
   #bytes = 0;
 
-  constructor(state: ReplicatedState, options: BrokerOptions, reader: StreamedMessageReader) {
+  constructor(state: ReplicatedState, options: BrokerOptions, names: DestinationNames) {
     this.#state = state;
     this.#options = options;
-    this.#reader = reader;
+    this.#reader = new StreamedMessageReader(names);
     this.#queues = new QueueLimits(state, options);
   }
 
@@ -99,8 +101,9 @@ export class StoreLimits {
     return this.#queues.hasCapacity(queue);
   }
 
-  /** Counts a command with a message, of a client or another broker, until it is applied. */
+  /** Counts the command's message, if it has one, until the command is applied. */
   recordProposed(command: Uint8Array): void {
+    if (!isCounted(command)) return;
     this.#messages++;
     this.#bytes += command.length + recordOverheadBytes;
     const message = this.#options.hasQueueLimits() ? this.#reader.read(command) : null;
@@ -109,10 +112,14 @@ export class StoreLimits {
 
   /** Handles an applied command of any node. */
   recordApplied(command: Uint8Array): void {
-    if (!isProposedByNode(command) && !isTakeOver(command[1])) return;
+    if (!isCounted(command)) return;
     this.#messages = Math.max(0, this.#messages - 1);
     this.#bytes = Math.max(0, this.#bytes - command.length - recordOverheadBytes);
     const message = this.#queues.isNothingInFlight ? null : this.#reader.read(command);
     if (message !== null) this.#queues.recordApplied(message);
   }
+}
+
+function isCounted(command: Uint8Array): boolean {
+  return isProposedByNode(command) || isTakeOver(command[1]);
 }

@@ -72,7 +72,6 @@ export class StreamProposals {
     const waitMs = attachedNode.fastProducer.waitMsOf(sessions, this.#state.applied);
     if (this.#proposer.propose(commands, waitMs) === null) return 'later';
     attachedNode.number += commands.length;
-    for (const command of commands) this.#limits.recordProposed(command);
     return 'accepted';
   }
 
@@ -121,9 +120,7 @@ export class StreamProposals {
     for (const group of groups) {
       this.#writer.write(this.#scratch, group, group.positions, consumerOf(attachedNode, group));
     }
-    const result = this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
-    if (result === 'accepted') for (const command of commands) this.#limits.recordProposed(command);
-    return result;
+    return this.#proposeUpTo(attachedNode, [...commands, this.#scratchFrom(0)], last, settling);
   }
 
   /**
@@ -176,7 +173,6 @@ export class StreamProposals {
     attachedNode.number += commands.length;
     for (const decision of decided) {
       if ('refusal' in decision) recordRefused(attachedNode.refused, decision.session, decision.through);
-      else this.#limits.recordProposed(decision);
     }
     return 'accepted';
   }

@@ -209,7 +209,6 @@ export class TopicReceiver {
     if (refusal !== null) return refusal;
     const position = distribution.store(publication, command);
     if (position === null) return null;
-    limits.recordProposed(command);
     const id = duplicateIdOf(publication.message);
     if (id !== '') this.#idsInFlight.set(duplicateKey({ destination: publication.destination, id }), position);
     return position;

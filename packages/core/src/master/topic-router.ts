@@ -21,7 +21,6 @@ import type { NodeMessage } from '../stream/messages.ts';
 import type { BindingChanges } from './binding-changes.ts';
 import type { TopicCollectors } from './topic-collectors.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
-import type { StoreLimits } from './store-limits.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'commands' | 'sender'>;
@@ -43,12 +42,10 @@ export class TopicRouter {
   readonly #changes: BindingChanges;
   readonly #collectors: TopicCollectors;
   /** A full queue misses the message, unless its policy removes old ones. */
-  readonly #limits: StoreLimits;
   readonly #reader: StreamedMessageReader;
   readonly #filters = new WeakMap<Binding, MessageFilter>();
 
-  constructor(ports: MasterPorts, changes: BindingChanges, collectors: TopicCollectors, limits: StoreLimits) {
-    this.#limits = limits;
+  constructor(ports: MasterPorts, changes: BindingChanges, collectors: TopicCollectors) {
     this.#ports = ports;
     this.#changes = changes;
     this.#collectors = collectors;
@@ -117,7 +114,7 @@ export class TopicRouter {
     // `TopicRetention` removes old messages from these queues.
     if (isRetainedQueue(binding.queue) && binding.queue === retainedQueueName(binding.topic))
       return message.attributes?.persistence !== 'no';
-    if (!this.#limits.hasCapacity(receivingQueue(binding.queue))) return false;
+    if (!this.#ports.limits.hasCapacity(receivingQueue(binding.queue))) return false;
     if (binding.selector === '') return true;
     let filter = this.#filters.get(binding);
     if (filter === undefined) this.#filters.set(binding, (filter = this.#ports.options.filterOf(binding.selector)));
