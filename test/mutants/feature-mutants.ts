@@ -64,7 +64,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     { file: 'core/build/src/state/message-store.js', from: 'return references === 1;', to: 'return true;' },
   ]),
   broken('topic messages are sent again after transactions', 'durable subscriptions', [
-    { file: stream, from: 'publishBefore(last);', to: '' },
+    { file: stream, from: 'publishBefore(proposal.number);', to: '' },
   ]),
   broken('a topic message is complete when it is forwarded', 'plain subscribers', [
     { file: distribution, from: 'number = Math.min(number, connection.confirmed);', to: ';' },

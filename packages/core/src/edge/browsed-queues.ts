@@ -5,43 +5,28 @@ import { splitComposite } from '../model/destinations/composite.ts';
 import { isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { Message, MessageReference } from '../model/effects.ts';
 import { priorityMax } from '../model/attributes.ts';
-import type { ReplicatedLinkState } from '../state/replicated-link-state.ts';
-import type { Bindings } from '../state/bindings.ts';
-import type { MessageStore } from '../state/message-store.ts';
-import type { Queue } from '../state/queue.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopySource } from './local-copy-subscription.ts';
-
-/** The parts of the replicated state that consumers read. */
-export interface QueueLookup {
-  readonly applied: number;
-  readonly bindings: Pick<Bindings, 'get' | 'of' | 'all' | 'keeps' | 'ownersOf'>;
-  readonly links: Pick<ReplicatedLinkState, 'hasRemoteDemand' | 'hasLinked'>;
-  readonly queues: ReadonlyMap<string, Pick<Queue, 'list' | 'foundWasDelivered'>>;
-  /** `newlyNonEmpty`: null if no subscription needs them. */
-  readonly messages: Pick<MessageStore, 'newlyNonEmpty'>;
-}
 
 /**
  * Browses several queues, one after the other, each in delivery order. Messages that arrive after the start are left
  * out, and so are expired messages and those whose delivery time has not come.
  */
 export class BrowsedQueues implements CopySource {
-  readonly #state: () => QueueLookup;
-  readonly #now: () => number;
+  readonly #context: EdgeContext;
   readonly #isAllowed: (queue: string) => boolean;
   /** The messages, and between them the costs of steps that found none. */
   readonly #messages: Generator<CopiedMessage | number, void>;
 
   /** `namesOf` finds the queues to browse; it is called once, at the start. `newestMax`: how many messages of a queue. */
   constructor(
-    state: () => QueueLookup,
-    now: () => number,
-    namesOf: (queues: QueueLookup) => Steps<Iterable<string>>,
+    context: EdgeContext,
+    namesOf: (state: ReplicatedState) => Steps<Iterable<string>>,
     isAllowed: (queue: string) => boolean = () => true,
     newestMax: (queue: string) => number = () => Infinity,
   ) {
-    this.#state = state;
-    this.#now = now;
+    this.#context = context;
     this.#isAllowed = isAllowed;
     this.#messages = this.#browse(namesOf, newestMax);
   }
@@ -52,18 +37,18 @@ export class BrowsedQueues implements CopySource {
   }
 
   has({ destination, position }: MessageReference): boolean {
-    return this.#state().queues.get(destination)?.list.find(position) === true;
+    return this.#context.state.queues.get(destination)?.list.find(position) === true;
   }
 
   *#browse(
-    namesOf: (queues: QueueLookup) => Steps<Iterable<string>>,
+    namesOf: (state: ReplicatedState) => Steps<Iterable<string>>,
     newestMax: (queue: string) => number,
   ): Generator<CopiedMessage | number, void> {
-    const lastPosition = this.#state().applied;
-    for (const name of yield* namesOf(this.#state())) {
+    const lastPosition = this.#context.state.applied;
+    for (const name of yield* namesOf(this.#context.state)) {
       yield priorityMax;
       if (!this.#isAllowed(name)) continue;
-      const list = this.#state().queues.get(name)?.list;
+      const list = this.#context.state.queues.get(name)?.list;
       let first = 0;
       for (let excess = (list?.length ?? 0) - newestMax(name); excess > 0 && list!.findFrom(first); excess--)
         first = list!.position + 1;
@@ -79,11 +64,11 @@ export class BrowsedQueues implements CopySource {
     lastPosition: number,
   ): Generator<CopiedMessage | number, void> {
     for (let from = first; ;) {
-      const queue = this.#state().queues.get(destination);
+      const queue = this.#context.state.queues.get(destination);
       if (queue?.list.findFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
       const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;
       from = position + 1;
-      const now = this.#now();
+      const now = this.#context.options.wallMs();
       const isLeftOut = notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
       const delivery = { position, destination, deadLetter, size, priority, expiresAtMs };
       yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
@@ -128,7 +113,7 @@ export class RetainedReplay implements CopySource {
 }
 
 /** Returns the queues that retain messages of these topics. `topics`: a name, a pattern or a composite. */
-export function* findRetainedQueues(topics: string, { bindings }: QueueLookup): Steps<readonly string[]> {
+export function* findRetainedQueues(topics: string, { bindings }: ReplicatedState): Steps<readonly string[]> {
   const patterns = splitComposite(topics).flatMap((topic) => DestinationPattern.parse(topic) ?? []);
   const queues: string[] = [];
   for (const { queue, topic } of bindings.all()) {

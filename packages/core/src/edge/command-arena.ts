@@ -56,11 +56,10 @@ export class CommandArena {
 
   /** Releases the oldest command. */
   release(): void {
-    const [first] = this.#chunks;
-    first!.commands--;
-    if (first!.commands > 0) return;
+    const first = this.#chunks[0]!;
+    if (--first.commands > 0) return;
     if (this.#chunks.length > 1) this.#recycle(this.#chunks.shift()!);
-    else if (first!.reusable) this.#offset = 0;
+    else if (first.reusable) this.#offset = 0;
   }
 
   /**

@@ -30,8 +30,24 @@ export type UnloggedStep =
   | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
 
 /**
- * A session on this node. Its requests form two series: durable ones, which go through the log, and unlogged steps
- * between them.
+ * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer
+ * does not wait for disks (ADR 0026).
+ */
+interface EarlySend {
+  readonly type: 'early';
+  readonly token: number;
+  /** Its number in the node's stream. */
+  readonly number: number;
+  /** It has no receipt, and is answered when it is applied. */
+  readonly canWait: boolean;
+}
+
+/** A number is the token of a request that is answered when this node applies its command. */
+type PendingRequest = number | EarlySend | UnloggedStep;
+
+/**
+ * A session on this node, with the ledger of its requests in flight. Those that go through the log complete in their
+ * order, and each unlogged step runs when it has become the first.
  */
 export class EdgeSession {
   readonly id: SessionId;
@@ -41,28 +57,25 @@ export class EdgeSession {
   client = '';
   /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */
   hasEnded = false;
-  /** Durable requests issued (or gathered for the log), and those of them that are complete. */
-  issued = 0;
-  applied = 0;
-  /** `issued` of its last non-persistent SEND, and of the last other request before that. See `EarlyReplies`. */
-  lastNonPersistent = 0;
-  lastAwaited = 0;
   /** True once one of the session's messages or transactions was refused in its turn. */
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
   isRefusalPending = false;
   /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
   owner = '';
-  /** `issued` of the request that registered the owner. */
-  #ownedAt = 0;
+  /** Token of the request that registered the owner. */
+  #ownerToken = -1;
   /** The client's queue declarations, by queue; null: there are none. */
   declared: Map<string, BindingOptions> | null = null;
   /** True if this turn's `SettlementBatch` includes requests of this session. */
   hasBatchedSettlements = false;
   /** Number of its last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
-  /** Unlogged steps, each with the number of the durable request that it follows. */
-  #waitingSteps = new Fifo<{ readonly after: number; readonly step: UnloggedStep }>();
+  readonly #requests = new Fifo<PendingRequest>();
+  /** This many of the first requests are early SENDs that the master has accepted. */
+  #accepted = 0;
+  /** The unlogged steps among the requests, and the size of their messages in bytes. */
+  #waitingSteps = 0;
   #waitingBytes = 0;
 
   constructor(id: SessionId, key: SessionKey) {
@@ -71,7 +84,7 @@ export class EdgeSession {
   }
 
   get hasNoPendingRequests(): boolean {
-    return this.issued === this.applied;
+    return this.#requests.size === 0;
   }
 
   /**
@@ -80,19 +93,15 @@ export class EdgeSession {
    */
   mayRun(step: UnloggedStep): boolean {
     if (this.hasNoPendingRequests) return true;
-    return this.#waitsOnlyForOwner && step.type === 'subscribe' && step.options?.declares !== undefined;
+    const waitsOnlyForOwner = this.#requests.size === 1 && this.#requests.peek() === this.#ownerToken;
+    return waitsOnlyForOwner && step.type === 'subscribe' && step.options?.declares !== undefined;
   }
 
-  /** True if the session waits only for the registration of its queue owner. */
-  get #waitsOnlyForOwner(): boolean {
-    const { issued, applied } = this;
-    return issued === this.#ownedAt && applied === issued - 1 && this.#waitingSteps.size === 0;
-  }
-
-  /** Registers the owner of temporary queues, which is a durable request. */
-  setOwner(owner: string): void {
+  /** Adds the request that registers the owner of temporary queues in the log. */
+  setOwner(owner: string, token: number): void {
     this.owner = owner;
-    this.#ownedAt = ++this.issued;
+    this.#ownerToken = token;
+    this.addLogged(token);
   }
 
   /** True if the session has declared an exclusive queue that has not been its own ever since that log position. */
@@ -103,37 +112,72 @@ export class EdgeSession {
     });
   }
 
-  get hasWaitingSteps(): boolean {
-    return this.#waitingSteps.size > 0;
-  }
-
   /** Size in bytes of the messages that wait for their turn. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
+  /** Adds a request that goes through the log. */
+  addLogged(token: number): void {
+    this.#requests.push(token);
+  }
+
+  /** Like `addLogged`, for a SEND that `answerAccepted` may answer, unless a step waits before it. */
+  addEarly(token: number, number: number, canWait: boolean): void {
+    this.#requests.push(this.#waitingSteps > 0 ? token : { type: 'early', token, number, canWait });
+  }
+
   addWaitingStep(step: UnloggedStep): void {
-    this.#waitingSteps.push({ after: this.issued, step });
+    this.#requests.push(step);
+    this.#waitingSteps++;
     this.#waitingBytes += stepBytes(step);
   }
 
-  /** Removes and returns the next step if the request before it is complete. */
-  takeDueStep(): UnloggedStep | null {
-    const first = this.#waitingSteps.peek();
-    if (first === undefined || first.after > this.applied) return null;
-    this.#waitingSteps.shift();
-    this.#waitingBytes -= stepBytes(first.step);
-    return first.step;
+  /** Removes the first request, which the log has completed. Returns its token; null: it has its reply already. */
+  takeLogged(): number | null {
+    const request = this.#requests.shift()!;
+    if (typeof request === 'number') return request;
+    if (this.#accepted === 0) return request.token;
+    this.#accepted--;
+    return request.type === 'early' && request.canWait ? request.token : null;
   }
 
-  dropWaiting(): void {
-    this.#waitingSteps = new Fifo();
-    this.#waitingBytes = 0;
+  /** Removes and returns the first request if it is a step. */
+  takeDueStep(): UnloggedStep | null {
+    const first = this.#requests.peek();
+    if (!isStep(first)) return null;
+    this.#requests.shift();
+    this.#waitingSteps--;
+    this.#waitingBytes -= stepBytes(first);
+    return first;
+  }
+
+  dropSteps(): void {
+    if (this.#waitingSteps === 0) return;
+    for (let left = this.#requests.size; left > 0; left--) {
+      const request = this.#requests.shift()!;
+      if (!isStep(request)) this.#requests.push(request);
+    }
+    this.#waitingSteps = this.#waitingBytes = 0;
+  }
+
+  /** Answers the early SENDs up to that number of the stream, as far as no other request is before them. */
+  answerAccepted(number: number, effects: BrokerEffect[]): void {
+    for (; !this.isRefused && this.#accepted < this.#requests.size; this.#accepted++) {
+      const next = this.#requests.at(this.#accepted);
+      if (typeof next !== 'object' || next.type !== 'early' || next.number > number) return;
+      if (!next.canWait) this.reply(next.token, null, effects);
+    }
+  }
+
+  /** Has no effect for the token null, or after the end of the session. */
+  reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[]): void {
+    if (token !== null && !this.hasEnded) effects.push({ type: 'reply', session: this.id, token, refusal });
   }
 }
 
-export function reply({ id: session }: EdgeSession, token: number, refusal: Refusal | null): BrokerEffect {
-  return { type: 'reply', session, token, refusal };
+function isStep(request: PendingRequest | undefined): request is UnloggedStep {
+  return typeof request === 'object' && request.type !== 'early';
 }
 
 function stepBytes(step: UnloggedStep): number {
@@ -141,23 +185,4 @@ function stepBytes(step: UnloggedStep): number {
   let bytes = 0;
   for (const { message } of step.sends) bytes += message.headerBlock.length + message.body.length;
   return bytes;
-}
-
-/** Enough sessions to cover requests that were already in flight. */
-const sessionsMax = 1000;
-
-/** The last sessions that this node closed. */
-export class ClosedSessions {
-  readonly #ids = new Set<SessionId>();
-
-  add(id: SessionId): void {
-    this.#ids.add(id);
-    if (this.#ids.size <= sessionsMax) return;
-    const [oldest] = this.#ids;
-    if (oldest !== undefined) this.#ids.delete(oldest);
-  }
-
-  has(id: SessionId): boolean {
-    return this.#ids.size > 0 && this.#ids.has(id);
-  }
 }

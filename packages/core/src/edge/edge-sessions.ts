@@ -1,21 +1,19 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { BrokerEffect } from '../model/effects.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
-import type { Refusal, Request } from '../model/requests.ts';
+import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import { isJob } from '../schedule/job.ts';
-import { InFlightTransaction, InFlightSettlements } from './in-flight-commands.ts';
-import type { InFlightCommand } from './in-flight-commands.ts';
-import type { ProposalStream } from './proposal-stream.ts';
+import type { EdgeParts } from './edge-parts.ts';
+import type { Proposal, ProposalStream } from './proposal-stream.ts';
 import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
-import type { EdgeSessionsOptions, EdgeSessionsParts } from './edge-options.ts';
-import { ClosedSessions, EdgeSession, reply } from './edge-session.ts';
+import { EdgeSession } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
-import type { SettlementBatch } from './settlement-batch.ts';
 import { RequestLimits } from './request-limits.ts';
 import { splitSends } from './send-routing.ts';
+import type { Sent } from './send-routing.ts';
+import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
-import { needsNoDisk } from './early-replies.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
@@ -23,46 +21,50 @@ type RegisterOwnerRequest = Extract<Request, { type: 'registerOwner' }>;
 type CommitRequest = Extract<Request, { type: 'commit' }>;
 type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 
-const noSends: readonly PendingTopicSend[] = [];
+/** Enough closed sessions to cover requests that were already in flight. */
+const closedMax = 1000;
 
 /** The sessions of this node: handles their requests and answers them once the log or the master has decided. */
 export class EdgeSessions {
-  readonly #options: EdgeSessionsOptions;
-  readonly #parts: EdgeSessionsParts;
+  readonly #parts: EdgeParts;
   readonly #stream: ProposalStream;
+  readonly #subscriptions: SessionSubscriptions;
+  readonly #limits: RequestLimits;
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
-  readonly #closed = new ClosedSessions();
-  readonly #settlements: SettlementBatch;
-  readonly #limits: RequestLimits;
+  readonly #closed = new Set<SessionId>();
 
-  constructor(parts: EdgeSessionsParts, options: EdgeSessionsOptions) {
+  constructor(parts: EdgeParts) {
     this.#parts = parts;
-    this.#options = options;
     this.#stream = parts.stream;
-    this.#settlements = parts.settlements;
-    this.#limits = new RequestLimits(parts.names, options);
+    this.#subscriptions = new SessionSubscriptions(parts);
+    this.#limits = new RequestLimits(parts);
   }
 
   handle(request: Request, effects: BrokerEffect[]): void {
-    if (this.#closed.has(request.session)) return;
     let session = this.#sessions.get(request.session);
-    if (session === undefined)
-      this.#sessions.set(request.session, (session = new EdgeSession(request.session, ++this.#lastKey)));
-    this.#handle(session, request, effects);
+    if (session === undefined) {
+      if (this.#closed.has(request.session)) return;
+      session = new EdgeSession(request.session, ++this.#lastKey);
+      this.#sessions.set(session.id, session);
+    }
+    if (request.type === 'send') this.#send(session, request, effects);
+    else if (request.type === 'settle') this.#settle(session, request, effects);
+    else this.#handleOther(session, request, effects);
+    if (session.lastPublished === 0) return;
     const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
     if (!canWait) this.#stream.publications.markAwaited(session);
   }
 
-  #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+  #handleOther(
+    session: EdgeSession,
+    request: Exclude<Request, SendRequest | SettleRequest>,
+    effects: BrokerEffect[],
+  ): void {
     switch (request.type) {
       case 'endSession':
         return this.#endSession(session, request.how);
-      case 'send':
-        return this.#send(session, request, effects);
-      case 'settle':
-        return this.#settle(session, request, effects);
       case 'hurry':
         return this.#hurry(session);
       case 'commit':
@@ -71,11 +73,11 @@ export class EdgeSessions {
         return this.#registerOwner(session, request, effects);
       case 'claim':
         session.client = request.clientId;
-        return this.#parts.subscriptions.claim(session, request);
+        return this.#subscriptions.claim(session, request);
       case 'expireQueue':
-        return this.#parts.subscriptions.expireQueue(session, request);
+        return this.#subscriptions.expireQueue(session, request);
       case 'confirmClient':
-        return this.#parts.subscriptions.confirmClient(session);
+        return this.#subscriptions.confirmClient(session);
       case 'subscribe':
       case 'unsubscribe':
       case 'endDurable':
@@ -84,7 +86,10 @@ export class EdgeSessions {
   }
 
   /** See `Edge.recheckAccess`. */
-  readonly recheckAccess = (id: SessionId): void => this.#parts.subscriptions.recheckAccess(this.#sessions.get(id));
+  recheckAccess(id: SessionId): void {
+    const session = this.#sessions.get(id);
+    if (session !== undefined) this.#subscriptions.recheckAccess(session);
+  }
 
   /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction. */
   completeNumbers(
@@ -93,40 +98,29 @@ export class EdgeSessions {
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
   ): void {
-    const { outstanding } = this.#stream;
-    const { earlyReplies } = this.#parts;
-    while (outstanding.number <= through) {
-      const { number, unit, session, token } = outstanding;
-      outstanding.shift();
-      const sends = unit === null ? noSends : this.#completeUnit(number, unit, refusal === null, parts, effects);
-      if (session === null) continue;
-      session.applied++;
-      if (refusal !== null) session.isRefused = true;
-      // The RECEIPT of a transaction also covers its topic messages.
-      if (sends.length > 0) this.#publish(sends, session, token, true);
-      else if (!earlyReplies.complete(session)) this.#reply(session, token, refusal, effects);
-      earlyReplies.answerDue(session, effects);
-      for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
-        this.#runStep(session, step, effects);
-      this.#stream.publications.markAwaited(session);
+    for (let proposal = this.#stream.take(through); proposal !== null; proposal = this.#stream.take(through)) {
+      if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
+      if (proposal.type === 'settle') {
+        for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
+      } else if (proposal.session !== null) {
+        const sends = proposal.type === 'commit' && refusal === null ? committedSends(proposal, parts) : null;
+        this.#completeRequest(proposal.session, refusal, sends, effects);
+      }
     }
   }
 
   /** Completes all numbers up to `through` whose outcome is unknown. The sessions that asked are abandoned. */
   abandonSkipped(through: number, effects: BrokerEffect[]): void {
-    const { outstanding } = this.#stream;
-    const asked = new Set<EdgeSession>();
-    while (outstanding.number <= through) {
-      const { number, unit, session } = outstanding;
-      outstanding.shift();
-      if (unit !== null) this.#completeUnit(number, unit, false, [], effects);
-      if (session === null) continue;
-      session.applied++;
-      asked.add(session);
+    const asked: EdgeSession[] = [];
+    for (let proposal = this.#stream.take(through); proposal !== null; proposal = this.#stream.take(through)) {
+      if (proposal.type !== 'command') this.#completeSettlements(proposal, false, effects);
+      if (proposal.type === 'settle') for (const session of proposal.sessions) asked.push(session);
+      else if (proposal.session !== null) asked.push(proposal.session);
     }
     for (const session of asked) {
-      session.dropWaiting();
-      if (!session.hasEnded) this.#abandon(session, effects);
+      session.dropSteps();
+      session.takeLogged();
+      this.abandon(session, effects);
     }
   }
 
@@ -143,18 +137,18 @@ export class EdgeSessions {
    * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
    */
   handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
-    const { bindings, temporaryQueues } = this.#parts.state();
+    const { bindings, temporaryQueues } = this.#parts.state;
     for (const session of this.#sessions.values()) {
       if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(bindings, position))
-        this.#abandon(session, effects);
-      else if (session.owner !== '') this.#stream.proposeOwner(null, 0, session.owner, true);
+        this.abandon(session, effects);
+      else if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, true);
     }
   }
 
   /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
   abandonAll(effects: BrokerEffect[]): void {
-    for (const session of this.#sessions.values()) this.#abandon(session, effects);
-    this.#settlements.clear();
+    for (const session of this.#sessions.values()) this.abandon(session, effects);
+    this.#parts.settlements.clear();
   }
 
   /** Closes the session of a topic subscription that is too slow. */
@@ -163,9 +157,9 @@ export class EdgeSessions {
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
-  /** Another session was granted the client-id while this node was detached. */
-  handleLostClientId({ session }: QueueSubscription, effects: BrokerEffect[]): void {
-    if (!session.hasEnded) this.#abandon(session, effects);
+  /** Ends a session without an ERROR, because the outcome of its requests is unknown. */
+  abandon(session: EdgeSession, effects: BrokerEffect[]): void {
+    this.#endByBroker({ type: 'abandonSession', session: session.id }, session, effects);
   }
 
   /** The master has accepted or refused the consumer. */
@@ -173,8 +167,8 @@ export class EdgeSessions {
     const { session, token } = consumer;
     consumer.token = null;
     if (token === null) return;
-    if (refusal !== null) this.#parts.subscriptions.of(session).delete(consumer.subscription);
-    if (!session.hasEnded) effects.push(reply(session, token, refusal));
+    if (refusal !== null) this.#subscriptions.of(session).delete(consumer.subscription);
+    session.reply(token, refusal, effects);
   }
 
   /** Completes the node's topic messages up to `number`; `refusal` applies to the last one. */
@@ -184,15 +178,16 @@ export class EdgeSessions {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
       // The rest of its transaction has taken effect, so neither a RECEIPT nor a refusal would be true.
-      if (isRefused && isCommitted && !session.hasEnded) this.#abandon(session, effects);
+      if (isRefused && isCommitted) this.abandon(session, effects);
       if (token === null) continue;
       if (isRefused) session.isRefused = true;
-      this.#reply(session, token, isRefused ? refusal : null, effects);
+      session.reply(token, isRefused ? refusal : null, effects);
     }
   }
 
   #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
     const { token, destination, message, canWait = false } = request;
+    if (this.#parts.advisories.isEnabled) this.#parts.advisories.recordSend(session.id, destination);
     const kind = this.#limits.kindOf(destination);
     const refusal =
       this.#limits.refusalOf(destination, message) ??
@@ -205,11 +200,11 @@ export class EdgeSessions {
     } else if (kind === 'topic' && !isJob(destination, message.attributes)) {
       this.#publishSteps(session, token, [{ destination, message }], effects);
     } else {
-      if (session.hasBatchedSettlements) this.#settlements.propose();
-      session.issued++;
-      this.#stream.proposeMessage(session, token, destination, message);
-      if (needsNoDisk(message) && this.#options.featureLevel() >= 4)
-        this.#parts.earlyReplies.add(session, token, this.#stream.lastNumber, canWait);
+      if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+      const number = this.#stream.proposeMessage(session, destination, message);
+      if (!needsNoDisk(message) || this.#parts.options.featureLevel() < 4) return session.addLogged(token);
+      session.addEarly(token, number, canWait);
+      if (!canWait) this.#stream.askAccepted();
     }
   }
 
@@ -219,12 +214,12 @@ export class EdgeSessions {
    * would overtake it.
    */
   #mustFollowThroughLog({ hasNoPendingRequests }: EdgeSession, destination: string): boolean {
-    return !hasNoPendingRequests && this.#parts.state().bindings.of(destination).size > 0;
+    return !hasNoPendingRequests && this.#parts.state.bindings.of(destination).size > 0;
   }
 
   #settle(session: EdgeSession, request: SettleRequest, effects: BrokerEffect[]): void {
     const { token, settlement, canWait = false } = request;
-    if (this.#parts.subscriptions.settle(session, settlement)) this.#settlements.addRequest(session, token, canWait);
+    if (this.#subscriptions.settle(session, settlement)) this.#parts.settlements.addRequest(session, token, canWait);
     else this.#runInTurn(session, { type: 'reply', token, refusal: null }, effects);
   }
 
@@ -233,9 +228,8 @@ export class EdgeSessions {
     let refusal = this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
-    if (session.hasBatchedSettlements) this.#settlements.propose();
-    const { subscriptions } = this.#parts;
-    const held = refusal === null ? subscriptions.settleInTransaction(session, settlements) : null;
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    const held = refusal === null ? this.#subscriptions.settleInTransaction(session, settlements) : null;
     if (held === null) return this.#refuse(session, token, refusal ?? notUnacknowledged(), effects);
     this.#carryOut(session, token, sends, held, effects);
   }
@@ -244,11 +238,11 @@ export class EdgeSessions {
   #carryOut(
     session: EdgeSession,
     token: number,
-    sends: CommitRequest['sends'],
+    sends: readonly Sent[],
     groups: readonly PendingSettlements[],
     effects: BrokerEffect[],
   ): void {
-    const { bindings, links } = this.#parts.state();
+    const { bindings, links } = this.#parts.state;
     const isStored = (topic: string, isKept: boolean): boolean =>
       bindings.of(topic).size > 0 || (isKept && links.hasRemoteDemand(topic));
     const { toLog, toTopics } = splitSends(sends, isStored);
@@ -258,22 +252,24 @@ export class EdgeSessions {
     const byMaster = inLog === 0 || (toTopics.length === 1 && session.hasNoPendingRequests);
     if (toLog.length === inLog && groups.length === 0 && byMaster)
       return this.#publishSteps(session, token, toTopics, effects);
-    if (session.hasBatchedSettlements) this.#settlements.propose();
-    session.issued++;
-    const [only] = toLog;
-    if (toLog.length === 1 && groups.length + toTopics.length === 0)
-      return this.#stream.proposeMessage(session, token, only!.destination, only!.message);
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    session.addLogged(token);
+    if (toLog.length === 1 && groups.length + toTopics.length === 0) {
+      this.#stream.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
+      return;
+    }
     const topicSends = this.#stream.copyTopicSends(session, toTopics).map((send, i) => {
       return { send, part: toTopics[i]!.part };
     });
-    this.#stream.commit(session, token, { sends: toLog, groups, topicSends });
+    this.#stream.commit(session, toLog, groups, topicSends);
   }
 
   #registerOwner(session: EdgeSession, { token, owner }: RegisterOwnerRequest, effects: BrokerEffect[]): void {
     const refusal = this.#refusalInAdvance(session, 'temporary queues');
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
-    session.setOwner(owner);
-    this.#stream.proposeOwner(session, token, owner, true);
+    if (session.hasBatchedSettlements) this.#parts.settlements.flush();
+    session.setOwner(owner, token);
+    this.#stream.proposeOwner(session, owner, true);
   }
 
   /** Refuses everything while no stream is open, and every request after a refused one of the same session. */
@@ -288,16 +284,11 @@ export class EdgeSessions {
     this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
   }
 
-  #publishSteps(
-    session: EdgeSession,
-    token: number,
-    messages: readonly Pick<SendRequest, 'destination' | 'message'>[],
-    effects: BrokerEffect[],
-  ): void {
+  #publishSteps(session: EdgeSession, token: number, messages: readonly Sent[], effects: BrokerEffect[]): void {
     const where = messages.length === 1 ? messages[0]!.destination : 'COMMIT';
     let bytes = session.waitingBytes;
     for (const { message } of messages) bytes += message.headerBlock.length + message.body.length;
-    const isTooMuch = !session.hasNoPendingRequests && bytes > this.#options.waitingBytesMax;
+    const isTooMuch = !session.hasNoPendingRequests && bytes > this.#parts.options.waitingBytesMax;
     if (isTooMuch) return this.#refuse(session, token, overloaded(where), effects);
     const sends = this.#stream.copyTopicSends(session, messages);
     this.#runInTurn(session, { type: 'publish', token, sends }, effects);
@@ -312,7 +303,7 @@ export class EdgeSessions {
 
   /** Has settlements that can wait written at once, because the session waits for their result now. */
   #hurry(session: EdgeSession): void {
-    if (session.hasBatchedSettlements) this.#settlements.hurry();
+    if (session.hasBatchedSettlements) this.#parts.settlements.hurry();
     else this.#stream.hurry();
   }
 
@@ -321,30 +312,30 @@ export class EdgeSessions {
     switch (step.type) {
       case 'reply':
         if (step.refusal !== null) session.isRefused = true;
-        this.#reply(session, token, step.refusal, effects);
+        session.reply(token, step.refusal, effects);
         return;
       case 'publish':
-        if (session.isRefused) this.#reply(session, token, predecessorRefused(), effects);
-        else if (step.sends.length === 0) this.#reply(session, token, null, effects);
+        if (session.isRefused) session.reply(token, predecessorRefused(), effects);
+        else if (step.sends.length === 0) session.reply(token, null, effects);
         else this.#publish(step.sends, session, token, false);
         return;
       case 'subscribe':
         if (!session.hasEnded) {
-          const refusal = this.#parts.subscriptions.subscribe(session, step);
-          if (refusal !== null) this.#reply(session, token, refusal, effects);
+          const refusal = this.#subscriptions.subscribe(session, step);
+          if (refusal !== null) session.reply(token, refusal, effects);
         }
         return;
       case 'endDurable':
-        return this.#parts.subscriptions.endDurable(session, step.durableName, token);
+        return this.#subscriptions.endDurable(session, step.durableName, token);
       case 'unsubscribe': {
-        const answered = this.#parts.subscriptions.unsubscribe(session, step.subscription, token);
-        if (answered !== null) this.#reply(session, answered, null, effects);
+        const answered = this.#subscriptions.unsubscribe(session, step.subscription, token);
+        session.reply(answered, null, effects);
       }
     }
   }
 
   /** Publishes the messages; the last one answers the request. */
-  #publish(sends: readonly PendingTopicSend[], session: EdgeSession, token: number, isCommitted: boolean): void {
+  #publish(sends: readonly PendingTopicSend[], session: EdgeSession, token: number | null, isCommitted: boolean): void {
     for (const [index, send] of sends.entries())
       this.#stream.publish(send, { session, token: index === sends.length - 1 ? token : null, isCommitted });
   }
@@ -353,46 +344,58 @@ export class EdgeSessions {
   #endSession(session: EdgeSession, how: 'clean' | 'lost'): void {
     session.hasEnded = true;
     this.#sessions.delete(session.id);
-    this.#parts.earlyReplies.remove(session);
-    this.#parts.onSessionEnded(session.id);
-    this.#parts.subscriptions.end(session, how);
-    if (session.owner !== '') this.#stream.proposeOwner(null, 0, session.owner, false);
-  }
-
-  #abandon(session: EdgeSession, effects: BrokerEffect[]): void {
-    effects.push({ type: 'abandonSession', session: session.id });
-    this.#endSession(session, 'clean');
-    this.#closed.add(session.id);
+    this.#parts.advisories.endSession(session.id);
+    this.#subscriptions.end(session, how);
+    if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, false);
   }
 
   #close(id: SessionId, code: CloseSession['code'], message: string, effects: BrokerEffect[]): void {
-    const session = this.#sessions.get(id);
-    if (session === undefined) return;
-    effects.push({ type: 'closeSession', session: id, code, message });
+    this.#endByBroker({ type: 'closeSession', session: id, code, message }, this.#sessions.get(id), effects);
+  }
+
+  #endByBroker(effect: BrokerEffect, session: EdgeSession | undefined, effects: BrokerEffect[]): void {
+    if (session === undefined || session.hasEnded) return;
+    effects.push(effect);
     this.#endSession(session, 'clean');
-    this.#closed.add(id);
+    if (this.#closed.add(session.id).size > closedMax) this.#closed.delete(this.#closed.values().next().value!);
   }
 
-  /** Returns the topic messages of a transaction that has taken effect. */
-  #completeUnit(
-    number: number,
-    unit: InFlightCommand,
-    accepted: boolean,
-    parts: readonly TransactionPart[],
+  /** Answers the session's first request, and runs the steps that have waited for it. */
+  #completeRequest(
+    session: EdgeSession,
+    refusal: Refusal | null,
+    topicSends: readonly PendingTopicSend[] | null,
     effects: BrokerEffect[],
-  ): readonly PendingTopicSend[] {
-    this.#stream.release(unit);
-    if (unit instanceof InFlightSettlements || unit instanceof InFlightTransaction) {
-      const onEnded = (consumer: QueueSubscription): void => this.answer(consumer, null, effects);
-      this.#parts.consumers.completeSettlements(number, unit.groups, accepted, this.#parts.state(), onEnded);
-    }
-    if (!accepted || !(unit instanceof InFlightTransaction)) return noSends;
-    return unit.topicSends.map(({ send, part }) => {
-      return part === null ? send : { ...send, stored: parts[part]?.position ?? 0 };
-    });
+  ): void {
+    const token = session.takeLogged();
+    if (refusal !== null) session.isRefused = true;
+    // The RECEIPT of a transaction also covers its topic messages.
+    if (topicSends !== null && topicSends.length > 0) this.#publish(topicSends, session, token, true);
+    else session.reply(token, refusal, effects);
+    if (this.#stream.accepted !== 0) session.answerAccepted(this.#stream.accepted, effects);
+    for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
+      this.#runStep(session, step, effects);
+    if (session.lastPublished !== 0) this.#stream.publications.markAwaited(session);
   }
 
-  #reply(session: EdgeSession, token: number, refusal: Refusal | null, effects: BrokerEffect[]): void {
-    if (!session.hasEnded) effects.push(reply(session, token, refusal));
+  #completeSettlements(
+    { number, groups }: Exclude<Proposal, { type: 'command' }>,
+    accepted: boolean,
+    effects: BrokerEffect[],
+  ): void {
+    this.#parts.consumers.completeSettlements(number, groups, accepted, (ended) => this.answer(ended, null, effects));
   }
+}
+
+/** Returns the topic messages of a transaction that has taken effect, with the positions of those that it stored. */
+function committedSends(
+  { topicSends }: Extract<Proposal, { type: 'commit' }>,
+  parts: readonly TransactionPart[],
+): readonly PendingTopicSend[] {
+  return topicSends.map(({ send, part }) => (part === null ? send : { ...send, stored: parts[part]?.position ?? 0 }));
+}
+
+/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
+function needsNoDisk({ attributes }: NewMessage): boolean {
+  return attributes?.persistence === 'no' && attributes.duplicateId === '' && attributes.schedule === null;
 }

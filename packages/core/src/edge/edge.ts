@@ -9,13 +9,15 @@ import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { isSameBinding } from '../state/bindings.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
-import type { EdgeOptions, EdgeState } from './edge-options.ts';
-import { createEdgeParts } from './edge-parts.ts';
-import type { EdgeParts } from './edge-parts.ts';
+import type { EdgeOptions } from './edge-context.ts';
+import { EdgeParts } from './edge-parts.ts';
+import { EdgeSessions } from './edge-sessions.ts';
 import { localAttachment } from './local-copy-subscription.ts';
 import { MasterAttachment } from './master-attachment.ts';
+import { sendStatusOf } from './queue-capacity.ts';
 
 /**
  * The edge of the broker, on every node: its sessions' requests, its proposal stream, and its consumers with their
@@ -26,29 +28,29 @@ import { MasterAttachment } from './master-attachment.ts';
 export class Edge {
   readonly #options: EdgeOptions;
   readonly #parts: EdgeParts;
+  readonly #sessions: EdgeSessions;
   readonly #attachment: MasterAttachment;
 
-  constructor(state: EdgeState, names: DestinationNames, options: EdgeOptions) {
+  constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions) {
     this.#options = options;
-    this.#parts = createEdgeParts(state, names, options);
-    this.#attachment = new MasterAttachment(this.#parts, options);
-    const { turns, multiQueue, localCopies, topics, earlyReplies } = this.#parts;
-    turns.setOrder([this.#attachment, multiQueue, localCopies, topics, earlyReplies]);
+    this.#parts = new EdgeParts(state, names, options, (slow, effects) => this.#sessions.closeSlow(slow, effects));
+    this.#sessions = new EdgeSessions(this.#parts);
+    this.#attachment = new MasterAttachment(this.#parts, this.#sessions);
+    const { turns, multiQueue, localCopies, topics, settlements, consumers, stream } = this.#parts;
+    turns.setOrder([this.#attachment, multiQueue, localCopies, topics, settlements, consumers, stream.publications]);
   }
 
   /** Handles a session's request, whether attached or not. The caller may reuse its bytes afterwards. */
   handle(request: Request, effects: BrokerEffect[]): void {
-    const { advisories, sessions } = this.#parts;
-    if (advisories.isEnabled && request.type === 'send') advisories.recordSend(request.session, request.destination);
     if (request.type === 'claim' && !this.#attachment.isAccepted) {
       const { session, token } = request;
       effects.push({ type: 'reply', session, token, refusal: overloaded('CONNECT') });
-    } else sessions.handle(request, effects);
+    } else this.#sessions.handle(request, effects);
   }
 
   /** The permissions of the session's client have changed: see `BrokerOptions.mayRead`. */
   recheckAccess(session: SessionId): void {
-    this.#parts.sessions.recheckAccess(session);
+    this.#sessions.recheckAccess(session);
   }
 
   /**
@@ -138,9 +140,11 @@ export class Edge {
 
   /** Describes limits for senders to that destination, on a node that accepts messages. Null: there are none. */
   sendStatusOf(destination: string): DestinationSendStatus | null {
-    for (const part of this.hasQueueLimits ? splitComposite(destination) : []) {
-      const status = this.#parts.capacity.sendStatusOf(part, this.#parts.state);
-      if (status !== null) return status;
+    if (this.hasQueueLimits) {
+      for (const part of splitComposite(destination)) {
+        const status = sendStatusOf(this.#parts, part, this.#parts.stream.queueAmounts.get(part));
+        if (status !== null) return status;
+      }
     }
     const reason = this.#attachment.windowReason;
     return reason === '' ? null : { isFull: false, reason };
@@ -151,15 +155,15 @@ export class Edge {
     return this.#parts.stream.messageBytes;
   }
 
-  /** Requests of this node's clients that wait for the log or the master. */
+  /** Proposals and requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
     const { stream, settlements, multiQueue } = this.#parts;
-    return stream.outstanding.size + stream.publications.size + settlements.requests + multiQueue.unfinishedTasks;
+    return stream.size + stream.publications.size + settlements.requests + multiQueue.unfinishedTasks;
   }
 
   /** True if something waits until this node has applied more: the attachment, a master message or a request. */
   get waitsForApply(): boolean {
-    return this.#attachment.waitsForApply || (this.isAttached && this.#parts.stream.outstanding.size > 0);
+    return this.#attachment.waitsForApply || (this.isAttached && this.#parts.stream.size > 0);
   }
 
   /**
@@ -185,11 +189,8 @@ export class Edge {
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */
   flush(effects: BrokerEffect[]): void {
-    const { turns, settlements, consumers, stream, outbox } = this.#parts;
-    turns.run(effects);
-    settlements.propose();
-    consumers.sendUnsubscribes();
-    if (stream.publications.takeAwaited() && this.#options.featureLevel() >= 3) outbox.send({ type: 'hurry' });
+    this.#parts.turns.run(effects);
+    this.#parts.stream.endTurn();
   }
 
   /**
@@ -216,14 +217,15 @@ export class Edge {
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
   ): void {
-    const { stream, sessions } = this.#parts;
-    if (epoch === stream.epoch) sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects);
+    const { stream } = this.#parts;
+    if (epoch === stream.epoch)
+      this.#sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects);
   }
 
   /** The log has refused all incomplete numbers of a stream up to `through`. */
   refuseNumbers(epoch: number, through: number, refusal: Refusal, effects: BrokerEffect[]): void {
-    const { stream, sessions } = this.#parts;
-    if (epoch === stream.epoch) sessions.completeNumbers(through, refusal, [], effects);
+    const { stream } = this.#parts;
+    if (epoch === stream.epoch) this.#sessions.completeNumbers(through, refusal, [], effects);
   }
 
   /** The log contains a message that each node delivers to its own subscribers: see `TopicMessages`. */
@@ -235,19 +237,19 @@ export class Edge {
    * A snapshot has replaced the state. Sessions with requests that it covers are abandoned, because their outcome is
    * unknown; if the epoch is not open in it, all sessions are. It does not show which topic messages it skips.
    */
-  handleRestored(state: EdgeState, effects: BrokerEffect[]): void {
+  handleRestored(state: ReplicatedState, effects: BrokerEffect[]): void {
     this.#parts.state = state;
-    const { multiQueue, stream: proposals, sessions } = this.#parts;
+    const { multiQueue, stream: proposals } = this.#parts;
     this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
     const stream = state.streams.get(this.#options.node);
     this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
-    if (stream !== undefined && stream.epoch === proposals.epoch) sessions.abandonSkipped(stream.number, effects);
+    if (stream !== undefined && stream.epoch === proposals.epoch) this.#sessions.abandonSkipped(stream.number, effects);
   }
 
   /** Ends the sessions that subscribe to topics, with an ERROR that says why they may miss messages. */
   closeTopicSubscribers(reason: string, effects: BrokerEffect[]): void {
-    this.#parts.sessions.closeSubscribers(this.#parts.topics.subscribers(), reason, effects);
+    this.#sessions.closeSubscribers(this.#parts.topics.subscribers(), reason, effects);
   }
 
   /**

@@ -30,7 +30,7 @@ export interface CopySource {
   has(message: MessageReference): boolean;
 }
 
-export interface CopyRequest {
+interface CopyRequest {
   readonly subscription: number;
   readonly prefetchMessages: number;
   readonly prefetchBytes: number;
@@ -59,16 +59,15 @@ export class LocalCopySubscription {
   /** The message to deliver as soon as the window has room. */
   #next: CopiedMessage | null = null;
   #isEnded = false;
-  /** Token of the subscribe request, which is answered when the subscription starts. */
-  token: number | null;
+  /** True once the node has caught up with the master for it. */
+  isStarted = false;
   /** Set by the node while the subscription is in its list of those to dispatch. */
   isAwake = false;
   isGone = false;
 
-  constructor(key: number, session: EdgeSession, token: number | null, request: CopyRequest) {
+  constructor(key: number, session: EdgeSession, request: CopyRequest) {
     this.key = key;
     this.session = session;
-    this.token = token;
     this.subscription = request.subscription;
     this.#request = request;
     this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);

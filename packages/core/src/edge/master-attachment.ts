@@ -6,8 +6,8 @@ import { Fifo } from '../model/fifo.ts';
 import { overloaded } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { EdgeMessage } from '../stream/messages.ts';
-import type { EdgeOptions } from './edge-options.ts';
 import type { EdgeParts } from './edge-parts.ts';
+import type { EdgeSessions } from './edge-sessions.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
 
@@ -21,7 +21,7 @@ const noMaster = 'there is no master';
  */
 export class MasterAttachment {
   readonly #parts: EdgeParts;
-  readonly #options: Pick<EdgeOptions, 'node' | 'run'>;
+  readonly #sessions: EdgeSessions;
   /** `opening`: the master was asked for a stream. `attaching`: the attachment was sent and is not answered yet. */
   #phase: 'detached' | 'opening' | 'attaching' | 'attached' = 'detached';
   #number = 0;
@@ -35,9 +35,9 @@ export class MasterAttachment {
   /** Why the window is reduced or closed; empty: it is not. */
   #reason = noMaster;
 
-  constructor(parts: EdgeParts, options: Pick<EdgeOptions, 'node' | 'run'>) {
+  constructor(parts: EdgeParts, sessions: EdgeSessions) {
     this.#parts = parts;
-    this.#options = options;
+    this.#sessions = sessions;
   }
 
   /** Increases whenever the connection to the master opens or closes. */
@@ -88,17 +88,18 @@ export class MasterAttachment {
   /** See `Edge.detach`. */
   close(effects: BrokerEffect[]): void {
     if (this.#phase === 'detached') return;
-    const { outbox, consumers, sessions, advisories, topicMessages } = this.#parts;
+    const { outbox, consumers, advisories, topicMessages } = this.#parts;
     this.#phase = 'detached';
     this.#number++;
     outbox.close();
     this.#windowBytes = 0;
     this.#reason = noMaster;
     advisories.setEnabled(false);
-    this.#parts.earlyReplies.handleDetached();
+    // The next master may refuse what this one has accepted.
+    this.#parts.stream.accepted = 0;
     // An attachment lists granted client-ids, not pending requests for them.
     for (const claim of consumers.pendingClaims()) {
-      sessions.answer(claim, overloaded('CONNECT'), effects);
+      this.#sessions.answer(claim, overloaded('CONNECT'), effects);
       consumers.remove(claim.key);
     }
     const waiting = this.#inbox;
@@ -108,7 +109,8 @@ export class MasterAttachment {
       if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
       // Below feature level 3, no master repeats these messages.
       if (message.type === 'publish') topicMessages.publish(message, true);
-      else if (message.type === 'published') sessions.completePublications(message.number, message.refusal, effects);
+      else if (message.type === 'published')
+        this.#sessions.completePublications(message.number, message.refusal, effects);
     }
   }
 
@@ -147,38 +149,29 @@ export class MasterAttachment {
 
   /** The number of the last command that the log has completed of this node's stream. */
   #completedNumber(): number {
-    return this.#parts.state.streams.get(this.#options.node)?.number ?? 0;
+    return this.#parts.state.streams.get(this.#parts.options.node)?.number ?? 0;
   }
 
   #requestStream(): void {
     this.#phase = 'opening';
-    this.#parts.outbox.begin(false, { type: 'open', run: this.#options.run });
+    this.#parts.outbox.begin(false, { type: 'open', run: this.#parts.options.run });
   }
 
   /** Transmits the node's whole state to the master. */
   #sendState(): void {
-    const {
-      state,
-      outbox,
-      stream,
-      consumers: subscriptions,
-      settlements,
-      topics,
-      multiQueue,
-      ...requests
-    } = this.#parts;
+    const { state, outbox, stream, consumers: subscriptions, settlements, topics, multiQueue } = this.#parts;
     this.#phase = 'attaching';
-    settlements.propose();
+    settlements.flush();
     multiQueue.dropIdleBeforeAttachment();
-    const consumers = subscriptions.listForAttachment(state, (consumer) => this.#answerLater(consumer));
+    const consumers = subscriptions.listForAttachment((consumer) => this.#answerLater(consumer));
     for (const { consumer: key } of consumers) this.#answerLater(subscriptions.get(key)!);
-    this.#answeredByAttachment.push(...requests.topicRequests.takeAll());
+    this.#answeredByAttachment.push(...this.#parts.topicRequests.takeAll());
     const interests = [...topics.interests(), ...multiQueue.interests()];
     const { epoch } = stream;
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
     stream.resendFrom(this.#completedNumber() + 1);
-    this.#answeredByAttachment.push(...requests.unbindings.resendAll((queue) => state.bindings.get(queue)));
-    subscriptions.sendUnsubscribes();
+    this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.bindings.get(queue)));
+    subscriptions.flush();
   }
 
   #isDue(message: EdgeMessage): boolean {
@@ -188,7 +181,7 @@ export class MasterAttachment {
 
   /** `owned`: the message's bytes are already a copy. */
   #handleDue(message: EdgeMessage, owned: boolean, effects: BrokerEffect[]): void {
-    const { state, consumers, sessions, localCopies } = this.#parts;
+    const { state, consumers, localCopies } = this.#parts;
     switch (message.type) {
       case 'stale':
         return this.setEpoch(0, effects);
@@ -203,13 +196,13 @@ export class MasterAttachment {
         return this.#parts.advisories.setEnabled(message.on);
       case 'deliver':
         this.#parts.turnBudget.spend(message.consumers.length);
-        if (this.isAccepted) consumers.deliver(message, state, this.#number, effects);
+        if (this.isAccepted) consumers.deliver(message, this.#number, effects);
         return;
       case 'deliverFromMemory':
         if (this.isAccepted) consumers.deliverFromMemory(message, effects);
         return;
       case 'accepted':
-        if (this.isAccepted) this.#parts.earlyReplies.handleAccepted(message.number, effects);
+        if (this.isAccepted) this.#parts.stream.handleAccepted(message.number, effects);
         return;
       case 'memory':
         return;
@@ -220,7 +213,7 @@ export class MasterAttachment {
       case 'confirmRefusals':
         return this.#parts.outbox.send({ type: 'refusalsConfirmed', number: message.number });
       case 'published':
-        return sessions.completePublications(message.number, message.refusal, effects);
+        return this.#sessions.completePublications(message.number, message.refusal, effects);
       case 'interested':
         return answer(this.#parts.topicRequests.take(message.topic), null, effects);
       case 'unbound':
@@ -239,16 +232,16 @@ export class MasterAttachment {
   }
 
   #handleAttached({ applied, number, windowBytes, leaseExpired }: Attached, effects: BrokerEffect[]): void {
-    const { state, consumers, sessions, topics, localCopies } = this.#parts;
+    const { state, consumers, topics, localCopies } = this.#parts;
     this.#phase = 'attached';
     this.#attachedAt = applied;
     this.#windowBytes = windowBytes;
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
     if (leaseExpired) {
       consumers.expireLease();
-      sessions.handleLeaseExpiry(state.streams.get(this.#options.node)?.leaseExpiredAt ?? 0, effects);
+      this.#sessions.handleLeaseExpiry(state.streams.get(this.#parts.options.node)?.leaseExpiredAt ?? 0, effects);
       const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
-      if (state.links.hasLinked) sessions.closeSubscribers(topics.subscribers(), reason, effects);
+      if (state.links.hasLinked) this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
     }
     consumers.handleAttached(number);
     for (const request of this.#answeredByAttachment.splice(0)) answer(request, null, effects);
@@ -259,21 +252,25 @@ export class MasterAttachment {
     message: Extract<EdgeMessage, { type: 'subscribed' | 'unsubscribed' }>,
     effects: BrokerEffect[],
   ): void {
-    const { state, consumers, sessions, localCopies } = this.#parts;
+    const { consumers, localCopies } = this.#parts;
     const consumer = consumers.get(message.consumer);
     if (consumer === undefined) return;
     if (message.type === 'unsubscribed') {
       // The receipt waits until the log has returned the client's messages.
-      if (consumer.outstanding.length === 0) sessions.answer(consumer, null, effects);
+      if (consumer.outstanding.length === 0) this.#sessions.answer(consumer, null, effects);
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
+      // Another session was granted the client-id while this node was detached.
       const isLost = message.refusal !== null && consumer.token === null;
-      if (isLost) sessions.handleLostClientId(consumer, effects);
+      if (isLost) this.#sessions.abandon(consumer.session, effects);
       // Answer after this node has applied all durable subscriptions that earlier connections made with the client-id.
-      if (message.refusal === null && isClientDestination(consumer.destination)) localCopies.answerWhenSynced(consumer);
-      sessions.answer(consumer, message.refusal, effects);
+      const { session, token } = consumer;
+      if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
+        consumer.token = null;
+        localCopies.whenSynced((later) => session.reply(token, null, later));
+      } else this.#sessions.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
-      else if (isRecord(consumer.destination)) consumers.end(consumer, 'clean', state);
+      else if (isRecord(consumer.destination)) consumers.end(consumer, 'clean');
     }
   }
 
@@ -289,9 +286,9 @@ export class MasterAttachment {
 
   /** The stream is void, and so are its requests in flight. All sessions are abandoned. */
   #reset(effects: BrokerEffect[]): void {
-    const { stream, consumers, sessions, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
-    sessions.closeSubscribers(topics.subscribers(), 'the master has ended the sessions of this node', effects);
-    sessions.abandonAll(effects);
+    const { stream, consumers, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
+    this.#sessions.closeSubscribers(topics.subscribers(), 'the master has ended the sessions of this node', effects);
+    this.#sessions.abandonAll(effects);
     consumers.clear();
     topics.clear();
     localCopies.clear();
@@ -303,11 +300,9 @@ export class MasterAttachment {
     this.#attachedAt = 0;
     this.#windowBytes = 0;
     stream.begin(0, 0);
-    this.#parts.earlyReplies.handleDetached();
   }
 }
 
 function answer(request: PendingTopicRequest | null, refusal: Refusal | null, effects: BrokerEffect[]): void {
-  if (request === null || request.session.hasEnded) return;
-  effects.push({ type: 'reply', session: request.session.id, token: request.token, refusal });
+  request?.session.reply(request.token, refusal, effects);
 }

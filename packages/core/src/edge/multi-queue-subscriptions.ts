@@ -1,13 +1,15 @@
 import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
-import type { SessionId, Steps, TurnList } from '@lockstep/kernel';
+import type { Steps } from '@lockstep/kernel';
 import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { Fifo } from '../model/fifo.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { QueueSubscription } from './queue-subscription.ts';
-import type { QueueLookup } from './browsed-queues.ts';
+import type { EdgeContext } from './edge-context.ts';
+import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
@@ -16,16 +18,6 @@ import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
 const checkCost = 4;
 const consumerCost = 40;
 
-export interface MultiQueuePorts {
-  readonly turns: Pick<TurnList<never>, 'add'>;
-  readonly consumers: QueueSubscriptions;
-  readonly state: () => QueueLookup;
-  /** See `BrokerOptions`. */
-  readonly mayRead: (session: SessionId, queue: string) => boolean;
-  /** Calls back once the master has handled this node's messages so far. */
-  readonly whenSynced: (callback: () => void) => void;
-}
-
 /**
  * This node's subscriptions to several queues. Each gets a consumer for every queue that has messages for it. A pattern
  * can match any number of queues, so consumers are added and ended in steps.
@@ -33,8 +25,8 @@ export interface MultiQueuePorts {
 export class MultiQueueSubscriptions {
   readonly turnBudget: TurnBudget = new TurnBudget(stepCostPerTurn);
   readonly #consumers: QueueSubscriptions;
-  readonly #state: () => QueueLookup;
-  readonly #ports: MultiQueuePorts;
+  readonly #context: EdgeContext;
+  readonly #localCopies: LocalCopySubscriptions;
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
   readonly #withPatterns = new Set<MultiQueueSubscription>();
@@ -50,10 +42,10 @@ export class MultiQueueSubscriptions {
    */
   #awaitsMaster = false;
 
-  constructor(ports: MultiQueuePorts) {
-    this.#consumers = ports.consumers;
-    this.#state = ports.state;
-    this.#ports = ports;
+  constructor(context: EdgeContext, consumers: QueueSubscriptions, localCopies: LocalCopySubscriptions) {
+    this.#context = context;
+    this.#consumers = consumers;
+    this.#localCopies = localCopies;
   }
 
   get unfinishedTasks(): number {
@@ -67,7 +59,7 @@ export class MultiQueueSubscriptions {
     const subscription = new MultiQueueSubscription(session, request, ++this.#lastWindow, { names, patterns });
     for (const name of names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
-    this.#state().messages.newlyNonEmpty ??= new Set();
+    this.#context.state.messages.newlyNonEmpty ??= new Set();
     this.#withPatterns.add(subscription);
     for (const pattern of patterns) {
       this.#index.add(pattern, subscription);
@@ -82,7 +74,7 @@ export class MultiQueueSubscriptions {
    * `token`: the request that the master's answer about one of the consumers completes.
    */
   end(subscription: MultiQueueSubscription, how: 'clean' | 'lost', token: number | null): void {
-    const state = this.#state();
+    const { state } = this.#context;
     const isHeld = (consumer: QueueSubscription, position: number): boolean =>
       consumer.holds(state.queues.get(consumer.destination)?.list, position);
     const longest = how === 'lost' ? subscription.findOldestHolder(isHeld) : undefined;
@@ -143,7 +135,7 @@ export class MultiQueueSubscriptions {
   /** A snapshot has replaced the state, so all queues are checked again. */
   checkAllQueues(): void {
     if (this.#patterns.size === 0) return;
-    this.#state().messages.newlyNonEmpty = new Set();
+    this.#context.state.messages.newlyNonEmpty = new Set();
     this.#tasks.push(this.#serveAllQueues());
   }
 
@@ -152,19 +144,19 @@ export class MultiQueueSubscriptions {
     this.#index.clear();
     this.#withPatterns.clear();
     this.#patterns.clear();
-    this.#state().messages.newlyNonEmpty = null;
+    this.#context.state.messages.newlyNonEmpty = null;
     this.#tasks = new Fifo();
     this.#isAddingConsumers = false;
     this.#awaitsMaster = false;
   }
 
   get #nonEmpty(): Set<string> | null {
-    return this.#state().messages.newlyNonEmpty;
+    return this.#context.state.messages.newlyNonEmpty;
   }
 
   #start(task: Steps): void {
     this.#tasks.push(task);
-    this.#ports.turns.add(this);
+    this.#context.turns.add(this);
     this.#runTasks();
   }
 
@@ -178,12 +170,12 @@ export class MultiQueueSubscriptions {
       turnBudget.spend(step.value);
       if (!turnBudget.isSpent) continue;
       this.#awaitsMaster = true;
-      return this.#ports.whenSynced(() => (this.#awaitsMaster = false));
+      return this.#localCopies.whenSynced(() => (this.#awaitsMaster = false));
     }
   }
 
   *#addMatching(subscription: MultiQueueSubscription): Steps {
-    const search = expandQueues(subscription.patterns, this.#state());
+    const search = expandQueues(subscription.patterns, this.#context.state);
     let step = search.next();
     for (; step.done !== true; step = search.next()) {
       yield step.value;
@@ -207,7 +199,7 @@ export class MultiQueueSubscriptions {
   }
 
   *#serveAllQueues(): Steps {
-    for (const [name, { list }] of this.#state().queues) {
+    for (const [name, { list }] of this.#context.state.queues) {
       if (list.length > 0) yield* this.#serve(name);
       else yield 1;
     }
@@ -249,7 +241,7 @@ export class MultiQueueSubscriptions {
     const before = subscription.consumers.size;
     for (const [queue, consumer] of subscription.consumers) {
       if (!subscription.isOpen) return;
-      const isEmpty = (this.#state().queues.get(queue)?.list.length ?? 0) === 0;
+      const isEmpty = (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0;
       // The consumer of a queue that has filled again is at the end of the map.
       const isIdle = isEmpty && consumer.isIdle && !subscription.names.has(queue) && !swept.has(queue);
       if (isIdle) swept.add(queue);
@@ -259,7 +251,7 @@ export class MultiQueueSubscriptions {
   }
 
   #mayConsume({ names, session }: MultiQueueSubscription, queue: string): boolean {
-    return names.has(queue) || this.#ports.mayRead(session.id, queue);
+    return names.has(queue) || this.#context.options.mayRead(session.id, queue);
   }
 
   /** Returns the cost. */
@@ -267,7 +259,7 @@ export class MultiQueueSubscriptions {
     const { consumers, session, request, window } = subscription;
     if (!subscription.isOpen || consumers.has(queue)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
-    if (isLockedFor(session.owner, this.#state().bindings.get(queue))) return checkCost;
+    if (isLockedFor(session.owner, this.#context.state.bindings.get(queue))) return checkCost;
     const part = { ...request, destination: queue };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);
@@ -283,13 +275,13 @@ export class MultiQueueSubscriptions {
   /** Returns the cost. */
   #endConsumer({ consumers }: MultiQueueSubscription, consumer: QueueSubscription, how: 'clean' | 'lost'): number {
     consumers.delete(consumer.destination);
-    this.#consumers.end(consumer, how, this.#state());
+    this.#consumers.end(consumer, how);
     return consumerCost;
   }
 }
 
 /** Resolves names and patterns to queues without duplicates. A pattern yields its non-empty queues, sorted by name. */
-export function* expandQueues(queues: readonly string[], state: QueueLookup): Steps<ReadonlySet<string>> {
+export function* expandQueues(queues: readonly string[], state: ReplicatedState): Steps<ReadonlySet<string>> {
   const found = new Set<string>();
   for (const one of queues) {
     const pattern = hasWildcard(one) ? DestinationPattern.parse(one) : undefined;

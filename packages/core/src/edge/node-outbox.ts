@@ -23,24 +23,21 @@ export class NodeOutbox {
   }
 
   /**
-   * Adds the command with the next number to the last message if there is room. The message's `lastCompleted` then covers this
-   * command too.
+   * Adds the command with the next number to the last message if there is room, or starts another message. The
+   * `lastCompleted` of a message covers all its commands.
    */
-  join(command: Uint8Array, session: SessionKey): boolean {
-    if (this.#commands === null || this.#commandBytes + command.length > proposeBytesMax) return false;
-    this.#commands.push(command);
-    this.#sessions.push(session);
-    this.#commandBytes += command.length;
-    return true;
-  }
-
-  /** Starts a message to which later commands can be added. */
   propose(number: number, lastCompleted: number, command: Uint8Array, session: SessionKey): void {
-    if (!this.isOpen) return;
-    this.#commands = [command];
-    this.#sessions = [session];
-    this.#commandBytes = command.length;
-    this.#messages.push({ type: 'propose', number, lastCompleted, commands: this.#commands, sessions: this.#sessions });
+    if (this.#commands !== null && this.#commandBytes + command.length <= proposeBytesMax) {
+      this.#commands.push(command);
+      this.#sessions.push(session);
+      this.#commandBytes += command.length;
+    } else if (this.isOpen) {
+      const commands = [command];
+      this.#sessions = [session];
+      this.send({ type: 'propose', number, lastCompleted, commands, sessions: this.#sessions });
+      this.#commands = commands;
+      this.#commandBytes = command.length;
+    }
   }
 
   /** Starts a connection to the master with that message. */

@@ -3,6 +3,7 @@ import type { Message } from '../model/effects.ts';
 import { memoryBytesOf } from '../state/costs.ts';
 import type { PublishedMessage, SessionKey } from '../stream/messages.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
+import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
 
 /** The request from which a topic message comes. */
@@ -26,12 +27,17 @@ export interface PendingPublication extends PublishedMessage {
 
 /** This node's topic messages that are not complete yet, ordered by number. */
 export class PendingPublications {
+  readonly #context: EdgeContext;
   #waiting = new Fifo<PendingPublication>();
   #lastNumber = 0;
   #bytes = 0;
-  /** The highest number that a client waits for, and the same at the last `takeAwaited`. */
+  /** The highest number that a client waits for, and the same at the last `flush`. */
   #awaited = 0;
   #reported = 0;
+
+  constructor(context: EdgeContext) {
+    this.#context = context;
+  }
 
   get size(): number {
     return this.#waiting.size;
@@ -60,19 +66,27 @@ export class PendingPublications {
 
   /** The session's client waits for an answer, which follows those to its topic messages. */
   markAwaited({ lastPublished }: EdgeSession): void {
-    this.#awaited = Math.max(this.#awaited, lastPublished);
+    if (lastPublished <= this.#awaited) return;
+    this.#awaited = lastPublished;
+    this.#context.turns.add(this);
   }
 
-  /** True if, since the last call, a client has begun to wait for a message that is not complete. */
-  takeAwaited(): boolean {
+  get hasWork(): boolean {
+    return this.#awaited > this.#reported;
+  }
+
+  /** Tells the master if a client has begun to wait for a message that is not complete. */
+  flush(): void {
+    const { options, outbox } = this.#context;
     const isNew = this.#awaited > Math.max(this.#reported, this.#lastNumber - this.#waiting.size);
     this.#reported = this.#awaited;
-    return isNew;
+    if (isNew && options.featureLevel() >= 3) outbox.send({ type: 'hurry' });
   }
 
   /** Returns all waiting publications for a master that knows nothing of them. */
   takeForResend(): readonly PendingPublication[] {
     this.#reported = 0;
+    this.#context.turns.add(this);
     return Array.from({ length: this.#waiting.size }, (_, i) => this.#waiting.at(i)!);
   }
 

@@ -1,23 +1,24 @@
 import { encodeText } from '@lockstep/kernel';
 import { withTimestamp } from '../model/attributes.ts';
+import type { MessageAttributes } from '../model/attributes.ts';
 import { attributesBytesMax } from '../model/commands/attributes.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeTemporaryOwner, writeStreamedHead } from '../model/commands/stream-encoder.ts';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
-import type { BrokerOptions } from '../model/options.ts';
+import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.ts';
+import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
+import type { BrokerEffect } from '../model/effects.ts';
+import { Fifo } from '../model/fifo.ts';
 import type { NewMessage } from '../model/requests.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { CommandArena } from './command-arena.ts';
-import type { NodeOutbox } from './node-outbox.ts';
-import { InFlightTransaction, InFlightCommands, InFlightSettlements } from './in-flight-commands.ts';
-import type { CommittedTopicSend, InFlightCommand } from './in-flight-commands.ts';
-import type { QueueCapacity } from './queue-capacity.ts';
+import type { EdgeContext } from './edge-context.ts';
 import { PendingPublications } from './pending-publications.ts';
 import type { PendingPublication, PublishRequest } from './pending-publications.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
+import type { Sent } from './send-routing.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
 const messageHeadBytesMax = 64;
@@ -35,10 +36,54 @@ export function messageCommandBytesMax(destination: string, { attributes, header
  */
 const noSession = 0;
 
-export interface CommitRequest {
-  readonly sends: readonly { readonly destination: string; readonly message: NewMessage }[];
+/** Maximum number of messages that share a timestamp. The node reads them in less than a millisecond. */
+const runLengthMax = 64;
+
+/** An encoded command: a message, or a change of the owners of temporary queues. */
+interface CommandProposal {
+  readonly type: 'command';
+  readonly number: number;
+  /** Null: no client waits for an answer. */
+  readonly session: EdgeSession | null;
+  readonly bytes: Uint8Array;
+  /** The destination and the size with which it counts in `queueAmounts`; null: it does not count. */
+  readonly counted: { readonly destination: string; readonly size: number } | null;
+}
+
+/** Settlements of a turn, which share one number. */
+interface SettleProposal {
+  readonly type: 'settle';
+  readonly number: number;
   readonly groups: readonly PendingSettlements[];
-  readonly topicSends: readonly CommittedTopicSend[];
+  /** The session of each request that it answers. */
+  readonly sessions: readonly EdgeSession[];
+  /** No client waits for the answer. */
+  readonly canWait: boolean;
+}
+
+/** A transaction. Each part has a number, and `number` is that of its end. */
+interface CommitProposal {
+  readonly type: 'commit';
+  readonly number: number;
+  readonly session: EdgeSession;
+  readonly parts: readonly CommandProposal[];
+  readonly groups: readonly PendingSettlements[];
+  /** Published if the transaction is accepted. For `part` see `TopicPublication`. */
+  readonly topicSends: readonly { readonly send: PendingTopicSend; readonly part: number | null }[];
+}
+
+export type Proposal = CommandProposal | SettleProposal | CommitProposal;
+
+/** Consecutive messages of a session in one turn, with the same destination and attributes. They share a timestamp. */
+interface MessageRun {
+  readonly session: EdgeSession;
+  readonly destination: string;
+  readonly requested: MessageAttributes | null;
+  readonly name: Uint8Array;
+  readonly timestampMs: number;
+  /** The stored form of `requested`. */
+  readonly attributes: MessageAttributes | null;
+  length: number;
 }
 
 /**
@@ -47,31 +92,24 @@ export interface CommitRequest {
  * until the master has published them.
  */
 export class ProposalStream {
-  readonly outstanding: InFlightCommands = new InFlightCommands();
-  readonly publications: PendingPublications = new PendingPublications();
-  readonly #names: DestinationNames;
-  readonly #outbox: NodeOutbox;
-  readonly #wallMs: () => number;
-  readonly #policyOf: BrokerOptions['policyOf'];
-  readonly #capacity: QueueCapacity;
+  readonly publications: PendingPublications;
+  /** The messages in flight by queue, counted while any queue has a limit. */
+  readonly queueAmounts: QueueAmounts = new Map();
+  /** The present master has accepted the numbers up to this one for its log. */
+  accepted = 0;
+  readonly #context: EdgeContext;
   readonly #arena = new CommandArena();
+  #inFlight = new Fifo<Proposal>();
   #epoch = 0;
   #lastNumber = 0;
   #messageBytes = 0;
-  /** Number of the last settlement if it can wait; else 0. Any later command has it written. */
-  #delayedNumber = 0;
+  #run: MessageRun | null = null;
+  /** True if a client has begun to wait for `accepted` in this turn. */
+  #asksAccepted = false;
 
-  constructor(
-    names: DestinationNames,
-    outbox: NodeOutbox,
-    { wallMs, policyOf }: Pick<BrokerOptions, 'wallMs' | 'policyOf'>,
-    capacity: QueueCapacity,
-  ) {
-    this.#names = names;
-    this.#outbox = outbox;
-    this.#wallMs = wallMs;
-    this.#policyOf = policyOf;
-    this.#capacity = capacity;
+  constructor(context: EdgeContext) {
+    this.#context = context;
+    this.publications = new PendingPublications(context);
   }
 
   /** 0: no stream is open. */
@@ -79,9 +117,9 @@ export class ProposalStream {
     return this.#epoch;
   }
 
-  /** The last assigned number. */
-  get lastNumber(): number {
-    return this.#lastNumber;
+  /** Number of proposals in flight. */
+  get size(): number {
+    return this.#inFlight.size;
   }
 
   /** Size in bytes of the messages in flight. */
@@ -93,71 +131,83 @@ export class ProposalStream {
   begin(epoch: number, last: number): void {
     this.#epoch = epoch;
     this.#lastNumber = last;
-    this.#delayedNumber = 0;
-    this.#messageBytes = 0;
-    this.outstanding.clear();
+    this.#messageBytes = this.accepted = 0;
+    this.#inFlight = new Fifo();
     this.publications.clear();
     this.#arena.clear();
-    this.#capacity.clear();
+    this.queueAmounts.clear();
   }
 
-  proposeMessage(session: EdgeSession, token: number, destination: string, message: NewMessage): void {
-    const number = ++this.#lastNumber;
-    const command = this.#encode(number, commandType.enqueue, destination, message);
-    this.#propose(number, command, session, token);
+  /** Returns the number of the command. */
+  proposeMessage(session: EdgeSession, destination: string, message: NewMessage): number {
+    this.#propose(this.#encode(commandType.enqueue, session, destination, message));
+    return this.#lastNumber;
   }
 
   /**
    * Proposes that an owner of temporary queues is connected or (`on` false) gone. `session` null: no client waits for
    * an answer, and the refusal of a session's requests does not affect the command.
    */
-  proposeOwner(session: EdgeSession | null, token: number, owner: string, on: boolean): void {
-    const number = ++this.#lastNumber;
+  proposeOwner(session: EdgeSession | null, owner: string, on: boolean): void {
     const name = encodeText(owner);
     const out = this.#arena.begin(messageHeadBytesMax + name.length);
-    writeStreamedHead(out, this.#epoch, number, commandType.temporary);
+    writeStreamedHead(out, this.#epoch, ++this.#lastNumber, commandType.temporary);
     writeTemporaryOwner(out, on, name);
-    this.#propose(number, this.#arena.end(), session, token);
+    this.#propose(this.#endCommand(session, null));
   }
 
-  /** The caller adds the requests that wait for this number. `canWait`: no client waits for the answer. */
-  settle(groups: readonly PendingSettlements[], canWait: boolean): void {
-    const number = ++this.#lastNumber;
-    this.outstanding.push(number, new InFlightSettlements(groups), null, 0);
-    this.#outbox.send({ type: 'settle', number, groups, canWait });
-    this.#delayedNumber = canWait ? number : 0;
+  settle(groups: readonly PendingSettlements[], sessions: readonly EdgeSession[], canWait: boolean): void {
+    this.#propose({ type: 'settle', number: ++this.#lastNumber, groups, sessions, canWait });
+  }
+
+  commit(
+    session: EdgeSession,
+    sends: readonly Sent[],
+    groups: readonly PendingSettlements[],
+    topicSends: CommitProposal['topicSends'],
+  ): void {
+    const parts = sends.map(({ destination, message }) =>
+      this.#encode(commandType.transactionPart, session, destination, message),
+    );
+    this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends });
   }
 
   /** Sends a command that can't wait if the last one can, since the master then writes both. */
   hurry(): void {
-    if (this.#delayedNumber === this.#lastNumber && this.outstanding.size > 0) this.settle([], false);
+    const last = this.#inFlight.at(this.size - 1);
+    if (last?.type === 'settle' && last.canWait) this.settle([], [], false);
   }
 
-  /** Adds a request that is answered with the last number. */
-  addRequest(session: EdgeSession, token: number): void {
-    this.outstanding.push(this.#lastNumber, null, session, token);
+  /** Asks the master at the end of the turn how far it has accepted the commands. */
+  askAccepted(): void {
+    this.#asksAccepted = true;
   }
 
-  commit(session: EdgeSession, token: number, { sends, ...request }: CommitRequest): void {
-    const { groups } = request;
-    const number = this.#lastNumber + 1;
-    const parts: Uint8Array[] = [];
-    for (const { destination, message } of sends) {
-      const part = this.#encode(++this.#lastNumber, commandType.transactionPart, destination, message);
-      this.#messageBytes += part.length;
-      parts.push(part);
+  /** Answers the SENDs that wait for no more than this. */
+  handleAccepted(number: number, effects: BrokerEffect[]): void {
+    let first = this.size;
+    while (first > 0 && this.#inFlight.at(first - 1)!.number > this.accepted) first--;
+    this.accepted = number;
+    for (let i = first; i < this.size; i++) {
+      const proposal = this.#inFlight.at(i)!;
+      if (proposal.type === 'command') proposal.session?.answerAccepted(number, effects);
     }
-    this.outstanding.push(++this.#lastNumber, new InFlightTransaction(parts, request), session, token);
-    const { key, client: sender } = session;
-    this.#outbox.send({
-      type: 'commit',
-      number,
-      session: key,
-      sender,
-      lastCompleted: this.#lastCompleted,
-      commands: parts,
-      groups,
-    });
+  }
+
+  endTurn(): void {
+    if (this.#asksAccepted) this.#context.outbox.send({ type: 'askAccepted' });
+    this.#asksAccepted = false;
+    this.#run = null;
+  }
+
+  /** Removes and returns the oldest proposal if its number is at most `through`. The bytes of its commands become void. */
+  take(through: number): Proposal | null {
+    const first = this.#inFlight.peek();
+    if (first === undefined || first.number > through) return null;
+    this.#inFlight.shift();
+    if (first.type === 'command') this.#release(first);
+    else if (first.type === 'commit') for (const part of first.parts) this.#release(part);
+    return first;
   }
 
   /** Publishes a topic message, whose bytes must not change. */
@@ -166,11 +216,8 @@ export class ProposalStream {
   }
 
   /** Copies the messages for topics. Topics that receive the same message share one copy. */
-  copyTopicSends(
-    { key: from, client: sender }: EdgeSession,
-    sends: readonly { readonly destination: string; readonly message: NewMessage }[],
-  ): readonly PendingTopicSend[] {
-    const timestampMs = this.#wallMs();
+  copyTopicSends({ key: from, client: sender }: EdgeSession, sends: readonly Sent[]): readonly PendingTopicSend[] {
+    const timestampMs = this.#context.options.wallMs();
     let copied: NewMessage | null = null;
     let copy: NewMessage | null = null;
     return sends.map(({ destination, message }) => {
@@ -193,54 +240,40 @@ export class ProposalStream {
       for (; published < publications.length && publications[published]!.after < number; published++)
         this.#sendPublication(publications[published]!);
     };
-    this.outstanding.forEachUnit((unit, last, session) => {
-      if (last < from) return;
-      publishBefore(last);
-      if (unit instanceof InFlightSettlements)
-        this.#outbox.send({ type: 'settle', number: last, groups: unit.groups, canWait: false });
+    for (let i = 0; i < this.size; i++) {
+      const proposal = this.#inFlight.at(i)!;
+      if (proposal.number < from) continue;
+      publishBefore(proposal.number);
       // A session may have been refused since the first transmission, so the original `lastCompleted` is unknown. 0 is always
       // a safe lower bound.
-      else if (unit instanceof InFlightTransaction) {
-        const { parts: commands, groups } = unit;
-        const { key, client: sender } = session!;
-        const number = last - commands.length;
-        this.#outbox.send({ type: 'commit', number, session: key, sender, lastCompleted: 0, commands, groups });
-      } else this.#send(last, 0, unit, session);
-    });
+      this.#send(proposal.type === 'settle' ? { ...proposal, canWait: false } : proposal, 0);
+    }
     publishBefore(Infinity);
   }
 
-  /** Frees the bytes of a completed unit. Units complete in order. */
-  release(unit: InFlightCommand): void {
-    if (unit instanceof InFlightSettlements) return;
-    if (unit instanceof InFlightTransaction) for (const part of unit.parts) this.#releaseCommand(part);
-    else this.#releaseCommand(unit);
+  #propose(proposal: Proposal): void {
+    this.#inFlight.push(proposal);
+    this.#send(proposal, this.#inFlight.peek()!.number - 1);
   }
 
-  /** The last number that is complete on this node. */
-  get #lastCompleted(): number {
-    return this.outstanding.size === 0 ? this.#lastNumber : this.outstanding.number - 1;
-  }
-
-  #propose(number: number, command: Uint8Array, session: EdgeSession | null, token: number): void {
-    this.#messageBytes += command.length;
-    this.outstanding.push(number, command, session, token);
-    this.#send(number, this.#lastCompleted, command, session);
-  }
-
-  #send(number: number, lastCompleted: number, command: Uint8Array, session: EdgeSession | null): void {
-    const key = session?.key ?? noSession;
-    if (!this.#outbox.join(command, key)) this.#outbox.propose(number, lastCompleted, command, key);
-  }
-
-  #releaseCommand(command: Uint8Array): void {
-    this.#messageBytes -= command.length;
-    this.#capacity.removeInFlight(command);
-    this.#arena.release();
+  #send(proposal: Proposal, lastCompleted: number): void {
+    const { outbox } = this.#context;
+    const { number } = proposal;
+    if (proposal.type === 'command') {
+      outbox.propose(number, lastCompleted, proposal.bytes, proposal.session?.key ?? noSession);
+    } else if (proposal.type === 'settle') {
+      outbox.send({ type: 'settle', number, groups: proposal.groups, canWait: proposal.canWait });
+    } else {
+      const { key: session, client: sender } = proposal.session;
+      const commands = proposal.parts.map(({ bytes }) => bytes);
+      const { groups } = proposal;
+      const first = number - commands.length;
+      outbox.send({ type: 'commit', number: first, session, sender, lastCompleted, commands, groups });
+    }
   }
 
   #sendPublication({ request: _, after: __, ...publication }: PendingPublication): void {
-    this.#outbox.send({ type: 'publish', ...publication });
+    this.#context.outbox.send({ type: 'publish', ...publication });
   }
 
   /**
@@ -248,25 +281,48 @@ export class ProposalStream {
    * one record.
    */
   #timeToLiveOf(destination: string): number {
-    if (!isComposite(destination)) return this.#policyOf(destination).timeToLiveMs;
-    return Math.min(...splitComposite(destination).map((part) => this.#policyOf(part).timeToLiveMs));
+    const { policyOf } = this.#context.options;
+    if (!isComposite(destination)) return policyOf(destination).timeToLiveMs;
+    return Math.min(...splitComposite(destination).map((part) => policyOf(part).timeToLiveMs));
   }
 
+  #runOf(session: EdgeSession, destination: string, requested: MessageAttributes | null): MessageRun {
+    const run = this.#run;
+    const isSame = run?.session === session && run.requested === requested && run.destination === destination;
+    if (isSame && ++run.length <= runLengthMax) return run;
+    const name = this.#context.names.bytesOf(destination);
+    const timestampMs = this.#context.options.wallMs();
+    const attributes = withTimestamp(requested, timestampMs, this.#timeToLiveOf(destination));
+    return (this.#run = { session, destination, requested, name, timestampMs, attributes, length: 1 });
+  }
+
+  /** Encodes a message with the next number. */
   #encode(
-    number: number,
     type: typeof commandType.enqueue | typeof commandType.transactionPart,
+    session: EdgeSession,
     destination: string,
     message: NewMessage,
-  ): Uint8Array {
-    const name = this.#names.bytesOf(destination);
-    const { headerBlock, body } = message;
-    this.#capacity.addInFlight(destination, headerBlock.length + body.length);
-    const timestampMs = this.#wallMs();
-    const attributes = withTimestamp(message.attributes, timestampMs, this.#timeToLiveOf(destination));
-    const bytes = messageHeadBytesMax + attributesBytesMax(attributes) + name.length + headerBlock.length + body.length;
-    const out = this.#arena.begin(bytes);
-    writeStreamedHead(out, this.#epoch, number, type);
+  ): CommandProposal {
+    const { name, timestampMs, attributes } = this.#runOf(session, destination, message.attributes);
+    const size = message.headerBlock.length + message.body.length;
+    const out = this.#arena.begin(messageHeadBytesMax + attributesBytesMax(attributes) + name.length + size);
+    writeStreamedHead(out, this.#epoch, ++this.#lastNumber, type);
     writeStoredMessage(out, name, timestampMs, message, attributes);
-    return this.#arena.end();
+    if (!this.#context.options.hasQueueLimits()) return this.#endCommand(session, null);
+    for (const queue of splitComposite(destination)) addAmount(this.queueAmounts, queue, 1, size);
+    return this.#endCommand(session, { destination, size });
+  }
+
+  #endCommand(session: EdgeSession | null, counted: CommandProposal['counted']): CommandProposal {
+    const bytes = this.#arena.end();
+    this.#messageBytes += bytes.length;
+    return { type: 'command', number: this.#lastNumber, session, bytes, counted };
+  }
+
+  #release({ bytes, counted }: CommandProposal): void {
+    this.#messageBytes -= bytes.length;
+    this.#arena.release();
+    if (counted === null) return;
+    for (const queue of splitComposite(counted.destination)) subtractAmount(this.queueAmounts, queue, counted.size);
   }
 }

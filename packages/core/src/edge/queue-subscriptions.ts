@@ -6,8 +6,7 @@ import type { QueueMessages } from '../state/queue-messages.ts';
 import type { SubscriptionDetails } from '../model/status.ts';
 import { isInMemory } from '../stream/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../stream/messages.ts';
-import type { QueueLookup } from './browsed-queues.ts';
-import type { NodeOutbox } from './node-outbox.ts';
+import type { EdgeContext } from './edge-context.ts';
 import { QueueSubscription } from './queue-subscription.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
@@ -19,10 +18,10 @@ import type { EdgeSession } from './edge-session.ts';
  * last settlement is applied.
  */
 export class QueueSubscriptions {
-  readonly #outbox: NodeOutbox;
+  readonly #context: EdgeContext;
   readonly #settlements: SettlementBatch;
   readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
-  /** Consumers that ended since the last `sendUnsubscribes`. The master learns of them after their settlements. */
+  /** Consumers that ended since the last `flush`. The master learns of them after their settlements. */
   #ended: QueueSubscription[] = [];
   #lastKey = 0;
   /**
@@ -32,9 +31,9 @@ export class QueueSubscriptions {
     | { readonly number: number; readonly consumer: ConsumerKey; readonly positions: readonly number[] }[]
     | null = null;
 
-  constructor(outbox: NodeOutbox, settlements: SettlementBatch) {
+  constructor(context: EdgeContext, settlements: SettlementBatch) {
     this.#settlements = settlements;
-    this.#outbox = outbox;
+    this.#context = context;
   }
 
   add(session: EdgeSession, request: Omit<ConsumerRequest, 'consumer'>, subscription: number): QueueSubscription {
@@ -43,12 +42,12 @@ export class QueueSubscriptions {
     const consumer = new QueueSubscription(key, session, subscription, request);
     this.#byKey.set(key, consumer);
     const windows = { prefetchMessages, prefetchBytes, window };
-    this.#outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
+    this.#context.outbox.send({ type: 'subscribe', consumer: key, destination, ...windows, attributes, binding });
     return consumer;
   }
 
   confirmClient({ key: consumer }: QueueSubscription): void {
-    this.#outbox.send({ type: 'ownerConnected', consumer });
+    this.#context.outbox.send({ type: 'ownerConnected', consumer });
   }
 
   /** Another session has requested the client-id that this consumer holds. */
@@ -82,25 +81,29 @@ export class QueueSubscriptions {
    * Ends the subscription and returns the client's messages to the queue. `lost`: the connection broke, so the message
    * held longest counts a delivery. If a transaction is pending, `completeSettlements` completes the end.
    */
-  end(consumer: QueueSubscription, how: 'clean' | 'lost', queues: QueueLookup): void {
+  end(consumer: QueueSubscription, how: 'clean' | 'lost'): void {
     consumer.close();
     if (consumer.isInTransaction) {
       consumer.pendingEnd = how;
       return;
     }
     consumer.pendingEnd = null;
-    const held = consumer.listHeld(queues.queues.get(consumer.destination)?.list);
+    const held = consumer.listHeld(this.#context.state.queues.get(consumer.destination)?.list);
     if (how === 'lost') this.#settlements.add(consumer, { outcome: 'requeue' }, held.slice(0, 1));
     this.#settlements.add(consumer, { outcome: 'return' }, held);
     consumer.ledger.clear();
     consumer.hasLeft = true;
     this.#ended.push(consumer);
+    this.#context.turns.add(this);
+  }
+
+  get hasWork(): boolean {
+    return this.#ended.length > 0;
   }
 
   /** Tells the master of ended subscriptions. Their settlements have been sent before. */
-  sendUnsubscribes(): void {
-    if (this.#ended.length === 0) return;
-    for (const { key } of this.#ended) this.#outbox.send({ type: 'unsubscribe', consumer: key });
+  flush(): void {
+    for (const { key } of this.#ended) this.#context.outbox.send({ type: 'unsubscribe', consumer: key });
     this.#ended = [];
   }
 
@@ -112,7 +115,6 @@ export class QueueSubscriptions {
     number: number,
     groups: readonly PendingSettlements[],
     accepted: boolean,
-    queues: QueueLookup,
     onEnded: (consumer: QueueSubscription) => void,
   ): void {
     for (const group of groups) {
@@ -122,7 +124,7 @@ export class QueueSubscriptions {
       const removes = group.outcome === 'ack' || group.outcome === 'discard';
       if (accepted && !removes)
         this.#settledSinceAttach?.push({ number, consumer: group.consumer, positions: group.positions });
-      if (consumer.pendingEnd !== null) this.end(consumer, consumer.pendingEnd, queues);
+      if (consumer.pendingEnd !== null) this.end(consumer, consumer.pendingEnd);
       if (this.#removeIfDone(consumer)) onEnded(consumer);
     }
   }
@@ -136,7 +138,7 @@ export class QueueSubscriptions {
   /** The master has accepted the attachment and ignores numbers up to `through`. */
   handleAttached(through: number): void {
     for (const { number, consumer, positions } of this.#settledSinceAttach ?? []) {
-      if (number <= through) this.#outbox.send({ type: 'release', consumer, positions });
+      if (number <= through) this.#context.outbox.send({ type: 'release', consumer, positions });
     }
     this.#settledSinceAttach = null;
   }
@@ -150,10 +152,7 @@ export class QueueSubscriptions {
    * Lists the consumers for an attachment: those with a client or with settlements in flight. Others are removed and
    * passed to `forgotten`. Call it after the turn's settlements were proposed.
    */
-  listForAttachment(
-    queues: QueueLookup,
-    forgotten: (consumer: QueueSubscription) => void,
-  ): readonly AttachedConsumer[] {
+  listForAttachment(forgotten: (consumer: QueueSubscription) => void): readonly AttachedConsumer[] {
     this.#ended = [];
     this.#settledSinceAttach = [];
     const listed: AttachedConsumer[] = [];
@@ -166,7 +165,7 @@ export class QueueSubscriptions {
       }
       consumer.isEndConfirmed = false;
       consumer.voidUnwritten();
-      const list = queues.queues.get(destination)?.list;
+      const list = this.#context.state.queues.get(destination)?.list;
       const held = consumer.listHeld(list);
       for (const { positions, counts } of consumer.outstanding)
         for (const [i, position] of positions.entries())
@@ -183,23 +182,23 @@ export class QueueSubscriptions {
   /** Turns the master's deliveries into effects, for open subscriptions and live messages. */
   deliver(
     { consumers, positions, sizes, counts }: Extract<MasterMessage, { type: 'deliver' }>,
-    queues: QueueLookup,
     attachment: number,
     effects: BrokerEffect[],
   ): void {
     let consumer: QueueSubscription | undefined;
     let list: QueueMessages | undefined;
-    for (const [i, key] of consumers.entries()) {
+    for (let i = 0; i < consumers.length; i++) {
+      const key = consumers[i]!;
       if (consumer?.key !== key) {
         consumer = this.#byKey.get(key);
-        list = consumer === undefined ? undefined : queues.queues.get(consumer.destination)?.list;
+        list = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination)?.list;
       }
       if (consumer === undefined || !consumer.isOpen) continue;
       const position = positions[i]! as StoredDelivery['position'];
       const size = sizes[i]!;
       const { deliveryCount, redelivered } = unpackDelivery(counts[i]!);
       if (list === undefined || !list.find(position)) {
-        this.#outbox.send({ type: 'undeliverable', consumer: key, position, size });
+        this.#context.outbox.send({ type: 'undeliverable', consumer: key, position, size });
         continue;
       }
       // Messages with a group or a delivery time usually arrive behind later ones.

@@ -2,32 +2,32 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
-import { isSendable } from './send-routing.ts';
+import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
-import type { EdgeSessionsOptions } from './edge-options.ts';
+import type { EdgeContext } from './edge-context.ts';
 import { messageCommandBytesMax } from './proposal-stream.ts';
+import type { Sent } from './send-routing.ts';
 
 /** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
 const addedBytesMax = 64 * 1024;
+const destinationBytesMax = 1024;
 
 type SendKind = 'queue' | 'topic' | 'composite' | 'invalid';
 
 /** Checks the destinations and sizes of messages that clients send. */
 export class RequestLimits {
-  readonly #names: DestinationNames;
-  readonly #options: EdgeSessionsOptions;
+  readonly #context: EdgeContext;
   /** The last result of `kindOf`. Consecutive messages mostly have the same destination. */
   #last: { readonly destination: string; readonly kind: SendKind } = { destination: '', kind: 'invalid' };
 
-  constructor(names: DestinationNames, options: EdgeSessionsOptions) {
-    this.#names = names;
-    this.#options = options;
+  constructor(context: EdgeContext) {
+    this.#context = context;
   }
 
   kindOf(destination: string): SendKind {
     if (destination !== this.#last.destination) {
       const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
-      this.#last = { destination, kind: isSendable(destination, this.#names) ? kind : 'invalid' };
+      this.#last = { destination, kind: isSendable(destination, this.#context.names) ? kind : 'invalid' };
     }
     return this.#last.kind;
   }
@@ -37,24 +37,36 @@ export class RequestLimits {
     const { headerBlock, body } = message;
     if (this.kindOf(destination) === 'invalid') return badDestination(destination);
     const bytes = headerBlock.length + body.length;
-    const { messageBytesMax, commandBytesMax } = this.#options;
+    const { messageBytesMax, commandBytesMax } = this.#context.options;
     if (bytes > messageBytesMax) return tooLarge(destination, bytes, messageBytesMax);
     const commandBytes = addedBytesMax + messageCommandBytesMax(destination, message);
     return commandBytes > commandBytesMax ? tooLarge(destination, commandBytes, commandBytesMax) : null;
   }
 
   /** Checks the messages of one request together. Each topic gets its own message; all queues of one SEND share one. */
-  refusalOfAll(
-    where: string,
-    sends: readonly { readonly destination: string; readonly message: NewMessage }[],
-  ): Refusal | null {
+  refusalOfAll(where: string, sends: readonly Sent[]): Refusal | null {
     let bytes = 0;
     for (const { destination, message } of sends) {
       const parts = splitComposite(destination);
       const topics = parts.reduce((count, part) => (isTopic(part) ? count + 1 : count), 0);
       bytes += (topics + (topics < parts.length ? 1 : 0)) * messageCommandBytesMax(destination, message);
     }
-    const { requestBytesMax } = this.#options;
+    const { requestBytesMax } = this.#context.options;
     return bytes > requestBytesMax ? requestTooLarge(where, bytes, requestBytesMax) : null;
   }
+}
+
+/** Accepts `/queue/NAME`, `/topic/NAME`, temporary queues and `/dsub/NAME`, up to the maximum length. */
+export function isDestination(name: string, names: DestinationNames): boolean {
+  if (name.length > destinationBytesMax) return false;
+  const kind = name.startsWith('/queue/') || isTopic(name) || isTemporaryQueue(name) || name.startsWith('/dsub/');
+  if (!kind || name.length <= name.indexOf('/', 1) + 1) return false;
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
+  return name.length * 3 <= destinationBytesMax || names.bytesOf(name).length <= destinationBytesMax;
+}
+
+/** Accepts a queue, a topic, or a composite of them. */
+function isSendable(name: string, names: DestinationNames): boolean {
+  if (isComposite(name)) return splitComposite(name).every((part) => isSendable(part, names));
+  return isDestination(name, names) && !name.startsWith('/dsub/');
 }

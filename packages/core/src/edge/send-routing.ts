@@ -1,11 +1,9 @@
 import type { NewMessage } from '../model/requests.ts';
 import { isJob } from '../schedule/job.ts';
-import { joinComposite, splitComposite, isComposite } from '../model/destinations/composite.ts';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
+import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
 
-interface Sent {
+export interface Sent {
   readonly destination: string;
   readonly message: NewMessage;
 }
@@ -43,21 +41,4 @@ export function splitSends(
     }
   }
   return { toLog, toTopics };
-}
-
-const destinationBytesMax = 1024;
-
-/** Accepts `/queue/NAME`, `/topic/NAME`, temporary queues and `/dsub/NAME`, up to the maximum length. */
-export function isDestination(name: string, names: DestinationNames): boolean {
-  if (name.length > destinationBytesMax) return false;
-  const kind = name.startsWith('/queue/') || isTopic(name) || isTemporaryQueue(name) || name.startsWith('/dsub/');
-  if (!kind || name.length <= name.indexOf('/', 1) + 1) return false;
-  // A UTF-16 code unit takes at most three bytes in UTF-8.
-  return name.length * 3 <= destinationBytesMax || names.bytesOf(name).length <= destinationBytesMax;
-}
-
-/** Accepts a queue, a topic, or a composite of them. */
-export function isSendable(name: string, names: DestinationNames): boolean {
-  if (isComposite(name)) return splitComposite(name).every((part) => isSendable(part, names));
-  return isDestination(name, names) && !name.startsWith('/dsub/');
 }

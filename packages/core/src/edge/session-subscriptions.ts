@@ -1,34 +1,23 @@
-import type { SessionId } from '@lockstep/kernel';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { declaredBinding, isExclusive, isLockedFor } from '../model/destinations/declared-queue.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { BindingOptions } from '../model/destinations/records.ts';
 import { expiryBinding, expiryRecord, ownerRecord, queueRecordsLevel } from '../model/destinations/records.ts';
-import type { BrokerEffect } from '../model/effects.ts';
-import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
-import type { MessageFilter } from '../model/message-filter.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
 import { boundQueueOf, durableQueueName } from './bound-queue.ts';
 import { BrowsedQueues, findRetainedQueues, RetainedReplay } from './browsed-queues.ts';
-import { isDestination } from './send-routing.ts';
+import { isDestination } from './request-limits.ts';
 import { isTopic } from '../model/destinations/topic-route.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
-import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { MultiQueueSubscription, PendingSettlements, QueueSubscription } from './queue-subscription.ts';
-import type { QueueLookup } from './browsed-queues.ts';
-import type { QueueSubscriptions } from './queue-subscriptions.ts';
+import type { EdgeParts } from './edge-parts.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
-import type { PendingTopicRequest, PendingTopicRequests } from './pending-topic-requests.ts';
-import type { SettlementBatch } from './settlement-batch.ts';
+import type { PendingTopicRequest } from './pending-topic-requests.ts';
 import { firstLiveTag } from './topic-subscription.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
-import type { TopicFanOut } from './topic-fan-out.ts';
-import type { DurableUnsubscribes } from './durable-unsubscribes.ts';
 import { expandQueues } from './multi-queue-subscriptions.ts';
-import type { MultiQueueSubscriptions } from './multi-queue-subscriptions.ts';
 
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
 type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSubscription | LocalCopySubscription;
@@ -36,32 +25,12 @@ type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSub
 /** Number of the subscriptions that stand for the client-id and for owner records. Sessions number theirs from 1. */
 const internalSubscription = 0;
 
-export interface SessionSubscriptionsParts {
-  readonly names: DestinationNames;
-  readonly settlements: SettlementBatch;
-  readonly consumers: QueueSubscriptions;
-  readonly multiQueue: MultiQueueSubscriptions;
-  readonly topics: TopicFanOut;
-  readonly topicRequests: PendingTopicRequests;
-  readonly localCopies: LocalCopySubscriptions;
-  readonly unbindings: DurableUnsubscribes;
-  readonly state: () => QueueLookup;
-  /** Number of the last topic message that this node's sessions have sent. */
-  readonly lastPublished: () => number;
-  readonly now: () => number;
-  readonly policyOf: (destination: string) => DestinationPolicy;
-  readonly filterOf: (selector: string) => MessageFilter;
-  /** See `BrokerOptions`. */
-  readonly mayRead: (session: SessionId, queue: string) => boolean;
-  readonly featureLevel: () => number;
-}
-
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
 export class SessionSubscriptions {
-  readonly #parts: SessionSubscriptionsParts;
+  readonly #parts: EdgeParts;
   readonly #bySession = new WeakMap<EdgeSession, Map<number, SessionSubscription>>();
 
-  constructor(parts: SessionSubscriptionsParts) {
+  constructor(parts: EdgeParts) {
     this.#parts = parts;
   }
 
@@ -96,21 +65,20 @@ export class SessionSubscriptions {
     if (consumer?.kind === 'queue') this.#parts.consumers.confirmClient(consumer);
   }
 
-  /** The client's read permissions have changed; undefined: the session has ended. */
-  recheckAccess(session: EdgeSession | undefined): void {
-    for (const one of session === undefined ? [] : this.of(session).values())
+  /** The client's read permissions have changed. */
+  recheckAccess(session: EdgeSession): void {
+    for (const one of this.of(session).values())
       if (one.kind === 'multi-queue') this.#parts.multiQueue.recheckAccess(one);
   }
 
   /** Null: the request is answered once the master knows the subscription. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
     const { subscription, destination, options } = request;
-    const { names } = this.#parts;
-    if (!splitComposite(destination).every((part) => isDestination(part, names))) return badDestination(destination);
-    if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const parts = splitComposite(destination);
+    if (!parts.every((part) => isDestination(part, this.#parts.names))) return badDestination(destination);
+    if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const queues = parts.filter((part) => !isTopic(part));
-    const { bindings } = this.#parts.state();
+    const { bindings } = this.#parts.state;
     const isLocked = (queue: string): boolean => isLockedFor(session.owner, bindings.get(queue));
     // For a single queue with a consumer the master decides.
     const locked = parts.length > 1 || options?.browser === true ? queues.find(isLocked) : undefined;
@@ -146,7 +114,7 @@ export class SessionSubscriptions {
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
     if (declares === undefined || session.declared?.has(destination) === true) return null;
-    const { bindings, queues } = this.#parts.state();
+    const { bindings, queues } = this.#parts.state;
     if (bindings.get(destination) === undefined && (queues.get(destination)?.list.length ?? 0) > 0) {
       return declares.isExclusive ? queueExists(destination) : null;
     }
@@ -171,7 +139,7 @@ export class SessionSubscriptions {
    * the subscription. See `ownerRecord`.
    */
   #registerOwner(session: EdgeSession, durable: string, owner: string): void {
-    const { bindings } = this.#parts.state();
+    const { bindings } = this.#parts.state;
     if (bindings.ownersOf(durable).length > 0) return;
     // An earlier version, which stored no owners, made the subscription: it may belong to a user.
     if (owner === '' && bindings.get(durable) !== undefined) return;
@@ -180,10 +148,10 @@ export class SessionSubscriptions {
 
   /** Stores the time after which an unused queue is deleted. A producer cannot doom the messages of others with it. */
   expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
-    const { bindings, queues } = this.#parts.state();
+    const { bindings, queues } = this.#parts.state;
     const exists = queues.has(queue) || bindings.keeps(queue) || bindings.keeps(expiryRecord(queue));
     if ((onlyIfNew && exists) || isLockedFor(session.owner, bindings.get(queue))) return;
-    if (this.#parts.featureLevel() >= queueRecordsLevel)
+    if (this.#parts.options.featureLevel() >= queueRecordsLevel)
       this.#storeRecord(session, expiryRecord(queue), expiryBinding(unusedMs));
   }
 
@@ -196,7 +164,7 @@ export class SessionSubscriptions {
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */
   endDurable(session: EdgeSession, name: string, token: number): void {
     const queue = durableQueueName(name);
-    this.#parts.unbindings.request(queue, this.#parts.state().bindings.get(queue), { session, token });
+    this.#parts.unbindings.request(queue, this.#parts.state.bindings.get(queue), { session, token });
   }
 
   /**
@@ -221,7 +189,7 @@ export class SessionSubscriptions {
         // The answer to the subscribe request is also in flight. The master's first answer completes both requests.
         const subscribeToken = subscription.token;
         subscription.token = token;
-        this.#parts.consumers.end(subscription, 'clean', this.#parts.state());
+        this.#parts.consumers.end(subscription, 'clean');
         this.#endDeclaration(session, subscription.destination);
         return subscribeToken;
       }
@@ -230,6 +198,8 @@ export class SessionSubscriptions {
 
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
+    const subscription = this.of(session).get(settlement.subscription);
+    if (subscription?.kind === 'queue') return this.#parts.settlements.add(subscription, settlement, settlement.tags);
     let isLogged = false;
     for (const [consumer, positions] of this.#splitSettlement(session, settlement))
       isLogged = this.#parts.settlements.add(consumer, settlement, positions) || isLogged;
@@ -263,14 +233,14 @@ export class SessionSubscriptions {
       if (subscription.kind === 'topic') this.#leaveTopics(subscription, null);
       else if (subscription.kind === 'local-copy') this.#parts.localCopies.remove(subscription);
       else if (subscription.kind === 'multi-queue') this.#endMultiQueue(subscription, how, null);
-      else this.#parts.consumers.end(subscription, how, this.#parts.state());
+      else this.#parts.consumers.end(subscription, how);
     }
     this.of(session).clear();
   }
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {
-    const { topics, lastPublished } = this.#parts;
-    const consumer = topics.subscribe(session, request, lastPublished());
+    const { topics, stream } = this.#parts;
+    const consumer = topics.subscribe(session, request, stream.publications.lastNumber);
     this.#sendTopicInterest(consumer, { session, token: request.token });
     if (request.options?.retroactive === true) this.#replayRetained(session, request, consumer);
     return consumer;
@@ -278,24 +248,15 @@ export class SessionSubscriptions {
 
   /** The master learns of the interest first, so that no message is lost between the retained and the new ones. */
   #replayRetained(session: EdgeSession, request: SessionSubscribeRequest, consumer: TopicSubscription): void {
-    const { localCopies, topics, state, now, filterOf } = this.#parts;
-    const { subscription, destination, prefetchMessages, prefetchBytes, attributes } = request;
-    const selector = attributes?.selector ?? '';
+    const { localCopies, topics } = this.#parts;
     // The master removes the oldest messages after their successors have their receipts.
-    const retainedBy = (queue: string): number => this.#parts.policyOf(queue).retained || Infinity;
+    const retainedBy = (queue: string): number => this.#parts.options.policyOf(queue).retained || Infinity;
     const source = new RetainedReplay(
-      new BrowsedQueues(state, now, (queues) => findRetainedQueues(destination, queues), undefined, retainedBy),
+      new BrowsedQueues(this.#parts, (state) => findRetainedQueues(request.destination, state), undefined, retainedBy),
     );
-    const replay = localCopies.add(session, null, {
-      subscription,
-      prefetchMessages,
-      prefetchBytes,
-      source,
-      filter: selector === '' ? null : filterOf(selector),
-      onEnded: () => {
-        consumer.goLive();
-        topics.wake(consumer);
-      },
+    const replay = localCopies.add(session, null, request, source, () => {
+      consumer.goLive();
+      topics.wake(consumer);
     });
     consumer.startReplay(source, replay);
   }
@@ -333,26 +294,13 @@ export class SessionSubscriptions {
   }
 
   #browse(session: EdgeSession, request: SessionSubscribeRequest, queues: readonly string[]): LocalCopySubscription {
-    const { localCopies, state, now, filterOf, mayRead } = this.#parts;
-    const { token, subscription, destination, prefetchMessages, prefetchBytes, attributes } = request;
-    const selector = attributes?.selector ?? '';
-    const ended = (effects: BrokerEffect[]): void => {
+    const { token, subscription, destination } = request;
+    const isAllowed = (queue: string): boolean =>
+      !isLockedFor(session.owner, this.#parts.state.bindings.get(queue)) &&
+      (queues.includes(queue) || this.#parts.options.mayRead(session.id, queue));
+    const source = new BrowsedQueues(this.#parts, (state) => expandQueues(queues, state), isAllowed);
+    return this.#parts.localCopies.add(session, token, request, source, (effects) => {
       effects.push({ type: 'browsed', session: session.id, subscription, destination });
-    };
-    return localCopies.add(session, token, {
-      subscription,
-      prefetchMessages,
-      prefetchBytes,
-      onEnded: ended,
-      filter: selector === '' ? null : filterOf(selector),
-      source: new BrowsedQueues(
-        state,
-        now,
-        (served) => expandQueues(queues, served),
-        (queue) =>
-          !isLockedFor(session.owner, state().bindings.get(queue)) &&
-          (queues.includes(queue) || mayRead(session.id, queue)),
-      ),
     });
   }
 
@@ -385,7 +333,7 @@ export class SessionSubscriptions {
     const isKept = (tag: number): boolean => replay !== null && tag < firstLiveTag;
     if (replay !== null) this.#parts.localCopies.settle(replay, tags.filter(isKept));
     const comesBack = outcome === 'requeue' || outcome === 'delay';
-    for (const tag of tags) if (!isKept(tag)) consumer.settle(tag, comesBack, this.#parts.policyOf);
+    for (const tag of tags) if (!isKept(tag)) consumer.settle(tag, comesBack, this.#parts.options.policyOf);
     if (consumer.hasWork) this.#parts.topics.wake(consumer);
   }
 }

@@ -1,7 +1,8 @@
 import { isInMemory } from '../stream/messages.ts';
+import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession } from './edge-session.ts';
-import type { NodeOutbox } from './node-outbox.ts';
 import type { ProposalStream } from './proposal-stream.ts';
+import { isLimited } from './queue-capacity.ts';
 import type { PendingSettlements, QueueSubscription, LedgerAction } from './queue-subscription.ts';
 
 /**
@@ -10,26 +11,27 @@ import type { PendingSettlements, QueueSubscription, LedgerAction } from './queu
  */
 const positionsMax = 4000;
 
-/** The settlements of one turn, which leave their ledgers and are proposed together, and the requests that wait for them. */
+/** The settlements of one turn, which leave their ledgers and become one proposal. */
 export class SettlementBatch {
+  readonly #context: EdgeContext;
   readonly #stream: ProposalStream;
-  readonly #outbox: NodeOutbox;
-  readonly #isLimited: (queue: string) => boolean;
   #groups: PendingSettlements[] = [];
-  readonly #sessions: EdgeSession[] = [];
-  /** The requests' tokens, in the order of `#sessions`. */
-  readonly #tokens: number[] = [];
+  /** The session of each request that the proposal answers. */
+  #sessions: EdgeSession[] = [];
   /** True if a client waits for the outcome of at least one of them. */
   #hasWaitingClient = false;
 
-  constructor(stream: ProposalStream, outbox: NodeOutbox, isLimited: (queue: string) => boolean) {
+  constructor(context: EdgeContext, stream: ProposalStream) {
+    this.#context = context;
     this.#stream = stream;
-    this.#outbox = outbox;
-    this.#isLimited = isLimited;
   }
 
   get requests(): number {
-    return this.#tokens.length;
+    return this.#sessions.length;
+  }
+
+  get hasWork(): boolean {
+    return this.#groups.length > 0;
   }
 
   /** Settles those of the messages that are in the consumer's ledger. True: some of them go through the log. */
@@ -64,11 +66,10 @@ export class SettlementBatch {
 
   /** Adds a request that is answered when the settlements so far are applied. */
   addRequest(session: EdgeSession, token: number, canWait: boolean): void {
-    session.issued++;
+    session.addLogged(token);
     session.hasBatchedSettlements = true;
     if (!canWait) this.#hasWaitingClient = true;
     this.#sessions.push(session);
-    this.#tokens.push(token);
   }
 
   /** A client waits for the outcome now, although its requests could wait. */
@@ -80,34 +81,31 @@ export class SettlementBatch {
    * Proposes the settlements. It runs at the end of the turn, and before the next durable request of a session with
    * settlements in the batch, which keeps their order.
    */
-  propose(): void {
+  flush(): void {
     const groups = this.#groups;
     if (groups.length === 0) return;
     // Senders may be waiting for room in a queue with a limit.
-    const makesRoom = groups.some(({ destination }) => this.#isLimited(destination));
-    const canWait = this.#tokens.length > 0 && !this.#hasWaitingClient && !makesRoom;
+    const makesRoom =
+      this.#context.options.hasQueueLimits() && groups.some(({ destination }) => isLimited(this.#context, destination));
+    const canWait = this.#sessions.length > 0 && !this.#hasWaitingClient && !makesRoom;
     let first = 0;
     let positions = 0;
     for (const [index, group] of groups.entries()) {
       group.state = 'proposed';
       positions += group.positions.length;
       if (positions <= positionsMax) continue;
-      this.#stream.settle(groups.slice(first, index), canWait);
+      this.#stream.settle(groups.slice(first, index), [], canWait);
       first = index;
       positions = group.positions.length;
     }
-    this.#stream.settle(first === 0 ? groups : groups.slice(first), canWait);
-    for (const [index, session] of this.#sessions.entries()) {
-      session.hasBatchedSettlements = false;
-      this.#stream.addRequest(session, this.#tokens[index]!);
-    }
+    this.#stream.settle(first === 0 ? groups : groups.slice(first), this.#sessions, canWait);
+    for (const session of this.#sessions) session.hasBatchedSettlements = false;
     this.clear();
   }
 
   clear(): void {
     this.#groups = [];
-    this.#sessions.length = 0;
-    this.#tokens.length = 0;
+    this.#sessions = [];
     this.#hasWaitingClient = false;
   }
 
@@ -118,7 +116,7 @@ export class SettlementBatch {
     ledger.delete(position);
     if (!isInMemory(position)) return count;
     // A master of an earlier version has the message in its memory alone.
-    this.#outbox.send({ type: 'settleInMemory', consumer: key, outcome, delayMs, positions: [position] });
+    this.#context.outbox.send({ type: 'settleInMemory', consumer: key, outcome, delayMs, positions: [position] });
     return undefined;
   }
 
@@ -130,7 +128,7 @@ export class SettlementBatch {
       if (group.outcome === outcome && group.delayMs === delayMs && group.positions.length < positionsMax) return group;
     }
     const group = consumer.addGroup(action, 'open');
-    this.#groups.push(group);
+    if (this.#groups.push(group) === 1) this.#context.turns.add(this);
     return group;
   }
 }

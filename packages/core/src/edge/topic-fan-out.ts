@@ -1,27 +1,14 @@
-import type { TurnBudget, TurnList } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../model/effects.ts';
 import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
 import { advisoryPrefix, matchesAdvisories } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import type { MessageFilter } from '../model/message-filter.ts';
 import type { SessionKey, TopicInterest } from '../stream/messages.ts';
-import type { EdgeSession } from './edge-session.ts';
+import type { EdgeContext } from './edge-context.ts';
+import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import { TopicSubscription } from './topic-subscription.ts';
-import type { TopicConsumerOptions } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
-
-export interface FanOutTurn {
-  readonly turns: TurnList<BrokerEffect[]>;
-  readonly budget: TurnBudget;
-  readonly now: () => number;
-  /** Called with the consumers that still have a backlog after they were served. */
-  readonly onBehind: (consumers: readonly TopicSubscription[], effects: BrokerEffect[]) => void;
-}
-
-/** Once this many streams are remembered, the oldest closed ones are forgotten. */
-const epochsKept = 64;
 
 /** Topic subscriptions of this node's sessions. Each message arrives once and is delivered to all of them. */
 export class TopicFanOut {
@@ -32,24 +19,19 @@ export class TopicFanOut {
   /** Number of published messages. */
   #round = 0;
   #awake: TopicSubscription[] = [];
-  readonly #turn: FanOutTurn;
-  /** The highest received number, by the epoch of its stream. */
-  readonly #lastNumbers = new Map<number, number>();
+  readonly #context: EdgeContext;
+  readonly #closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void;
 
-  constructor(filterOf: (selector: string) => MessageFilter, turn: FanOutTurn) {
-    this.#turn = turn;
-    this.#filters = new TopicFilters(filterOf);
+  constructor(context: EdgeContext, closeSlow: (consumer: TopicSubscription, effects: BrokerEffect[]) => void) {
+    this.#context = context;
+    this.#closeSlow = closeSlow;
+    this.#filters = new TopicFilters(context.options.filterOf);
   }
 
   /** `after`: the number of this node's last message that the consumer must not receive. */
-  subscribe(session: EdgeSession, consumerOptions: TopicConsumerOptions, after: number): TopicSubscription {
-    const { destination, attributes } = consumerOptions;
-    const consumer = new TopicSubscription(
-      session,
-      consumerOptions,
-      after,
-      this.#filters.acquire(attributes?.selector ?? ''),
-    );
+  subscribe(session: EdgeSession, request: SessionSubscribeRequest, after: number): TopicSubscription {
+    const { destination, attributes } = request;
+    const consumer = new TopicSubscription(session, request, after, this.#filters.acquire(attributes?.selector ?? ''));
     for (const part of splitComposite(destination)) {
       const consumers = this.#topics.get(part);
       if (consumers === undefined) this.#topics.set(part, new Set([consumer]));
@@ -76,20 +58,6 @@ export class TopicFanOut {
 
   interests(): readonly TopicInterest[] {
     return [...this.#topics.keys()].map((topic) => this.interestIn(topic));
-  }
-
-  /**
-   * True if the message arrives for the first time. The log and a new master may repeat forwarded messages.
-   */
-  isNew(epoch: number, number: number, isOpen: (epoch: number) => boolean): boolean {
-    const had = this.#lastNumbers.get(epoch);
-    if (had !== undefined && number <= had) return false;
-    if (had === undefined && this.#lastNumbers.size >= epochsKept) {
-      for (const old of this.#lastNumbers.keys())
-        if (this.#lastNumbers.size >= epochsKept && !isOpen(old)) this.#lastNumbers.delete(old);
-    }
-    this.#lastNumbers.set(epoch, number);
-    return true;
   }
 
   get isEmpty(): boolean {
@@ -122,18 +90,16 @@ export class TopicFanOut {
     if (consumer.isAwake) return;
     consumer.isAwake = true;
     this.#awake.push(consumer);
-    this.#turn.turns.add(this);
+    this.#context.turns.add(this);
   }
 
   get hasWork(): boolean {
     return this.#awake.length > 0;
   }
 
-  /**
-   * Fills the windows of all scheduled consumers until the turn's share is spent. `now` returns the time for expiry.
-   */
+  /** Fills the windows of all scheduled consumers until the turn's share is spent. */
   flush(effects: BrokerEffect[]): void {
-    const { now, budget: share, onBehind } = this.#turn;
+    const { options, turnBudget: share } = this.#context;
     const behind: TopicSubscription[] = [];
     const consumers = this.#awake;
     this.#awake = [];
@@ -145,11 +111,29 @@ export class TopicFanOut {
       consumer.isAwake = false;
       if (consumer.isGone) continue;
       const before = effects.length;
-      consumer.dispatch(effects, now);
+      consumer.dispatch(effects, options.wallMs);
       share.spend(effects.length - before);
       if (consumer.backlogMessages > 0) behind.push(consumer);
     }
-    if (behind.length > 0) onBehind(behind, effects);
+    for (const consumer of behind.filter((one) => this.#limitBacklog(one, effects))) this.#closeSlow(consumer, effects);
+  }
+
+  /** Applies the policy for slow subscribers, and reports them. True: the consumer has to be disconnected. */
+  #limitBacklog(consumer: TopicSubscription, effects: BrokerEffect[]): boolean {
+    const { policyOf, topicBacklogBytesMax: bytesMax } = this.#context.options;
+    const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
+    if (waitingBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
+    const { session, subscription, destination, droppedMessages: before } = consumer;
+    // A subscriber with a limit of its own has asked for the newest messages.
+    const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';
+    if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
+    const { droppedMessages } = consumer;
+    // Reports the first drop, and then each doubling of the number of dropped messages.
+    if (before === 0 || Math.log2(before) < Math.floor(Math.log2(droppedMessages))) {
+      const details = { session, subscription, destination, whenSlow, waitingBytes, droppedMessages };
+      effects.push({ type: 'slowSubscriber', ...details });
+    }
+    return whenSlow === 'disconnect';
   }
 
   /** Returns the subscriptions to other topics than advisories. */

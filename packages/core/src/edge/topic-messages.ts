@@ -8,20 +8,25 @@ import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
 import type { Publication } from '../stream/messages.ts';
 import { readJobMessage, toTopicDelivery } from '../stream/to-topic-delivery.ts';
-import type { EdgeState } from './edge-options.ts';
+import type { EdgeContext } from './edge-context.ts';
 import type { ProposalStream } from './proposal-stream.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
+
+/** Once this many streams are remembered, the oldest closed ones are forgotten. */
+const epochsKept = 64;
 
 /** Passes topic messages, which come from the master or the log, to this node's subscribers. */
 export class TopicMessages {
   readonly #topics: TopicFanOut;
   readonly #stream: ProposalStream;
-  readonly #state: () => Pick<EdgeState, 'streams'>;
+  readonly #context: EdgeContext;
+  /** The highest received number, by the epoch of its stream. */
+  readonly #lastNumbers = new Map<number, number>();
 
-  constructor(topics: TopicFanOut, stream: ProposalStream, state: () => Pick<EdgeState, 'streams'>) {
+  constructor(context: EdgeContext, topics: TopicFanOut, stream: ProposalStream) {
     this.#topics = topics;
     this.#stream = stream;
-    this.#state = state;
+    this.#context = context;
   }
 
   /** Handles a message that the master has forwarded. `owned`: its bytes are already a copy. */
@@ -49,8 +54,17 @@ export class TopicMessages {
     this.#deliver({ ...head, destination, timestampMs: message.timestampMs, message }, false);
   }
 
+  /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */
   #isNew({ epoch, number }: Pick<Publication, 'epoch' | 'number'>): boolean {
-    return this.#topics.isNew(epoch, number, (one) => this.#isOpen(one));
+    const numbers = this.#lastNumbers;
+    const had = numbers.get(epoch);
+    if (had !== undefined && number <= had) return false;
+    if (had === undefined && numbers.size >= epochsKept) {
+      for (const old of numbers.keys())
+        if (numbers.size >= epochsKept && this.#context.state.openStream(old) === undefined) numbers.delete(old);
+    }
+    numbers.set(epoch, number);
+    return true;
   }
 
   #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {
@@ -63,10 +77,5 @@ export class TopicMessages {
       ? kept.message
       : toTopicDelivery(epoch, number, { stored, destination, timestampMs, message: bytes });
     this.#topics.publish(shared, isOwn ? number : Infinity, kept?.from ?? 0);
-  }
-
-  #isOpen(epoch: number): boolean {
-    for (const stream of this.#state().streams.values()) if (stream.epoch === epoch) return true;
-    return false;
   }
 }

@@ -1,15 +1,13 @@
 import type { SessionId } from '@lockstep/kernel';
-import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { BrokerEffect, Message } from '../model/effects.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import { Fifo } from '../model/fifo.ts';
 import { PrefetchWindow } from '../model/prefetch-window.ts';
-import type { SubscriptionOptions } from '../model/requests.ts';
 import { memoryBytesOf } from '../state/costs.ts';
 import type { SessionKey } from '../stream/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { RetainedReplay } from './browsed-queues.ts';
-import type { EdgeSession } from './edge-session.ts';
+import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
 
 /** Unacknowledged messages of a topic subscription, by delivery tag. Tags increase by one. */
@@ -54,15 +52,6 @@ class DeliveredMessages {
   }
 }
 
-export interface TopicConsumerOptions {
-  readonly subscription: number;
-  readonly destination: string;
-  readonly prefetchMessages: number;
-  readonly prefetchBytes: number;
-  readonly attributes: ConsumerAttributes | null;
-  readonly options: SubscriptionOptions | null;
-}
-
 /** First tag of live messages in a subscription with a replay. Lower tags belong to the replay. */
 export const firstLiveTag: number = 2 ** 40;
 
@@ -98,21 +87,16 @@ export class TopicSubscription {
   isAwake = false;
   isGone = false;
 
-  constructor(
-    { id, key }: EdgeSession,
-    consumerOptions: TopicConsumerOptions,
-    after: number,
-    filter: TopicFilter | null,
-  ) {
+  constructor({ id, key }: EdgeSession, request: SessionSubscribeRequest, after: number, filter: TopicFilter | null) {
     this.session = id;
-    this.#notFrom = consumerOptions.options?.noLocal === true ? key : 0;
+    this.#notFrom = request.options?.noLocal === true ? key : 0;
     this.filter = filter;
-    this.subscription = consumerOptions.subscription;
-    this.destination = consumerOptions.destination;
+    this.subscription = request.subscription;
+    this.destination = request.destination;
     this.after = after;
-    this.pendingMessagesMax = consumerOptions.options?.pendingMessagesMax ?? Infinity;
-    this.#deliveriesMax = consumerOptions.attributes?.maxDeliveries ?? null;
-    this.#window = new PrefetchWindow(consumerOptions.prefetchMessages, consumerOptions.prefetchBytes);
+    this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
+    this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
+    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes);
   }
 
   /** Memory that the waiting messages take. */

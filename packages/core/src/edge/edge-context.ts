@@ -1,0 +1,23 @@
+import type { TurnBudget, TurnList } from '@lockstep/kernel';
+import type { DestinationNames } from '../model/commands/destination-names.ts';
+import type { BrokerEffect } from '../model/effects.ts';
+import type { BrokerOptions } from '../model/options.ts';
+import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { NodeOutbox } from './node-outbox.ts';
+
+export interface EdgeOptions extends BrokerOptions {
+  /** The master has reported the logical broker's time. */
+  readonly onMasterTime: (timeMs: number) => void;
+}
+
+/** What all parts of the edge share. */
+export interface EdgeContext {
+  readonly options: EdgeOptions;
+  readonly names: DestinationNames;
+  /** Another one after a snapshot has replaced it, so parts must not keep it. */
+  readonly state: ReplicatedState;
+  readonly outbox: NodeOutbox;
+  readonly turns: TurnList<BrokerEffect[]>;
+  /** Messages that clients may still receive in this turn of the event loop. */
+  readonly turnBudget: TurnBudget;
+}
