@@ -15,6 +15,8 @@ export interface PendingTopicSend {
   readonly from: SessionKey;
   /** The client-id of the sender; empty: it has none. */
   readonly sender: string;
+  /** See `TopicPublication`. */
+  readonly part: number | null;
   /** Log position of the message's record if a transaction stored it; else 0. */
   readonly stored: number;
   readonly destination: string;

@@ -11,13 +11,12 @@ import { EdgeSession } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
 import { RequestLimits } from './request-limits.ts';
 import { splitSends } from './send-routing.ts';
-import type { Sent } from './send-routing.ts';
+import type { Sent, TopicPublication } from './send-routing.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
-type RegisterOwnerRequest = Extract<Request, { type: 'registerOwner' }>;
 type CommitRequest = Extract<Request, { type: 'commit' }>;
 type CloseSession = Extract<BrokerEffect, { type: 'closeSession' }>;
 
@@ -70,7 +69,7 @@ export class EdgeSessions {
       case 'commit':
         return this.#commit(session, request, effects);
       case 'registerOwner':
-        return this.#registerOwner(session, request, effects);
+        return this.#registerOwner(session, request.token, request.owner, effects);
       case 'claim':
         session.client = request.clientId;
         return this.#subscriptions.claim(session, request);
@@ -103,7 +102,7 @@ export class EdgeSessions {
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
       } else if (proposal.session !== null) {
-        const sends = proposal.type === 'commit' && refusal === null ? committedSends(proposal, parts) : null;
+        const sends = proposal.type === 'commit' && refusal === null ? withPositions(proposal.topicSends, parts) : null;
         this.#completeRequest(proposal.session, refusal, sends, effects);
       }
     }
@@ -198,7 +197,7 @@ export class EdgeSessions {
     } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, destination))) {
       this.#carryOut(session, token, [{ destination, message }], [], effects);
     } else if (kind === 'topic' && !isJob(destination, message.attributes)) {
-      this.#publishSteps(session, token, [{ destination, message }], effects);
+      this.#publishSteps(session, token, [{ destination, message, part: null }], effects);
     } else {
       if (session.hasBatchedSettlements) this.#parts.settlements.flush();
       const number = this.#stream.proposeMessage(session, destination, message);
@@ -254,17 +253,12 @@ export class EdgeSessions {
       return this.#publishSteps(session, token, toTopics, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     session.addLogged(token);
-    if (toLog.length === 1 && groups.length + toTopics.length === 0) {
-      this.#stream.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
-      return;
-    }
-    const topicSends = this.#stream.copyTopicSends(session, toTopics).map((send, i) => {
-      return { send, part: toTopics[i]!.part };
-    });
-    this.#stream.commit(session, toLog, groups, topicSends);
+    const isSingle = toLog.length === 1 && groups.length + toTopics.length === 0;
+    if (isSingle) this.#stream.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
+    else this.#stream.commit(session, toLog, groups, toTopics);
   }
 
-  #registerOwner(session: EdgeSession, { token, owner }: RegisterOwnerRequest, effects: BrokerEffect[]): void {
+  #registerOwner(session: EdgeSession, token: number, owner: string, effects: BrokerEffect[]): void {
     const refusal = this.#refusalInAdvance(session, 'temporary queues');
     if (refusal !== null) return this.#refuse(session, token, refusal, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
@@ -284,7 +278,12 @@ export class EdgeSessions {
     this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
   }
 
-  #publishSteps(session: EdgeSession, token: number, messages: readonly Sent[], effects: BrokerEffect[]): void {
+  #publishSteps(
+    session: EdgeSession,
+    token: number,
+    messages: readonly TopicPublication[],
+    effects: BrokerEffect[],
+  ): void {
     const where = messages.length === 1 ? messages[0]!.destination : 'COMMIT';
     let bytes = session.waitingBytes;
     for (const { message } of messages) bytes += message.headerBlock.length + message.body.length;
@@ -327,10 +326,8 @@ export class EdgeSessions {
         return;
       case 'endDurable':
         return this.#subscriptions.endDurable(session, step.durableName, token);
-      case 'unsubscribe': {
-        const answered = this.#subscriptions.unsubscribe(session, step.subscription, token);
-        session.reply(answered, null, effects);
-      }
+      case 'unsubscribe':
+        session.reply(this.#subscriptions.unsubscribe(session, step.subscription, token), null, effects);
     }
   }
 
@@ -387,12 +384,9 @@ export class EdgeSessions {
   }
 }
 
-/** Returns the topic messages of a transaction that has taken effect, with the positions of those that it stored. */
-function committedSends(
-  { topicSends }: Extract<Proposal, { type: 'commit' }>,
-  parts: readonly TransactionPart[],
-): readonly PendingTopicSend[] {
-  return topicSends.map(({ send, part }) => (part === null ? send : { ...send, stored: parts[part]?.position ?? 0 }));
+/** Adds the positions of the messages that a transaction has stored. */
+function withPositions(sends: readonly PendingTopicSend[], parts: readonly TransactionPart[]): PendingTopicSend[] {
+  return sends.map((send) => (send.part === null ? send : { ...send, stored: parts[send.part]?.position ?? 0 }));
 }
 
 /** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */

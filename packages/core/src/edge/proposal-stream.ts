@@ -18,7 +18,7 @@ import { PendingPublications } from './pending-publications.ts';
 import type { PendingPublication, PublishRequest } from './pending-publications.ts';
 import type { PendingSettlements } from './queue-subscription.ts';
 import type { EdgeSession, PendingTopicSend } from './edge-session.ts';
-import type { Sent } from './send-routing.ts';
+import type { Sent, TopicPublication } from './send-routing.ts';
 
 /** Maximum size of the other fields of a message command: version, types and six numbers. */
 const messageHeadBytesMax = 64;
@@ -36,7 +36,7 @@ export function messageCommandBytesMax(destination: string, { attributes, header
  */
 const noSession = 0;
 
-/** Maximum number of messages that share a timestamp. The node reads them in less than a millisecond. */
+/** Maximum number of messages that share a timestamp, so that it stays accurate in a long turn. */
 const runLengthMax = 64;
 
 /** An encoded command: a message, or a change of the owners of temporary queues. */
@@ -68,8 +68,8 @@ interface CommitProposal {
   readonly session: EdgeSession;
   readonly parts: readonly CommandProposal[];
   readonly groups: readonly PendingSettlements[];
-  /** Published if the transaction is accepted. For `part` see `TopicPublication`. */
-  readonly topicSends: readonly { readonly send: PendingTopicSend; readonly part: number | null }[];
+  /** Published if the transaction is accepted. */
+  readonly topicSends: readonly PendingTopicSend[];
 }
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
@@ -164,8 +164,9 @@ export class ProposalStream {
     session: EdgeSession,
     sends: readonly Sent[],
     groups: readonly PendingSettlements[],
-    topicSends: CommitProposal['topicSends'],
+    toTopics: readonly TopicPublication[],
   ): void {
+    const topicSends = this.copyTopicSends(session, toTopics);
     const parts = sends.map(({ destination, message }) =>
       this.#encode(commandType.transactionPart, session, destination, message),
     );
@@ -216,15 +217,18 @@ export class ProposalStream {
   }
 
   /** Copies the messages for topics. Topics that receive the same message share one copy. */
-  copyTopicSends({ key: from, client: sender }: EdgeSession, sends: readonly Sent[]): readonly PendingTopicSend[] {
+  copyTopicSends(
+    { key: from, client: sender }: EdgeSession,
+    sends: readonly TopicPublication[],
+  ): readonly PendingTopicSend[] {
     const timestampMs = this.#context.options.wallMs();
     let copied: NewMessage | null = null;
     let copy: NewMessage | null = null;
-    return sends.map(({ destination, message }) => {
+    return sends.map(({ destination, message, part }) => {
       if (copy === null || message !== copied) copy = copyMessage(message);
       copied = message;
       const attributes = withTimestamp(message.attributes, timestampMs, this.#timeToLiveOf(destination));
-      return { from, sender, stored: 0, destination, timestampMs, message: { ...copy, attributes } };
+      return { from, sender, part, stored: 0, destination, timestampMs, message: { ...copy, attributes } };
     });
   }
 

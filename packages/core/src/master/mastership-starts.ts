@@ -1,7 +1,7 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Proposer } from './proposer.ts';
-import type { MastershipStart } from '../state/mastership-start.ts';
+import type { MastershipStart } from '../state/replicated-state.ts';
 
 /** Logs the start of a mastership, and logs it again when the broker's time was set. */
 export class MastershipStarts {

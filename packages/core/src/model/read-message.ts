@@ -11,6 +11,7 @@ import { isTopicBacklog, readNotedTopic, readRouteTopic } from './destinations/t
 
 const input = new ByteReader();
 const noHeaders = new Uint8Array(0);
+const letterQ = 'q'.charCodeAt(0);
 const letterT = 't'.charCodeAt(0);
 const noteEnd = '!'.charCodeAt(0);
 
@@ -35,10 +36,11 @@ class StoredMessage implements Message {
     this.queue = destination;
     this.#record = record;
     input.start(record);
-    assert(input.byte() === commandVersion, `the record at ${position} is of an unknown version`);
+    // Called for each delivery, so the messages are only built on failure.
+    if (input.byte() !== commandVersion) assert(false, `the record at ${position} is of an unknown version`);
     const type = innerType(input.byte(), input);
     const isMessage = type === commandType.enqueue || type === commandType.transactionPart;
-    assert(isMessage, `the record at ${position} holds no message`);
+    if (!isMessage) assert(false, `the record at ${position} holds no message`);
     this.envelope = input.byte();
     this.timestampMs = input.number();
     this.attributes = readAttributes(input);
@@ -47,15 +49,15 @@ class StoredMessage implements Message {
     this.#routeFrom = routeFrom;
     this.#routeTo = input.at;
     // Consumers of a topic's backlog expect the topic as the destination.
-    const isOfTopic =
-      isTopicBacklog(destination) || (deadLetter !== null && isTopicBacklog(deadLetter.originalDestination));
+    const isBacklog = destination.charCodeAt(1) !== letterQ && isTopicBacklog(destination);
+    const isOfTopic = isBacklog || (deadLetter !== null && isTopicBacklog(deadLetter.originalDestination));
     // The last and the second letter distinguish notes and topics from queues cheaply.
     const noted = record[this.#routeTo - 1] === noteEnd ? readNotedTopic(this.route) : null;
     const hasTopic = noted !== null || record[routeFrom + 1] === letterT;
     const isFromTopic = !isOfTopic && hasTopic && destination.startsWith('/queue/');
     const topic = isOfTopic || isFromTopic ? (noted ?? readRouteTopic(this.route)) : '';
     this.topic = isFromTopic ? topic : null;
-    this.destination = isTopicBacklog(destination) ? topic : destination;
+    this.destination = isBacklog ? topic : destination;
     this.deadLetter = isOfTopic && deadLetter !== null ? { ...deadLetter, originalDestination: topic } : deadLetter;
     const headerLength = input.number();
     this.#headerFrom = input.skip(headerLength);

@@ -2,12 +2,11 @@ import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
 import type { Binding } from '../state/bindings.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
-import type { MastershipStart } from '../state/mastership-start.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalStreamView } from '../state/proposal-stream-state.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
-import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { MastershipStart, ReplicatedState } from '../state/replicated-state.ts';
 import { captureLinkState } from './links.ts';
 
 export interface CapturedList {

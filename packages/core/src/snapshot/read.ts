@@ -119,7 +119,7 @@ export class StateSnapshotReader {
         break;
       case recordType.marks: {
         const { marks } = this.#openStream;
-        while (input.at < input.end) marks.add(this.#text(input));
+        while (input.at < input.end) marks.add(this.#names.read(input));
         break;
       }
       case recordType.refused: {
@@ -132,7 +132,7 @@ export class StateSnapshotReader {
           this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
         break;
       case recordType.queue:
-        this.#beginQueue(this.#text(input), input.number(), input.byte() === 1);
+        this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
         break;
       case recordType.priority:
         this.#priority = input.number();
@@ -175,7 +175,7 @@ export class StateSnapshotReader {
     const { copies, messages } = this.#state;
     copies.isEnabled = true;
     while (input.at < input.end) {
-      const [destination, position, size] = [this.#text(input), input.number() as LogPosition, input.number()];
+      const [destination, position, size] = [this.#names.read(input), input.number() as LogPosition, input.number()];
       if (messages.retainShared(position, size)) this.#refersTo(position);
       copies.add({ destination, position, size, place: readPlace(input) });
     }
@@ -209,22 +209,22 @@ export class StateSnapshotReader {
   #bindings(input: ByteReader): void {
     while (input.at < input.end) {
       const [position, usedMs] = [input.number(), input.number()];
-      const [queue, topic] = [this.#text(input), this.#text(input)];
-      const [selector, notFrom] = [this.#text(input), this.#text(input)];
+      const [queue, topic] = [this.#names.read(input), this.#names.read(input)];
+      const [selector, notFrom] = [this.#names.read(input), this.#names.read(input)];
       this.#state.bindings.set({ position, usedMs, queue, topic, selector, notFrom });
     }
   }
 
   #duplicateIds(input: ByteReader): void {
     while (input.at < input.end) {
-      const destination = this.#text(input);
+      const destination = this.#names.read(input);
       const id = decodeText(input.prefixed());
       this.#state.duplicateIds.append({ destination, id, timestampMs: input.number() });
     }
   }
 
   #part(stream: ProposalStreamState | null, input: ByteReader): void {
-    const destination = this.#text(input);
+    const destination = this.#names.read(input);
     const position = input.number() as LogPosition;
     const size = input.number();
     const timestampMs = input.number();
@@ -260,18 +260,13 @@ export class StateSnapshotReader {
   #readDeadLetter(input: ByteReader, flags: number): DeadLetter {
     if ((flags & messageFlag.deadLetterFollows) !== 0) {
       const last = this.#deadLetter;
-      const reason = this.#text(input);
-      const originalDestination = this.#text(input);
+      const reason = this.#names.read(input);
+      const originalDestination = this.#names.read(input);
       const isSame = last?.reason === reason && last.originalDestination === originalDestination;
       if (!isSame) this.#deadLetter = { reason, originalDestination };
     }
     assert(this.#deadLetter !== null, 'the snapshot has a dead letter without a reason');
     return this.#deadLetter;
-  }
-
-  #text(input: ByteReader): string {
-    const length = input.number();
-    return this.#names.nameAt(input.bytes, input.skip(length), length);
   }
 }
 

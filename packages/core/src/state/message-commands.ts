@@ -6,6 +6,7 @@ import { readAttributes } from '../model/commands/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
+import { readContentSize } from '../model/commands/streamed-message-reader.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
 import { duplicateKey } from './duplicate-ids.ts';
@@ -45,10 +46,10 @@ export class MessageCommands {
     input.byte();
     const timestampMs = (state.loggedMs = input.number());
     const attributes = readAttributes(input);
-    const destination = readName(input, this.#names);
+    const destination = this.#names.read(input);
     if (attributes !== null && !this.#isFirst(destination, timestampMs, attributes)) return;
     const priority = attributes?.priority ?? defaultPriority;
-    const size = contentSize(input);
+    const size = readContentSize(input);
     if (attributes !== null && isJob(destination, attributes)) {
       addJob(state.messages, position, size, timestampMs, attributes);
       state.messages.retain(position);
@@ -64,8 +65,12 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#settler);
   }
 
+  /** Reads the message of a command, starting after its type. */
   readPart(position: LogPosition, input: ByteReader): TransactionPart {
-    return readTransactionPart(position, input, this.#names);
+    input.byte();
+    const timestampMs = input.number();
+    const attributes = readAttributes(input);
+    return { position, destination: this.#names.read(input), size: readContentSize(input), timestampMs, attributes };
   }
 
   addPart(stream: ProposalStreamState | null, position: LogPosition, input: ByteReader): void {
@@ -128,9 +133,7 @@ export class MessageCommands {
       while (next < part) this.#enqueuePart(parts[next]!, 0, partTraits(parts[next++]!));
       const deliveries = Math.min(deliveriesMax, input.number());
       const deadLetter =
-        input.byte() === 1
-          ? { reason: readName(input, this.#names), originalDestination: readName(input, this.#names) }
-          : null;
+        input.byte() === 1 ? { reason: this.#names.read(input), originalDestination: this.#names.read(input) } : null;
       const traits = partTraits(parts[next]!);
       const group = traits?.group ?? 0;
       this.#enqueuePart(parts[next++]!, deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
@@ -161,26 +164,4 @@ export class MessageCommands {
 
 function partTraits({ attributes, timestampMs }: TransactionPart): MessageTraits | null {
   return traitsOf(attributes, timestampMs);
-}
-
-/** Reads the message of a command, starting after its type. */
-function readTransactionPart(position: LogPosition, input: ByteReader, names: DestinationNames): TransactionPart {
-  input.byte();
-  const timestampMs = input.number();
-  const attributes = readAttributes(input);
-  const destination = readName(input, names);
-  return { position, destination, size: contentSize(input), timestampMs, attributes };
-}
-
-function readName(input: ByteReader, names: DestinationNames): string {
-  const length = input.number();
-  return names.nameAt(input.bytes, input.skip(length), length);
-}
-
-/** Returns the size of header block and body in the rest of a message's command. */
-function contentSize(input: ByteReader): number {
-  const headerLength = input.number();
-  const from = input.at;
-  input.skip(headerLength);
-  return input.end - from;
 }

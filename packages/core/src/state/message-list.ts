@@ -1,6 +1,5 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { DeadLetter } from '../model/effects.ts';
-import type { Epochs } from './epochs.ts';
 import {
   deliveriesIn,
   deliveriesMax,
@@ -13,6 +12,19 @@ import {
   withDeliveries,
 } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
+
+/**
+ * Epochs with which all lists of a state compare their chunks. So the start of a snapshot or a mastership needs no pass
+ * over the messages.
+ */
+export interface Epochs {
+  /**
+   * Increases with each snapshot. Chunks of an earlier epoch belong to a snapshot too, and are copied before a change.
+   */
+  snapshot: number;
+  /** Increases with each mastership, which invalidates the dispatcher's earlier notes. */
+  mastership: number;
+}
 
 const firstCapacity = 8;
 const capacityMax = 512;
@@ -68,7 +80,9 @@ export class MessageList {
 
   find(position: number): boolean {
     const chunk = this.#chunkFor(position);
-    const slot = chunk.lowerBound(position);
+    // Messages are mostly delivered and settled in their order.
+    const next = this.#slot + 1;
+    const slot = next < chunk.used && chunk.positions[next] === position ? next : chunk.lowerBound(position);
     if (slot >= chunk.used || chunk.positions[slot] !== position || chunk.sizes[slot] === removedSlot) return false;
     this.#chunk = chunk;
     this.#slot = slot;

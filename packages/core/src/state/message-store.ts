@@ -1,6 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { LiveRecords } from '../model/live-records.ts';
-import type { Epochs } from './epochs.ts';
+import type { Epochs } from './message-list.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QueueDirectory } from './queue-directory.ts';
@@ -87,6 +87,8 @@ export class MessageStore {
   readonly #epochs: Epochs = { snapshot: 0, mastership: 0 };
   /** Lets callers remove queues or watch them. */
   readonly directory: QueueDirectory;
+  /** All queue objects, including empty ones. */
+  readonly queues: ReadonlyMap<string, Queue>;
   readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
   readonly #shared = new SharedRecords();
@@ -107,11 +109,7 @@ export class MessageStore {
   constructor(onRareChange: () => void) {
     this.#onRareChange = onRareChange;
     this.directory = new QueueDirectory(this.#epochs, onRareChange);
-  }
-
-  /** All queue objects, including empty ones. */
-  get queues(): ReadonlyMap<string, Queue> {
-    return this.directory.all;
+    this.queues = this.directory.all;
   }
 
   /** Returns the queue with that name and creates it if necessary. */
@@ -139,8 +137,10 @@ export class MessageStore {
     counts: number,
     traits: MessageTraits | null,
   ): void {
-    if (queue.list.length === 0) this.#counts.queues++;
-    if (queue.list.length === 0) this.newlyNonEmpty?.add(queue.name);
+    if (queue.list.length === 0) {
+      this.#counts.queues++;
+      this.newlyNonEmpty?.add(queue.name);
+    }
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;
     if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();

@@ -1,4 +1,4 @@
-import type { Epochs } from './epochs.ts';
+import type { Epochs } from './message-list.ts';
 import { Queue } from './queue.ts';
 import { TrafficTime } from './queue-traffic.ts';
 

@@ -1,8 +1,8 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import type { DeadLetter } from '../model/effects.ts';
-import type { Epochs } from './epochs.ts';
 import { MessageList } from './message-list.ts';
+import type { Epochs } from './message-list.ts';
 import type { MessageTraits } from './message-traits.ts';
 
 const onlyDefault: readonly number[] = [defaultPriority];

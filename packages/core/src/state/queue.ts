@@ -1,7 +1,7 @@
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
-import type { Epochs } from './epochs.ts';
+import type { Epochs } from './message-list.ts';
 import { returnedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';

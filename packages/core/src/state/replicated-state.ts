@@ -1,6 +1,5 @@
 import { Bindings } from './bindings.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
-import type { MastershipStart } from './mastership-start.ts';
 import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
 import type { ProposalStreamView } from './proposal-stream-state.ts';
@@ -9,6 +8,13 @@ import type { Queue } from './queue.ts';
 import { ReplicatedLinkState } from './replicated-link-state.ts';
 import { SettingsHistory } from './settings-history.ts';
 import { TemporaryQueues } from './temporary-queues.ts';
+
+/** The log entry with which a mastership starts. */
+export interface MastershipStart {
+  readonly position: number;
+  /** The master's wall clock at the start of the mastership. */
+  readonly wallMs: number;
+}
 
 /**
  * The state on which all replicas agree. It depends on the applied commands alone: only `StateCommands` and a snapshot
@@ -24,6 +30,10 @@ export class ReplicatedState {
   readonly bindings: Bindings = new Bindings(() => this.onRareChange?.());
   readonly links: ReplicatedLinkState = new ReplicatedLinkState();
   readonly proposalStreams: ProposalStreams = new ProposalStreams();
+  /** All queue objects, including empty ones. */
+  readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;
+  /** The proposal streams by node. */
+  readonly streams: ReadonlyMap<string, ProposalStreamView> = this.proposalStreams.byNode;
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
@@ -42,16 +52,6 @@ export class ReplicatedState {
    * epoch publishes them afterwards, unless it fails first. Not part of the replicated state.
    */
   readonly committedTopicIds: Map<string, { readonly epoch: number; readonly position: number }> = new Map();
-
-  /** All queue objects, including empty ones. */
-  get queues(): ReadonlyMap<string, Queue> {
-    return this.messages.queues;
-  }
-
-  /** The proposal streams by node. */
-  get streams(): ReadonlyMap<string, ProposalStreamView> {
-    return this.proposalStreams.byNode;
-  }
 
   /** The stream of that epoch, unless its node has opened another one since. */
   openStream(epoch: number): ProposalStreamView | undefined {

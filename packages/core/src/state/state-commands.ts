@@ -9,31 +9,29 @@ import type { StreamListener } from '../stream/stream-listener.ts';
 import { LinkCommands } from './link-commands.ts';
 import { LostEntries } from './lost-entries.ts';
 import { MessageCommands } from './message-commands.ts';
-import { QueueAdminCommands } from './queue-admin-commands.ts';
+import { applyQueueCommand } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { StreamCommands } from './stream-commands.ts';
-import { TopicCommands } from './topic-commands.ts';
+import { applyBind, applyUnbind } from './topic-commands.ts';
 import type { TransactionPart } from './proposal-stream-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
 
-/** Applies the log's commands to a state, through one class for each group of commands. */
+/** Applies the log's commands to a state, through one module for each group of commands. */
 export class StateCommands {
   readonly #state: ReplicatedState;
+  readonly #names: DestinationNames;
   readonly #input = new ByteReader();
   readonly #messages: MessageCommands;
   readonly #streams: StreamCommands;
-  readonly #queues: QueueAdminCommands;
-  readonly #topics: TopicCommands;
   readonly #links: LinkCommands;
   readonly lostEntries: LostEntries = new LostEntries();
 
   constructor(state: ReplicatedState, names: DestinationNames) {
     this.#state = state;
+    this.#names = names;
     this.#messages = new MessageCommands(state, names, this.lostEntries);
     this.#streams = new StreamCommands(state, names, this.lostEntries);
-    this.#queues = new QueueAdminCommands(state, names);
-    this.#topics = new TopicCommands(state, names);
     this.#links = new LinkCommands(state, this.lostEntries);
   }
 
@@ -174,6 +172,10 @@ export class StateCommands {
         return this.#streams.mark(input, listener);
       case commandType.expireLease:
         return this.#streams.expireLease(position, input, listener);
+      case commandType.bind:
+        return applyBind(this.#state, this.#names, position, input);
+      case commandType.unbind:
+        return applyUnbind(this.#state, this.#names, input);
       case commandType.postpone:
         advanceJob(this.#state.messages, input.number(), input.number());
         return;
@@ -187,7 +189,7 @@ export class StateCommands {
         return;
       default:
         assert(
-          this.#queues.apply(type, position, input) || this.#topics.apply(type, position, input),
+          applyQueueCommand(this.#state, this.#names, type, position, input),
           `the command at ${position} has the unknown type ${type}`,
         );
     }

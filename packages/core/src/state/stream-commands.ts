@@ -83,8 +83,7 @@ export class StreamCommands {
     if (stream === undefined) return;
     const queues: string[] = [];
     while (input.at < input.end) {
-      const length = input.number();
-      const name = this.#names.nameAt(input.bytes, input.skip(length), length);
+      const name = this.#names.read(input);
       if (on) stream.marks.add(name);
       else stream.marks.delete(name);
       queues.push(name);

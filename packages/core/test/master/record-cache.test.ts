@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import t from 'tap';
+import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { RecordCache } from '../../src/master/record-cache.ts';
 
@@ -47,7 +48,9 @@ t.test('a destination’s name does not keep the record in memory from which it 
   const names = new DestinationNames();
   const record = Buffer.allocUnsafeSlow(fileChunkBytes);
   record.write('/queue/orders', 500);
-  const name = names.nameAt(record, 500, 13);
+  const input = new ByteReader();
+  input.start(record, 500);
+  const name = names.read(input, 13);
   t.equal(name, '/queue/orders');
   t.ok(names.bytesOf(name).buffer.byteLength < 100);
 });

@@ -2,7 +2,7 @@ import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 import type { DeadLetter } from '../../src/index.ts';
-import type { Epochs } from '../../src/state/epochs.ts';
+import type { Epochs } from '../../src/state/message-list.ts';
 import { removedSlot } from '../../src/state/message-chunk.ts';
 import type { MessageChunk } from '../../src/state/message-chunk.ts';
 import { noTraits } from '../../src/state/message-traits.ts';

@@ -1,4 +1,5 @@
 import { decodeText, encodeText } from '@lockstep/kernel';
+import type { ByteReader } from './byte-reader.ts';
 
 interface CachedName {
   readonly name: string;
@@ -13,18 +14,27 @@ const cachedNamesMax = 65_536;
 export class DestinationNames {
   readonly #byName = new Map<string, CachedName>();
   readonly #byHash = new Map<number, CachedName>();
+  /** The last result of `read`. Consecutive commands mostly have the same name. */
+  #last: CachedName = { name: '', bytes: new Uint8Array(0) };
 
   bytesOf(name: string): Uint8Array {
     const known = this.#byName.get(name);
     return known === undefined ? this.#addToCache(name, encodeText(name)).bytes : known.bytes;
   }
 
-  nameAt(bytes: Uint8Array, from: number, length: number): string {
+  /** Reads a name of that length, which by default precedes it. */
+  read(input: ByteReader, length: number = input.number()): string {
+    const from = input.skip(length);
+    if (!isAt(this.#last.bytes, input.bytes, from, length)) this.#last = this.#find(input.bytes, from, length);
+    return this.#last.name;
+  }
+
+  #find(bytes: Uint8Array, from: number, length: number): CachedName {
     const known = this.#byHash.get(hash(bytes, from, length));
-    if (known !== undefined && known.bytes.length === length && equal(known.bytes, bytes, from)) return known.name;
+    if (known !== undefined && isAt(known.bytes, bytes, from, length)) return known;
     // A Buffer's `slice` is a view and would keep the whole part of the log that contains the name.
     const copy = new Uint8Array(bytes.subarray(from, from + length));
-    return this.#addToCache(decodeText(copy), copy).name;
+    return this.#addToCache(decodeText(copy), copy);
   }
 
   #addToCache(name: string, bytes: Uint8Array): CachedName {
@@ -46,7 +56,9 @@ function hash(bytes: Uint8Array, from: number, length: number): number {
   return value;
 }
 
-function equal(known: Uint8Array, bytes: Uint8Array, from: number): boolean {
-  for (let i = 0; i < known.length; i++) if (known[i] !== bytes[from + i]) return false;
+/** Compares from the end, where similar names differ. */
+function isAt(known: Uint8Array, bytes: Uint8Array, from: number, length: number): boolean {
+  if (known.length !== length) return false;
+  for (let i = length - 1; i >= 0; i--) if (known[i] !== bytes[from + i]) return false;
   return true;
 }

@@ -21,8 +21,7 @@ export function writeText(out: ByteWriter, text: string): void {
 }
 
 export function readText(input: ByteReader): string {
-  const length = input.number();
-  return names.nameAt(input.bytes, input.skip(length), length);
+  return names.read(input);
 }
 
 export function writeList<T>(out: ByteWriter, items: readonly T[], write: (item: T) => void): void {

@@ -20,11 +20,11 @@ export interface SettlementSink {
 /** Reads settlement groups up to the end of the command. */
 export function readSettlements(input: ByteReader, names: DestinationNames, sink: SettlementSink): void {
   while (input.at < input.end) {
-    const queue = nameOf(input, names);
+    const queue = names.read(input);
     const outcome = input.byte();
     assert(outcome < outcomeCount, `a settle command holds the unknown outcome ${outcome}`);
     const isDead = outcome === outcomeCode['dead-letter'] || outcome === outcomeCode.expire;
-    const dead = isDead ? { to: nameOf(input, names), reason: nameOf(input, names) } : null;
+    const dead = isDead ? { to: names.read(input), reason: names.read(input) } : null;
     const notBeforeMs = outcome === outcomeCode.delay ? input.number() : 0;
     sink.group(queue, outcome as OutcomeCode, dead, notBeforeMs);
     readRuns(input, sink);
@@ -55,10 +55,4 @@ export function readRuns(input: ByteReader, sink: Pick<SettlementSink, 'position
     previous = first + input.number();
     for (let position = first; position <= previous; position++) sink.position(position);
   }
-}
-
-/** Returns a name from the cache; there are only a few. */
-function nameOf(input: ByteReader, names: DestinationNames): string {
-  const length = input.number();
-  return names.nameAt(input.bytes, input.skip(length), length);
 }

@@ -28,11 +28,12 @@ export class StreamedMessageReader {
     input.byte();
     input.number();
     readAttributes(input);
-    const length = input.number();
-    const destination = this.#names.nameAt(command, input.skip(length), length);
-    const headerLength = input.number();
-    const from = input.at;
-    input.skip(headerLength);
-    return { destination, size: input.end - from };
+    return { destination: this.#names.read(input), size: readContentSize(input) };
   }
+}
+
+/** Returns the size of header block and body in the rest of a message's command. */
+export function readContentSize(input: ByteReader): number {
+  const headerLength = input.number();
+  return input.end - input.skip(headerLength);
 }
