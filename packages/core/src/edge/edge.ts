@@ -150,11 +150,6 @@ export class Edge {
     return reason === '' ? null : { isFull: false, reason };
   }
 
-  /** Size of the messages in flight: commands not applied here, and topic messages not acknowledged by the master. */
-  get outstandingBytes(): number {
-    return this.#parts.stream.messageBytes;
-  }
-
   /** Proposals and requests of this node's clients that wait for the log or the master. */
   get outstanding(): number {
     const { stream, settlements, multiQueue } = this.#parts;

@@ -122,7 +122,7 @@ export class ProposalStream {
     return this.#inFlight.size;
   }
 
-  /** Size in bytes of the messages in flight. */
+  /** Size of the messages in flight: commands not applied here, and topic messages not acknowledged by the master. */
   get messageBytes(): number {
     return this.#messageBytes + this.publications.bytes;
   }

@@ -120,11 +120,6 @@ export class ReplicatedLinkState {
     if (this.owningLinks.size > owningLinksMax) this.owningLinks.delete(this.owningLinks.keys().next().value!);
   }
 
-  /** True if any other broker has subscribers for any topic. */
-  get hasRemoteInterests(): boolean {
-    return this.#interestCount > 0;
-  }
-
   /** True if other brokers have demand for the destination, so that its messages must go through the log. */
   hasRemoteDemand(topic: string): boolean {
     return this.brokersFor(topic).length > 0;
