@@ -1,5 +1,5 @@
 import { writeMastershipStart } from '../model/commands/encoder.ts';
-import type { MastershipStart } from '../state/mastership-start.ts';
+import type { MastershipStart } from '../state/replicated-state.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 /** Logs the start of a mastership, and logs it again when the broker's time was set. */
