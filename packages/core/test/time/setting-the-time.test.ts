@@ -2,7 +2,7 @@ import t from 'tap';
 import { endlessRepeat } from '../../src/index.ts';
 import type { MessageSchedule } from '../../src/index.ts';
 import { ClockBench, day, hour } from '../support/clock-bench.ts';
-import { delay, deliveries, end, send, subscribe, tags } from '../support/test-bench.ts';
+import { delay, deliveries, end, replies, send, subscribe, tags } from '../support/test-bench.ts';
 
 const q = '/queue/q';
 function schedule(options: Partial<MessageSchedule>): { readonly schedule: MessageSchedule } {
@@ -80,4 +80,19 @@ t.test('delayed messages are not early when the time is set forward', async (t) 
   clocks.offMs = -hour;
   clocks.restart();
   t.equal(clocks.errorMs, -hour, 'the log’s time is ignored if it is more than ten minutes ahead');
+});
+
+t.test('the correction of jobs leaves the capacity of the store as it was', async (t) => {
+  const countAccepted = (setsTime: boolean): number => {
+    const clocks = new ClockBench(30 * day, { storeBytesMax: 4000 });
+    const { bench } = clocks;
+    for (let job = 0; job < 10; job++) bench.do(send('p', q, 'hourly', schedule({ cron: '0 * * * *' })));
+    clocks.offMs = 0;
+    if (setsTime) bench.broker.setTime();
+    bench.pass(1000);
+    const answers = replies(bench.do(...Array.from({ length: 100 }, () => send('p', q, 'm'))));
+    return answers.filter((answer) => answer === 'p').length;
+  };
+  t.ok(countAccepted(false) < 100);
+  t.equal(countAccepted(true), countAccepted(false));
 });
