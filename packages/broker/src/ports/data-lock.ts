@@ -6,7 +6,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DiskError, isOutOfSpace } from '@lockstep/kernel';
-import type { Disk, DiskFile } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
 
 import { freeDiskSpace } from './free-disk-space.ts';
 import {
@@ -19,6 +19,7 @@ import {
   readLock,
 } from './lock-holder.ts';
 import type { LiveHolder, OnLockWait } from './lock-holder.ts';
+import type { NodeDisk } from './node-disk.ts';
 
 const LOCK_NAME = 'lock';
 const renewEveryMs = leaseMs / 5;
@@ -60,7 +61,7 @@ export class DataLock {
     this.#path = join(directory, LOCK_NAME);
     this.#file = file;
     this.#content = content;
-    // `#ifHeld` makes up for a renewal that fails.
+    // `#requireHeld` makes up for a renewal that fails.
     this.#timer = setInterval(() => void this.#renew().catch(() => {}), renewEveryMs).unref();
     // A version up to 0.2 in another container replaces the lock without a wait. Only Linux has such containers.
     if (process.platform !== 'linux') return;
@@ -75,37 +76,14 @@ export class DataLock {
   }
 
   /**
-   * Returns a disk that rejects all changes with `DataLockLostError` once the lock belongs to another process, which
-   * can happen while this one is suspended. `space` rejects too, so that an idle node notices the loss.
+   * Makes the disk reject all changes with `DataLockLostError` once the lock belongs to another process, which can
+   * happen while this one is suspended. `space` rejects too, so that an idle node notices the loss.
    */
-  protect(disk: Disk): Disk {
-    return {
-      list: (directory) => disk.list(directory),
-      syncDirectory: (directory) => disk.syncDirectory(directory),
-      avoidBlocking: () => disk.avoidBlocking?.(),
-      makeDirectory: (directory) => this.#ifHeld(() => disk.makeDirectory(directory)),
-      rename: (from, to) => this.#ifHeld(() => disk.rename(from, to)),
-      remove: (path) => this.#ifHeld(() => disk.remove(path)),
-      space: () => this.#ifHeld(() => disk.space()),
-      open: async (path, mode) =>
-        mode === 'read' ? disk.open(path, mode) : this.#protectFile(await this.#ifHeld(() => disk.open(path, mode))),
-    };
+  protect(disk: NodeDisk): Disk {
+    return disk.guardWith(this.#requireHeld);
   }
 
-  #protectFile(file: DiskFile): DiskFile {
-    const common: DiskFile = {
-      size: () => file.size(),
-      read: (into, position) => file.read(into, position),
-      sync: () => file.sync(),
-      close: () => file.close(),
-      write: (chunks, position) => this.#ifHeld(() => file.write(chunks, position)),
-      truncate: (length) => this.#ifHeld(() => file.truncate(length)),
-    };
-    if (file.writeSynced === undefined) return common;
-    return { ...common, writeSynced: (chunks, position) => this.#ifHeld(() => file.writeSynced!(chunks, position)) };
-  }
-
-  #ifHeld<T>(change: () => Promise<T>): Promise<T> {
+  readonly #requireHeld = (): void => {
     const nowMs = Date.now();
     if (this.#state === 'held' && Math.abs(nowMs - this.#renewedMs) >= leaseMs / 2) {
       try {
@@ -115,8 +93,8 @@ export class DataLock {
       }
       this.#verify(nowMs);
     }
-    return this.#state === 'lost' ? Promise.reject(new DataLockLostError(this.#directory)) : change();
-  }
+    if (this.#state === 'lost') throw new DataLockLostError(this.#directory);
+  };
 
   /** Releases the directory, and returns its files to their owner if root has created some. Further calls have no effect. */
   async release(): Promise<void> {

@@ -8,11 +8,7 @@ import { join } from 'node:path';
 import { DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile, DiskSpace } from '@lockstep/kernel';
 
-import { readFully } from './read-fully.ts';
-import type { ReadSome } from './read-fully.ts';
 import { InlineIoPolicy } from './inline-io-policy.ts';
-import { writeFully } from './write-fully.ts';
-import type { WriteSome } from './write-fully.ts';
 
 const FLAGS = { read: 'r', update: 'r+', create: 'wx+' } as const;
 /** Windows, and some shared folders and network file systems, can't sync a directory. */
@@ -20,17 +16,25 @@ const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EPERM', 'EISDIR', 'EINV
 const NO_STATFS: ReadonlySet<string> = new Set(['ENOSYS', 'ENOTSUP']);
 const UNKNOWN_SPACE: DiskSpace = { totalBytes: Infinity, freeBytes: Infinity };
 const USUAL_BLOCK_BYTES = 4096;
+/** IOV_MAX on Linux: `writev` refuses a longer vector. */
+export const CHUNKS_PER_WRITE = 1024;
+/** Maximum size of a single read: Node.js aborts the process for a read of 2 GiB. */
+const READ_BYTES_MAX = 1024 ** 3;
 
 function codeOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException | null)?.code;
   return typeof code === 'string' ? code : 'EIO';
 }
 
+function asDiskError(error: unknown, operation: string, path: string): DiskError {
+  return error instanceof DiskError ? error : new DiskError(codeOf(error), operation, path, error);
+}
+
 async function withDiskErrors<T>(operation: string, path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    throw error instanceof DiskError ? error : new DiskError(codeOf(error), operation, path, error);
+    throw asDiskError(error, operation, path);
   }
 }
 
@@ -45,24 +49,35 @@ function findBlockBytes(directory: string, bsize: number): Promise<number> {
   }).catch(() => bsize);
 }
 
-/** Called after each sync with its duration. */
-export type OnSynced = (tookMs: number) => void;
+/** What the files of a disk share. */
+interface DiskHooks {
+  readonly shortWork: InlineIoPolicy;
+  /** Called after each sync with its duration. */
+  readonly onSynced: (tookMs: number) => void;
+  /** See `NodeDisk.guardWith`. */
+  requireAccess: () => void;
+}
 
 /** A directory of the local file system. */
 export class NodeDisk implements Disk {
   readonly #root: string;
-  readonly #onSynced: OnSynced;
-  readonly #shortWork = new InlineIoPolicy();
+  readonly #hooks: DiskHooks;
   #blockBytes: Promise<number> | null = null;
 
-  /** `root` must exist. */
-  constructor(root: string, onSynced: OnSynced = () => {}) {
+  /** `root` must exist. `onSynced` is called after each sync with its duration. */
+  constructor(root: string, onSynced: (tookMs: number) => void = () => {}) {
     this.#root = root;
-    this.#onSynced = onSynced;
+    this.#hooks = { shortWork: new InlineIoPolicy(), onSynced, requireAccess: () => {} };
+  }
+
+  /** From now on, each change and `space` first call `requireAccess`, which throws a DiskError to refuse them. */
+  guardWith(requireAccess: () => void): this {
+    this.#hooks.requireAccess = requireAccess;
+    return this;
   }
 
   avoidBlocking(): void {
-    this.#shortWork.avoidBlocking();
+    this.#hooks.shortWork.avoidBlocking();
   }
 
   list(directory: string): Promise<readonly string[]> {
@@ -78,20 +93,23 @@ export class NodeDisk implements Disk {
 
   makeDirectory(directory: string): Promise<void> {
     return withDiskErrors('makeDirectory', directory, async () => {
+      this.#hooks.requireAccess();
       await mkdir(this.#resolve(directory), { recursive: true });
     });
   }
 
   open(path: string, mode: 'read' | 'update' | 'create'): Promise<DiskFile> {
     return withDiskErrors('open', path, async () => {
+      if (mode !== 'read') this.#hooks.requireAccess();
       const handle = await open(this.#resolve(path), FLAGS[mode], 0o600);
       const reopen = (): Promise<FileHandle> => open(this.#resolve(path), constants.O_RDWR | constants.O_DSYNC);
-      return new NodeFile(handle, path, reopen, this.#shortWork, this.#onSynced);
+      return new NodeFile(handle, path, reopen, this.#hooks);
     });
   }
 
   rename(from: string, to: string): Promise<void> {
     return withDiskErrors('rename', from, async () => {
+      this.#hooks.requireAccess();
       try {
         await rename(this.#resolve(from), this.#resolve(to));
       } catch (error) {
@@ -103,6 +121,7 @@ export class NodeDisk implements Disk {
 
   remove(path: string): Promise<void> {
     return withDiskErrors('remove', path, async () => {
+      this.#hooks.requireAccess();
       try {
         await unlink(this.#resolve(path));
       } catch (error) {
@@ -127,6 +146,7 @@ export class NodeDisk implements Disk {
 
   space(): Promise<DiskSpace> {
     return withDiskErrors('space', '.', async () => {
+      this.#hooks.requireAccess();
       const found: (StatsFs & { readonly frsize?: number }) | null = await statfs(this.#root).catch(
         (error: unknown) => {
           if (NO_STATFS.has(codeOf(error))) return null;
@@ -157,39 +177,23 @@ class NodeFile implements DiskFile {
    * Writes through it are on disk when they return, so one job of a worker thread does both. Null until it is needed.
    */
   #synced: FileHandle | null = null;
-  readonly #writev: WriteSome;
-  readonly #shortWork: InlineIoPolicy;
-  readonly #onSynced: OnSynced;
+  readonly #hooks: DiskHooks;
   /** Bytes written since the last `sync`. */
   #writtenBytes = 0;
 
   /** `reopen` opens the same file for synchronous writes. */
-  constructor(
-    handle: FileHandle,
-    path: string,
-    reopen: () => Promise<FileHandle>,
-    shortWork: InlineIoPolicy,
-    onSynced: OnSynced,
-  ) {
+  constructor(handle: FileHandle, path: string, reopen: () => Promise<FileHandle>, hooks: DiskHooks) {
     // On macOS, `O_DSYNC` does not flush the drive's cache, which `sync` does. Windows has no such flag.
-    if (process.platform === 'linux') this.writeSynced = (chunks, position) => this.#writeSynced(chunks, position);
-    this.#reopen = reopen;
-    this.#onSynced = onSynced;
-    this.#shortWork = shortWork;
+    if (process.platform === 'linux') this.writeSynced = this.#writeSynced.bind(this);
     this.#handle = handle;
     this.#path = path;
-    this.#writev = async (chunks, position) => {
-      let bytes = 0;
-      for (const chunk of chunks) bytes += chunk.length;
-      this.#writtenBytes += bytes;
-      if (this.#isOpen && shortWork.isShort(bytes)) return writevSync(handle.fd, chunks, position);
-      return (await handle.writev(chunks, position)).bytesWritten;
-    };
+    this.#reopen = reopen;
+    this.#hooks = hooks;
   }
 
   /** A closed file has no descriptor; the call on its handle then reports the error. */
-  get #isOpen(): boolean {
-    return this.#handle.fd >= 0;
+  #isInline(bytes: number): boolean {
+    return this.#handle.fd >= 0 && this.#hooks.shortWork.isShort(bytes);
   }
 
   size(): Promise<number> {
@@ -201,45 +205,61 @@ class NodeFile implements DiskFile {
     return withDiskErrors('read', this.#path, () => readFully(readSome, into, position));
   }
 
-  write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    return withDiskErrors('write', this.#path, () => writeFully(this.#writev, chunks, position));
+  async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    const bytes = countBytes(chunks);
+    try {
+      this.#hooks.requireAccess();
+      this.#writtenBytes += bytes;
+      // An incomplete write is repeated as a whole, which reports the error if there is one.
+      if (this.#isInline(bytes) && writevSync(this.#handle.fd, chunks, position) === bytes) return;
+      await writeFully(this.#handle, chunks, position);
+    } catch (error) {
+      throw asDiskError(error, 'write', this.#path);
+    }
   }
 
   async #writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    let bytes = this.#writtenBytes;
-    for (const chunk of chunks) bytes += chunk.length;
+    const bytes = countBytes(chunks);
     // Short work is done on the event loop, and unsynced bytes of earlier writes need a sync of their own.
-    if (this.#writtenBytes > 0 || !this.#isOpen || this.#shortWork.isShort(bytes)) {
+    if (this.#writtenBytes > 0 || this.#handle.fd < 0 || this.#isInline(bytes)) {
       await this.write(chunks, position);
-      return this.sync();
+      await this.sync();
+      return;
     }
-    return withDiskErrors('write', this.#path, async () => {
+    try {
+      this.#hooks.requireAccess();
       const synced = (this.#synced ??= await this.#reopen());
       const fromMs = performance.now();
-      const write: WriteSome = async (left, at) => (await synced.writev(left, at)).bytesWritten;
-      await writeFully(write, chunks, position);
+      await writeFully(synced, chunks, position);
       this.#reportSync(bytes, performance.now() - fromMs);
-    });
+    } catch (error) {
+      throw asDiskError(error, 'write', this.#path);
+    }
   }
 
   truncate(length: number): Promise<void> {
-    return withDiskErrors('truncate', this.#path, () => this.#handle.truncate(length));
-  }
-
-  sync(): Promise<void> {
-    return withDiskErrors('sync', this.#path, async () => {
-      const bytes = this.#writtenBytes;
-      this.#writtenBytes = 0;
-      const fromMs = performance.now();
-      if (this.#isOpen && this.#shortWork.isShort(bytes)) fdatasyncSync(this.#handle.fd);
-      else await this.#handle.datasync();
-      this.#reportSync(bytes, performance.now() - fromMs);
+    return withDiskErrors('truncate', this.#path, () => {
+      this.#hooks.requireAccess();
+      return this.#handle.truncate(length);
     });
   }
 
+  async sync(): Promise<void> {
+    const bytes = this.#writtenBytes;
+    this.#writtenBytes = 0;
+    const fromMs = performance.now();
+    try {
+      if (this.#isInline(bytes)) fdatasyncSync(this.#handle.fd);
+      else await this.#handle.datasync();
+    } catch (error) {
+      throw asDiskError(error, 'sync', this.#path);
+    }
+    this.#reportSync(bytes, performance.now() - fromMs);
+  }
+
   #reportSync(bytes: number, tookMs: number): void {
-    this.#shortWork.recordSync(bytes, tookMs);
-    this.#onSynced(tookMs);
+    this.#hooks.shortWork.recordSync(bytes, tookMs);
+    this.#hooks.onSynced(tookMs);
   }
 
   close(): Promise<void> {
@@ -249,5 +269,64 @@ class NodeFile implements DiskFile {
       await synced?.close();
       await this.#handle.close();
     });
+  }
+}
+
+/**
+ * Reads up to `length` bytes at `position` into `into` at `offset`. Returns the number of bytes read, 0 at the end of
+ * the file.
+ */
+type ReadSome = (into: Uint8Array, offset: number, length: number, position: number) => Promise<number>;
+
+/** Reads from `position` until `into` is full or the file ends. Returns the number of bytes read. */
+export async function readFully(readSome: ReadSome, into: Uint8Array, position: number): Promise<number> {
+  let done = 0;
+  while (done < into.length) {
+    const count = await readSome(into, done, Math.min(into.length - done, READ_BYTES_MAX), position + done);
+    if (count === 0) break;
+    done += count;
+  }
+  return done;
+}
+
+type Writable = { writev(chunks: readonly Uint8Array[], position: number): Promise<{ bytesWritten: number }> };
+
+function countBytes(chunks: readonly Uint8Array[]): number {
+  let bytes = 0;
+  for (const chunk of chunks) bytes += chunk.length;
+  return bytes;
+}
+
+/** Returns the chunks that remain after `written` bytes. */
+function remainingChunks(chunks: readonly Uint8Array[], written: number): Uint8Array[] {
+  const left: Uint8Array[] = [];
+  let skip = written;
+  for (const chunk of chunks) {
+    if (skip >= chunk.length) {
+      skip -= chunk.length;
+    } else {
+      left.push(skip === 0 ? chunk : chunk.subarray(skip));
+      skip = 0;
+    }
+  }
+  return left;
+}
+
+/**
+ * Writes all chunks in sequence, starting at `position`, in vectors of the size that the system accepts. After a short
+ * write it writes the rest, which reports the error if there is one.
+ */
+export async function writeFully(file: Writable, chunks: readonly Uint8Array[], position: number): Promise<void> {
+  let at = position;
+  for (let first = 0; first < chunks.length; first += CHUNKS_PER_WRITE) {
+    let left = chunks.length <= CHUNKS_PER_WRITE ? chunks : chunks.slice(first, first + CHUNKS_PER_WRITE);
+    let leftBytes = countBytes(left);
+    while (leftBytes > 0) {
+      const { bytesWritten: written } = await file.writev(left, at);
+      if (written === 0) throw Object.assign(new Error('nothing was written'), { code: 'EIO' });
+      at += written;
+      leftBytes -= written;
+      if (leftBytes > 0) left = remainingChunks(left, written);
+    }
   }
 }

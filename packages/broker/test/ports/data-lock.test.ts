@@ -150,3 +150,23 @@ t.test('a process that has lost its lock changes nothing, and leaves the lock of
   await lock.release();
   t.same(readdirSync(directory), ['journal', 'lock']);
 });
+
+t.test('a process that has lost its lock can only read the files that it has open', async (t) => {
+  const directory = t.testdir({ journal: 'old' });
+  const lock = await lockDataDirectory(directory);
+  const disk = new NodeDisk(directory);
+  const file = await disk.open('journal', 'update');
+  writeFileSync(`${directory}/lock`, 'successor');
+  lock.protect(disk);
+  for (const bytes of [1, 100_000]) {
+    const chunks = [new Uint8Array(bytes)];
+    await t.rejects(file.write(chunks, 0), { code: 'ELOCKED' });
+    await t.rejects(file.writeSynced?.(chunks, 0) ?? file.write(chunks, 0), { code: 'ELOCKED' });
+  }
+  await t.rejects(file.truncate(0), { code: 'ELOCKED' });
+  await t.rejects(disk.open('journal', 'update'), { code: 'ELOCKED' });
+  t.equal(await file.read(new Uint8Array(10), 0), 3);
+  await file.close();
+  await lock.release();
+  t.equal(readFileSync(`${directory}/journal`, 'utf8'), 'old');
+});

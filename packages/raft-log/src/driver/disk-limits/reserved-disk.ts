@@ -94,7 +94,18 @@ export class ReservedDisk implements Disk {
 
   async open(path: string, mode: 'read' | 'update' | 'create'): Promise<DiskFile> {
     const file = await this.#withReserve(() => this.#disk.open(path, mode));
-    return mode === 'read' ? file : new ReservedFile(file, (operation) => this.#withReserve(operation));
+    if (mode === 'read') return file;
+    const reserved: DiskFile = {
+      size: () => file.size(),
+      read: (into, position) => file.read(into, position),
+      write: (chunks, position) => this.#withReserve(() => file.write(chunks, position)),
+      truncate: (length) => this.#withReserve(() => file.truncate(length)),
+      sync: () => file.sync(),
+      close: () => file.close(),
+    };
+    if (file.writeSynced === undefined) return reserved;
+    // A repeated write replaces all bytes that the failed one left unsynced.
+    return { ...reserved, writeSynced: (chunks, at) => this.#withReserve(() => file.writeSynced!(chunks, at)) };
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -142,45 +153,5 @@ export class ReservedDisk implements Disk {
       this.#onReleased();
     }
     await this.#releasing;
-  }
-}
-
-type RunWithReserve = <T>(operation: () => Promise<T>) => Promise<T>;
-
-class ReservedFile implements DiskFile {
-  declare readonly writeSynced?: NonNullable<DiskFile['writeSynced']>;
-  readonly #file: DiskFile;
-  readonly #runWithReserve: RunWithReserve;
-
-  constructor(file: DiskFile, runWithReserve: RunWithReserve) {
-    this.#file = file;
-    this.#runWithReserve = runWithReserve;
-    // A repeated write replaces all bytes that the failed one left unsynced.
-    if (file.writeSynced !== undefined)
-      this.writeSynced = (chunks, position) => runWithReserve(() => file.writeSynced!(chunks, position));
-  }
-
-  size(): Promise<number> {
-    return this.#file.size();
-  }
-
-  read(into: Uint8Array, position: number): Promise<number> {
-    return this.#file.read(into, position);
-  }
-
-  write(chunks: readonly Uint8Array[], position: number): Promise<void> {
-    return this.#runWithReserve(() => this.#file.write(chunks, position));
-  }
-
-  truncate(length: number): Promise<void> {
-    return this.#runWithReserve(() => this.#file.truncate(length));
-  }
-
-  sync(): Promise<void> {
-    return this.#file.sync();
-  }
-
-  close(): Promise<void> {
-    return this.#file.close();
   }
 }
