@@ -6,7 +6,7 @@ import { trial as streamTrial } from './stream-mutants.ts';
 
 const storage = 'raft-log/build/src/driver/storage';
 const scan = `${storage}/scan-segment.js`;
-const fileStorage = `${storage}/file-storage.js`;
+const fileStorage = `${storage}/storage.js`;
 const groupWriter = `${storage}/group-writer.js`;
 
 type Trial = NonNullable<Mutant['trial']>;

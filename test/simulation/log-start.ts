@@ -67,7 +67,7 @@ export async function startLogAt(position: number, founder: Founder): Promise<vo
   const state = witnesses.includes(node) ? [] : emptyState(position);
   const snapshot = await writeSnapshot(disk, position, state);
   // Like a snapshot from a leader: the journal restarts after it.
-  const receiver = await storage.receiveSnapshot(position, 1, snapshot.length);
+  const receiver = await storage.snapshots.receive(position, 1, snapshot.length);
   await receiver.write(snapshot);
   const damage = await receiver.finish(() => {});
   if (damage !== null) throw new Error(damage);

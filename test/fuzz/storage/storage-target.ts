@@ -109,7 +109,7 @@ async function checkContents(storage: Storage, { entries }: DataDirectory): Prom
       next++;
     }
   }
-  const records = await storage.readRecords(entries.map((_, i) => i + 1));
+  const records = await storage.reader.read(entries.map((_, i) => i + 1));
   for (const [i, record] of records.entries()) {
     if (record === 'missing' || !('record' in record)) continue;
     if (describeEntry(record) !== entries[i]) throw new Error(`record ${i + 1} is wrong: ${describeEntry(record)}`);
@@ -120,7 +120,7 @@ async function checkSnapshot(storage: Storage, { snapshots }: DataDirectory): Pr
   if (storage.snapshot === null) return;
   const chunks: Uint8Array[] = [];
   try {
-    await storage.loadSnapshot((chunk) => void chunks.push(chunk.slice()));
+    await storage.snapshots.load((chunk) => void chunks.push(chunk.slice()));
   } catch (error) {
     requireRemedy(error);
     return;

@@ -9,7 +9,7 @@ import { MemberDirectory } from './membership/member-directory.ts';
 import type { PeerMessage } from './peers/messages.ts';
 import type { PeerTransport } from './peers/peer-transport.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from './replicated-log-options.ts';
-import type { Storage } from './storage-types.ts';
+import type { Storage } from './storage/storage.ts';
 import type { HistoryFile } from './storage/history-file.ts';
 import type { StateMachine } from './types.ts';
 

@@ -5,7 +5,8 @@ import { ReservedDisk } from './disk-limits/reserved-disk.ts';
 import { capLevels } from './levels.ts';
 import { LiveSet } from './live-set.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from './replicated-log-options.ts';
-import type { Identity, Storage } from './storage-types.ts';
+import type { Identity } from './storage-types.ts';
+import type { Storage } from './storage/storage.ts';
 import { HistoryFile } from './storage/history-file.ts';
 import { openStorage } from './storage/index.ts';
 import type { StateMachine } from './types.ts';
@@ -73,7 +74,7 @@ export async function loadState(storage: Storage, machine: StateMachine, index: 
     if (position > index) assert(false, `the snapshot of entry ${index} refers to ${position}, which is not in it`);
     live.retain(position);
   });
-  await storage.loadSnapshot((chunk) => restore.write(chunk));
+  await storage.snapshots.load((chunk) => restore.write(chunk));
   restore.finish(index as LogPosition);
   return live;
 }

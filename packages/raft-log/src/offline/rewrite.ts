@@ -216,7 +216,7 @@ class SegmentImage {
   }
 
   #write(entries: readonly Entry[], from: number, to: number, bytes: number): void {
-    const place = { sequence: this.#sequence, offset: this.length, syncedTo: this.length };
+    const place = { sequence: this.#sequence, end: this.length, syncedTo: this.length };
     // Copy: the assembler reuses its memory for the next write.
     for (const piece of this.#assembler.assemble(entries, from, to, bytes, place)) this.pieces.push(Buffer.from(piece));
     this.length += paddedWriteBytes(bytes);

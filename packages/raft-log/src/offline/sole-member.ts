@@ -3,7 +3,8 @@ import { makeClusterId } from '../driver/cluster/cluster-bootstrap.ts';
 import { supportedLevels } from '../driver/levels.ts';
 import { LiveSet } from '../driver/live-set.ts';
 import { loadState } from '../driver/data-directory.ts';
-import type { Identity, Storage } from '../driver/storage-types.ts';
+import type { Identity } from '../driver/storage-types.ts';
+import type { Storage } from '../driver/storage/storage.ts';
 import { openStorage } from '../driver/storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../driver/storage/record.ts';
 import type { StateMachine } from '../driver/types.ts';
@@ -71,7 +72,7 @@ export async function skipLostEntries(ports: Omit<SoleMemberPorts, 'random'>, ma
           machine.apply([{ position: entry.index as LogPosition, payload: entryPayload(entry) }], live);
     }
     const configuration = configurations.at(-1) ?? null;
-    const snapshot = await storage.createSnapshot(
+    const snapshot = await storage.snapshots.create(
       lastIndex + lostEntriesMax,
       hardState.term,
       configuration,

@@ -1,7 +1,7 @@
 import { isOutOfSpace } from '@lockstep/kernel';
 import type { Clock, Logger } from '@lockstep/kernel';
 import type { LivePositions } from '../live-set.ts';
-import type { RecordFiles } from '../storage-types.ts';
+import type { RecordStore } from '../storage/records/record-store.ts';
 import { planRewrite, sumOf, compactionThreshold } from './plan-rewrite.ts';
 import type { RecordFileUsage } from './plan-rewrite.ts';
 import type { Throttle } from './throttle.ts';
@@ -15,7 +15,7 @@ export interface DurableSnapshot {
 export interface CompactionPorts {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly files: RecordFiles;
+  readonly files: RecordStore;
   readonly throttle: Throttle;
   /** The newest snapshot on disk. Only records that are dead in it may be removed, because a start begins with it. */
   readonly durableSnapshot: () => DurableSnapshot;

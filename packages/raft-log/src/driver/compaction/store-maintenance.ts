@@ -101,14 +101,14 @@ export class StoreMaintenance {
     const pace: IoPace = (bytes) => this.#scrubThrottle.pace(bytes, settings.scrubBytesPerSecond);
     for (;;) {
       await this.#scrubThrottle.sleep(settings.scrubPauseMs);
-      const damage = await storage.checkSnapshot(pace);
+      const damage = await storage.snapshots.check(pace);
       if (damage !== null) {
         const { file, offset, detail } = damage;
         log.warn(
           `the scrubber found ${file} damaged at byte ${offset}: ${detail}; taking another snapshot to replace it`,
         );
       }
-      await this.#report(await storage.checkLog(pace));
+      await this.#report(await storage.reader.checkLog(pace));
       for (const { id } of storage.records.files) {
         const snapshot = this.#durableSnapshot();
         await this.#report(await storage.records.check(id, (position) => isRecordNeeded(snapshot, position), pace));

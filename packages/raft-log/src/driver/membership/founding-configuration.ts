@@ -3,7 +3,8 @@ import type { NodeId } from '@lockstep/kernel';
 import { configurationOf, membersOf } from '../../node/index.ts';
 import type { Configuration, RecoveredLog } from '../../node/index.ts';
 import type { MemberAddress, ReplicatedLogOptions } from '../replicated-log-options.ts';
-import type { Identity, Storage } from '../storage-types.ts';
+import type { Identity } from '../storage-types.ts';
+import type { Storage } from '../storage/storage.ts';
 import type { StateMachine } from '../types.ts';
 
 /**

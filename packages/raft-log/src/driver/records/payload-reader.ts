@@ -15,7 +15,7 @@ const attemptsMax = 3;
 
 /** See `ReplicatedLog.payload`. */
 export function payloadInMemory({ raft, storage }: DriverContext, position: number): Uint8Array | null {
-  const entry = raft?.entryInMemory(position) ?? storage.cachedRecord(position);
+  const entry = raft?.entryInMemory(position) ?? storage.reader.cached(position);
   return entry === null ? null : entryPayload(entry);
 }
 
@@ -30,7 +30,7 @@ export async function readPayloads(
     for (let attempt = 1; ; attempt++) {
       const unread = positions.flatMap((_, i) => (found[i] === null ? [i] : []));
       if (unread.length === 0) return found as PayloadRead[];
-      const records = await context.storage.readRecords(unread.map((i) => positions[i]!));
+      const records = await context.storage.reader.read(unread.map((i) => positions[i]!));
       const damages = new Map<number, RecordDamage>();
       for (const [at, i] of unread.entries()) {
         const record = records[at]!;

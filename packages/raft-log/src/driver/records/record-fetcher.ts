@@ -170,7 +170,7 @@ export class RecordFetcher {
     try {
       for (const position of positions) this.#repairs.beginAttempt(position);
       for (const position of positions) {
-        const isIntact = this.#repairs.has(position) && (await context.storage.reread(position));
+        const isIntact = this.#repairs.has(position) && (await context.storage.reader.reread(position));
         if (context.isStopped) return;
         if (isIntact) this.#found(position, null);
         else {

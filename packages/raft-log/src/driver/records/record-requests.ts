@@ -68,7 +68,7 @@ const checksPerTurn = 10_000;
 export async function findMissingRecords(context: DriverContext, live: LivePositions): Promise<LiveSet> {
   const missing = new LiveSet();
   for (let at = live.next(1), checks = 1; at !== null && !context.isStopped; checks++) {
-    const held = context.storage.heldThrough(at, context.appliedIndex);
+    const held = context.storage.reader.heldThrough(at, context.appliedIndex);
     if (held < at) missing.retain(at);
     at = live.next(Math.max(at, held) + 1);
     if (checks % checksPerTurn === 0) await new Promise<void>((resolve) => context.clock.setTimer(0, resolve));

@@ -139,7 +139,7 @@ export class RecordServer {
     const first = await read();
     // A witness runs no repair, so clear the damage mark of records that a second read finds intact.
     let intact = 0;
-    for (const position of first.missing) if (await storage.reread(position)) intact += 1;
+    for (const position of first.missing) if (await storage.reader.reread(position)) intact += 1;
     return intact > 0 ? read() : first;
   }
 }

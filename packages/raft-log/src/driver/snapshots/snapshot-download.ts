@@ -6,7 +6,7 @@ import type { SnapshotMessage, SnapshotOffer, SnapshotPiece } from '../peers/mes
 import type { RecordFetcher } from '../records/record-fetcher.ts';
 import { findMissingRecords } from '../records/record-requests.ts';
 import type { DownloadResult } from '../records/record-requests.ts';
-import type { SnapshotReceiver } from '../storage-types.ts';
+import type { SnapshotReceiver } from '../storage/snapshot-files.ts';
 import type { SnapshotRestore, StateMachine } from '../types.ts';
 import type { LevelLogger } from './level-logger.ts';
 
@@ -120,7 +120,7 @@ export class SnapshotDownload {
     const current = this.#incoming;
     if (current !== null && current.offer.term > offer.term) return 'done';
     await this.#abandon();
-    const receiver = await this.#context.storage.receiveSnapshot(offer.index, offer.snapshotTerm, offer.bytes);
+    const receiver = await this.#context.storage.snapshots.receive(offer.index, offer.snapshotTerm, offer.bytes);
     const there = receiver.offset > 0 ? `, of which ${receiver.offset} have already arrived` : '';
     this.#context.log.info(
       `too far behind for the log: receiving a snapshot of ${offer.bytes} bytes (up to entry ${offer.index}) from node ${from}${there}`,

@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 import type { DriverContext } from '../context.ts';
 import type { SnapshotMessage, SnapshotWant } from '../peers/messages.ts';
-import type { SnapshotFileReader } from '../storage-types.ts';
+import type { SnapshotFileReader } from '../storage/snapshot-files.ts';
 
 /** Called at the end of a transfer. */
 type OnSent = (peer: NodeId, index: number, delivered: boolean) => void;
@@ -97,7 +97,7 @@ export class SnapshotSender {
     this.#close(this.#transfers.get(peer)?.reader ?? null);
     this.#transfers.set(peer, transfer);
     try {
-      const reader = await storage.openSnapshot();
+      const reader = await storage.snapshots.openReader();
       if (this.#transfers.get(peer) !== transfer) {
         this.#close(reader);
       } else if (reader === null) {

@@ -53,7 +53,7 @@ export class SnapshotTaker {
 
   /** Called when the state no longer refers to this record. */
   recordReleased(position: number): void {
-    if (position <= this.#capturedIndex) this.#reclaimableBytes += this.#context.storage.recordBytes(position);
+    if (position <= this.#capturedIndex) this.#reclaimableBytes += this.#context.storage.reader.recordBytes(position);
   }
 
   /** See `RaftBatch.release`. */
@@ -98,7 +98,7 @@ export class SnapshotTaker {
     this.#isChecking = true;
     try {
       // Without throttling: sending the snapshot has read as much.
-      const damage = await storage.checkSnapshot(() => Promise.resolve());
+      const damage = await storage.snapshots.check(() => Promise.resolve());
       if (damage !== null) {
         const { file, offset, detail } = damage;
         log.warn(`${file} is damaged at byte ${offset}: ${detail}; taking another snapshot to replace it`);
@@ -112,7 +112,7 @@ export class SnapshotTaker {
   #isDue(bytes: number, appliedIndex: number): boolean {
     const { storage, clock } = this.#context;
     const gain = Math.max(this.#bytesUpTo(appliedIndex), this.#reclaimableBytes);
-    const wanted = gain > bytes || storage.snapshotDamaged;
+    const wanted = gain > bytes || storage.snapshots.isDamaged;
     return !this.isTaking && wanted && clock.monotonicMs() >= this.#retryAtMs;
   }
 
@@ -131,7 +131,7 @@ export class SnapshotTaker {
     const { storage, machine, clock, log } = this.#context;
     const term = this.#raft.termAt(index);
     const newest = storage.snapshot?.index ?? 0;
-    if (index < newest || term === null || (index === newest && !storage.snapshotDamaged)) return;
+    if (index < newest || term === null || (index === newest && !storage.snapshots.isDamaged)) return;
     this.isTaking = true;
     try {
       const configuration = this.#raft.configurationAt(index);

@@ -116,7 +116,7 @@ export class Snapshots {
     assert(hasArrived, `no snapshot of entry ${index} has arrived to be installed`);
     // A witness installs only a snapshot's shape: index, term and configuration.
     this.isInstallingShape = received === null;
-    const receiver = received?.receiver ?? (await storage.createSnapshot(index, term, configuration));
+    const receiver = received?.receiver ?? (await storage.snapshots.create(index, term, configuration));
     if (context.isStopped) return;
     const live = received?.live ?? new LiveSet();
     const committedIndex = received === null ? 0 : context.appliedIndex;

@@ -25,24 +25,23 @@ export class GroupWriter {
   readonly #hardState: HardStateFile;
   readonly #journal: Journal;
   readonly #unwritten: UnwrittenEntries;
-  readonly #onFailure: (error: unknown) => void;
   readonly #lock = new Lock();
   /** The last group in the queue, while it accepts writes. */
   #openGroup: WriteGroup | null = null;
   #syncTimer: Timer | null = null;
-  #failed = false;
+  #failure: Error | null = null;
+  #failureListener: (error: Error) => void = () => {};
 
   constructor(
     options: Pick<StorageOptions, 'fsync' | 'clock'>,
-    { hardState, journal }: { readonly hardState: HardStateFile; readonly journal: Journal },
+    hardState: HardStateFile,
+    journal: Journal,
     unwritten: UnwrittenEntries,
-    onFailure: (error: unknown) => void,
   ) {
     this.#options = options;
     this.#hardState = hardState;
     this.#journal = journal;
     this.#unwritten = unwritten;
-    this.#onFailure = onFailure;
   }
 
   add({ hardState, entries }: DurableWrite, done: () => void): void {
@@ -62,7 +61,7 @@ export class GroupWriter {
     if (this.#openGroup === group) this.#openGroup = null;
     const { hardState, entries, callbacks } = group;
     try {
-      if (this.#failed) return;
+      if (this.#failure !== null) return;
       // Write the term first: after a crash the log must not hold an entry of a term that the hard state does not know.
       if (hardState !== null) await this.#hardState.write(hardState);
       if (entries.length > 0) {
@@ -74,7 +73,7 @@ export class GroupWriter {
       }
       for (const done of callbacks) done();
     } catch (error) {
-      this.#fail(error);
+      this.fail(error);
     } finally {
       release();
     }
@@ -84,11 +83,11 @@ export class GroupWriter {
   runTask(task: () => Promise<void>): Promise<void> {
     this.#openGroup = null;
     return this.#lock.withLock(async () => {
-      if (this.#failed) throw new Error('the storage has already failed');
+      if (this.#failure !== null) throw new Error('the storage has already failed');
       try {
         await task();
       } catch (error) {
-        this.#fail(error);
+        this.fail(error);
         throw error;
       }
     });
@@ -107,8 +106,20 @@ export class GroupWriter {
     });
   }
 
-  #fail(error: unknown): void {
-    this.#failed = true;
-    this.#onFailure(error);
+  get hasFailed(): boolean {
+    return this.#failure !== null;
+  }
+
+  /** The listener is called once, with the first failure. */
+  onFailure(listener: (error: Error) => void): void {
+    this.#failureListener = listener;
+    if (this.#failure !== null) listener(this.#failure);
+  }
+
+  fail(error: unknown): void {
+    if (this.#failure !== null) return;
+    this.#failure = error instanceof Error ? error : new Error('the storage failed', { cause: error });
+    this.stop();
+    this.#failureListener(this.#failure);
   }
 }

@@ -21,12 +21,6 @@ import { Segment } from './segment.ts';
 import type { RecordPlace } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
 
-/** A segment that cannot leave the log because some of its live records have no intact copy. */
-export interface BlockedSegment {
-  readonly path: string;
-  readonly damaged: readonly number[];
-}
-
 /**
  * The segment files; writes go to the last one. Calls that change the journal must not overlap; `read` may be called at
  * any time. After a rejection the journal must not be used again.
@@ -79,11 +73,7 @@ export class Journal {
     byteCount: number,
     isSynced = false,
   ): Promise<void> {
-    const pieces = this.#assembler.assemble(entries, from, to, byteCount, {
-      sequence: segment.sequence,
-      offset: segment.end,
-      syncedTo: segment.syncedTo,
-    });
+    const pieces = this.#assembler.assemble(entries, from, to, byteCount, segment);
     const { file, end } = segment;
     const syncsAll = isSynced && segment.syncedTo === end && file.writeSynced !== undefined;
     await (syncsAll ? file.writeSynced!(pieces, end) : file.write(pieces, end));
@@ -146,7 +136,7 @@ export class Journal {
     retainBytes: number,
     live: LivePositions,
     records: RecordStore,
-  ): Promise<BlockedSegment | null> {
+  ): Promise<{ readonly path: string; readonly damaged: readonly number[] } | null> {
     for (const segment of this.index.findRemovableSegments(index, retainBytes)) {
       if (this.#closed) return null;
       const { count, firstIndex } = segment;
@@ -181,10 +171,9 @@ export class Journal {
 
   /**
    * Reads entries `from` to `to` with one disk read of about `bytesMax`, at least one entry. Stops before the first
-   * damaged entry. Empty when the log does not hold `from`.
-   * @throws CorruptionError when entry `from` itself is damaged.
+   * damaged entry. Empty when the log does not hold `from`; the damage when entry `from` itself is damaged.
    */
-  async read(from: number, to: number, bytesMax: number): Promise<Entry[]> {
+  async read(from: number, to: number, bytesMax: number): Promise<Entry[] | CorruptionError> {
     const start = this.index.locate(from);
     if (start === null) return [];
     const { segment, place } = start;
@@ -198,15 +187,11 @@ export class Journal {
     }
     const bytes = await readIfReadable(segment, place.offset, end - place.offset);
     const entries = bytes === null ? [] : decodeEntries(bytes, places, from);
-    return entries.length > 0 ? entries : [await this.#readAlone(segment, place, from)];
-  }
-
-  /** Reads one record by itself: an unreadable sector makes a larger read fail for its intact neighbours too. */
-  async #readAlone(segment: Segment, { offset, length }: RecordPlace, index: number): Promise<Entry> {
-    const bytes = await readIfReadable(segment, offset, length);
-    const entry = bytes === null ? 'the disk cannot read it' : decodeExpectedRecord(index, bytes, 0, bytes.length);
-    if (typeof entry === 'string') throw new CorruptionError(segment.path, offset, entry);
-    return entry;
+    if (entries.length > 0) return entries;
+    // An unreadable sector makes a larger read fail for its intact neighbours too.
+    const alone = await readIfReadable(segment, place.offset, place.length);
+    const entry = alone === null ? 'the disk cannot read it' : decodeExpectedRecord(from, alone, 0, alone.length);
+    return typeof entry === 'string' ? new CorruptionError(segment.path, place.offset, entry) : [entry];
   }
 
   /**

@@ -2,10 +2,10 @@ import { ReplayedJournal } from './replay-journal.ts';
 import { membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { Identity, Storage, StorageOptions, SnapshotInfo } from '../storage-types.ts';
+import type { Identity, StorageOptions, SnapshotInfo } from '../storage-types.ts';
 import { removeDamagedCopies, recoverJournal } from './recover-journal.ts';
 import { removeTemporaries } from './files.ts';
-import { FileStorage } from './file-storage.ts';
+import { Storage } from './storage.ts';
 import { writeStoredFormats } from './formats-file.ts';
 import { HardStateFile } from './hard-state-file.ts';
 import { readIdentity } from './identity-file.ts';
@@ -121,7 +121,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     await hardState.write({ term, votedFor: null, standing: 'abstaining' });
   }
   const configurations = configurationsFrom(snapshots.info?.configuration ?? null, inLog);
-  return new FileStorage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
+  return new Storage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
 }
 
 /**

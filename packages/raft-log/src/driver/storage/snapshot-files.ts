@@ -1,7 +1,7 @@
 import { assert, DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
-import type { SnapshotInfo, SnapshotFileReader, SnapshotReceiver } from '../storage-types.ts';
+import type { SnapshotInfo } from '../storage-types.ts';
 import type { MachineFormats } from '../types.ts';
 import { UnknownFormatError } from './newer-format-error.ts';
 import { readFirstStateChunk, scanSnapshot } from './snapshot-format.ts';
@@ -12,8 +12,8 @@ export interface ReadySnapshot {
   readonly temporary: string;
 }
 
-/** Reads a snapshot file to send it to a follower. */
-export class LocalSnapshotReader implements SnapshotFileReader {
+/** Reads a snapshot file to send it to a follower. It stays readable when a newer snapshot replaces it. */
+export class SnapshotFileReader {
   readonly info: SnapshotInfo;
   readonly #file: DiskFile;
   readonly #onUnreadable: () => void;
@@ -27,6 +27,7 @@ export class LocalSnapshotReader implements SnapshotFileReader {
     this.#onUnreadable = onUnreadable;
   }
 
+  /** Empty at the end of the file. */
   async read(offset: number, bytesMax: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, this.info.bytes - offset)));
     this.#readers++;
@@ -44,6 +45,7 @@ export class LocalSnapshotReader implements SnapshotFileReader {
     }
   }
 
+  /** The file stays open for the reads in progress. */
   async close(): Promise<void> {
     if (this.#closing) return;
     this.#closing = true;
@@ -52,7 +54,7 @@ export class LocalSnapshotReader implements SnapshotFileReader {
 }
 
 /** Writes a snapshot file that a leader sends. */
-export class LocalSnapshotReceiver implements SnapshotReceiver {
+export class SnapshotReceiver {
   readonly index: number;
   readonly term: number;
   readonly #disk: Disk;
@@ -71,10 +73,12 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     this.#offset = offset;
   }
 
+  /** Bytes received so far: an interrupted transfer resumes here. */
   get offset(): number {
     return this.#offset;
   }
 
+  /** The configuration in the file; known once the file is complete (`finish`). */
   get configuration(): ConfigurationAt | null {
     return this.#configuration;
   }
@@ -84,6 +88,10 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     this.#offset += chunk.length;
   }
 
+  /**
+   * Describes a format in the snapshot's beginning that this program cannot read; null: none, or the beginning has not
+   * arrived yet.
+   */
   async unknownFormat(machine: MachineFormats | null): Promise<string | null> {
     try {
       const state = await readFirstStateChunk(this.#file, this.#temporary);
@@ -94,6 +102,11 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     }
   }
 
+  /**
+   * Verifies every checksum of the complete file, passes the state machine's chunks to `onChunk`, and syncs. Resolves
+   * with null, or with the problem when the bytes are not a complete snapshot; chunks already passed on are then
+   * invalid.
+   */
   async finish(onChunk: (chunk: Uint8Array) => void): Promise<string | null> {
     const found = await scanSnapshot(this.#file, this.#temporary, onChunk);
     if ('detail' in found) return `byte ${found.offset}: ${found.detail}`;

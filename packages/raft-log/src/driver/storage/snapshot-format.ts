@@ -180,7 +180,7 @@ async function readTrailer(file: DiskFile, size: number): Promise<Trailer | Snap
 }
 
 /**
- * Checks only the header, the trailer and the configuration, which is cheap enough for every start. `loadSnapshot`
+ * Checks only the header, the trailer and the configuration, which is cheap enough for every start. `scanSnapshot`
  * checks the rest.
  * @throws NewerFormatError
  */

@@ -2,9 +2,9 @@ import { assert, DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { SnapshotInfo, SnapshotFileReader } from '../storage-types.ts';
-import { removeTemporaries, temporaryEnding, asDamage } from './files.ts';
-import { LocalSnapshotReader, LocalSnapshotReceiver } from './snapshot-files.ts';
+import type { SnapshotInfo } from '../storage-types.ts';
+import { removeTemporaries, temporaryEnding, asDamage, withFile } from './files.ts';
+import { SnapshotFileReader, SnapshotReceiver } from './snapshot-files.ts';
 import type { ReadySnapshot } from './snapshot-files.ts';
 import { readSnapshotEnds, scanSnapshot, SnapshotWriter } from './snapshot-format.ts';
 import type { ChunkPace } from './snapshot-format.ts';
@@ -69,7 +69,10 @@ export class SnapshotStore {
     return this.#info;
   }
 
-  /** Whether the newest snapshot's file has been found damaged. */
+  /**
+   * The newest snapshot's file is damaged, so another snapshot is due. `Storage.saveSnapshot` then also accepts its
+   * index.
+   */
   get isDamaged(): boolean {
     return this.#isDamaged;
   }
@@ -89,13 +92,8 @@ export class SnapshotStore {
   async #scan(info: SnapshotInfo, pace: ChunkPace): Promise<CorruptionError | null> {
     const path = pathOf(info);
     try {
-      const file = await this.#disk.open(path, 'read');
-      try {
-        const found = await scanSnapshot(file, path, () => {}, pace);
-        return 'detail' in found ? new CorruptionError(path, found.offset, found.detail) : null;
-      } finally {
-        await file.close();
-      }
+      const found = await withFile(this.#disk, path, (file) => scanSnapshot(file, path, () => {}, pace));
+      return 'detail' in found ? new CorruptionError(path, found.offset, found.detail) : null;
     } catch (error) {
       if (!(error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT'))) throw error;
       return new CorruptionError(path, 0, 'the disk cannot read it');
@@ -109,7 +107,7 @@ export class SnapshotStore {
     configuration: ConfigurationAt | null,
     chunks: Iterable<Uint8Array>,
   ): Promise<ReadySnapshot> {
-    const temporary = this.#temporaryPath(index, term);
+    const temporary = `${pathOf({ index, term })}.${++this.#transfers}${temporaryEnding}`;
     const file = await this.#disk.open(temporary, 'create');
     try {
       const writer = new SnapshotWriter(file);
@@ -148,11 +146,12 @@ export class SnapshotStore {
     await this.#disk.remove(temporary);
   }
 
+  /** Opens the newest snapshot's file, to send it to a follower; null when there is none. */
   async openReader(): Promise<SnapshotFileReader | null> {
     for (let info = this.#info; info !== null; info = this.#info) {
       try {
         const file = await this.#disk.open(pathOf(info), 'read');
-        return new LocalSnapshotReader(info, file, () => {
+        return new SnapshotFileReader(info, file, () => {
           if (this.#info === info) this.#isDamaged = true;
         });
       } catch (error) {
@@ -171,41 +170,36 @@ export class SnapshotStore {
   async load(onChunk: (chunk: Uint8Array) => void): Promise<void> {
     assert(this.#info !== null, 'there is a snapshot to load');
     const path = pathOf(this.#info);
-    const file = await this.#disk.open(path, 'read');
-    try {
-      const found = await scanSnapshot(file, path, onChunk);
-      if ('detail' in found) throw new CorruptionError(path, found.offset, found.detail);
-    } finally {
-      await file.close();
-    }
+    const found = await withFile(this.#disk, path, (file) => scanSnapshot(file, path, onChunk));
+    if ('detail' in found) throw new CorruptionError(path, found.offset, found.detail);
   }
 
-  /** Resumes a partial transfer of the same snapshot, and removes partial transfers of others. */
-  async receive(index: number, term: number, bytes: number): Promise<LocalSnapshotReceiver> {
+  /**
+   * Begins to receive a snapshot file of `bytes` bytes from a leader, one at a time. Resumes an earlier transfer of the
+   * same snapshot, also across a restart; deletes what was received of another one.
+   */
+  async receive(index: number, term: number, bytes: number): Promise<SnapshotReceiver> {
     const name = `${snapshotName(index, term)}.${bytes}${partEnding}`;
     const parts = (await this.#disk.list(snapshotDirectory)).filter((other) => other.endsWith(partEnding));
     for (const other of parts) if (other !== name) await this.#disk.remove(`${snapshotDirectory}/${other}`);
     const path = `${snapshotDirectory}/${name}`;
     const file = await this.#disk.open(path, parts.includes(name) ? 'update' : 'create');
-    return new LocalSnapshotReceiver(this.#disk, index, term, path, file, Math.min(bytes, await file.size()));
+    return new SnapshotReceiver(this.#disk, index, term, path, file, Math.min(bytes, await file.size()));
   }
 
-  async createSnapshot(
+  /** Makes a complete snapshot, ready to install. Without `chunks` it has no state: all that a witness keeps. */
+  async create(
     index: number,
     term: number,
     configuration: ConfigurationAt | null,
-    chunks: Iterable<Uint8Array>,
-  ): Promise<LocalSnapshotReceiver> {
+    chunks: Iterable<Uint8Array> = [],
+  ): Promise<SnapshotReceiver> {
     const { info, temporary } = await this.prepare(index, term, configuration, chunks);
     const file = await this.#disk.open(temporary, 'update');
-    const shape = new LocalSnapshotReceiver(this.#disk, index, term, temporary, file, info.bytes);
+    const shape = new SnapshotReceiver(this.#disk, index, term, temporary, file, info.bytes);
     const fault = await shape.finish(() => {});
     assert(fault === null, `a snapshot that was just written is damaged: ${fault}`);
     return shape;
-  }
-
-  #temporaryPath(index: number, term: number): string {
-    return `${pathOf({ index, term })}.${++this.#transfers}${temporaryEnding}`;
   }
 }
 

@@ -4,18 +4,14 @@ import type { Entry } from '../../node/index.ts';
 export class UnwrittenEntries {
   #entries: Entry[] = [];
 
-  /** Valid only if `isEmpty` is false. */
+  /** Infinity when there is none. */
   get firstIndex(): number {
-    return this.#entries[0]?.index ?? 0;
+    return this.#entries[0]?.index ?? Infinity;
   }
 
   /** Null when there is none. */
   get lastIndex(): number | null {
     return this.#entries.at(-1)?.index ?? null;
-  }
-
-  get isEmpty(): boolean {
-    return this.#entries.length === 0;
   }
 
   get(index: number): Entry | null {
@@ -40,7 +36,8 @@ export class UnwrittenEntries {
   markWritten(entries: readonly Entry[]): void {
     let count = 0;
     for (const entry of entries) if (this.#entries[count] === entry) count++;
-    this.#entries.splice(0, count);
+    if (count === this.#entries.length) this.clear();
+    else this.#entries.splice(0, count);
   }
 
   clear(): void {

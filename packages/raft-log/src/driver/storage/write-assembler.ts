@@ -1,10 +1,12 @@
 import { Buffer } from 'node:buffer';
 import type { Entry } from '../../node/index.ts';
 import { encodeWriteHeader, paddedWriteBytes, writeHeaderBytes, countZeroSectors } from './segment-format.ts';
+import type { Segment } from './segment.ts';
 
 /** Shorter runs of adjacent records are copied into one block; longer ones are written from where they are. */
 const copyBytesMax = 16 * 1024;
 const blockBytes = 256 * 1024;
+const zeros = new Uint8Array(writeHeaderBytes);
 
 /** Lays out a write as few pieces of memory. The pieces are valid only until the next call. */
 export class WriteAssembler {
@@ -15,37 +17,33 @@ export class WriteAssembler {
   #pieces: Uint8Array[] = [];
 
   /**
-   * Assembles a write of the entries from `from` up to but not including `to`, for `place.offset` in that segment.
-   * `byteCount` is the total length of their records.
+   * Assembles the next write of a segment, with the entries from `from` up to but not including `to`. `byteCount` is
+   * the total length of their records.
    */
   assemble(
     entries: readonly Entry[],
     from: number,
     to: number,
     byteCount: number,
-    place: { readonly sequence: number; readonly offset: number; readonly syncedTo: number },
+    { sequence, end: offset, syncedTo }: Pick<Segment, 'sequence' | 'end' | 'syncedTo'>,
   ): readonly Uint8Array[] {
     const block = this.#firstBlock;
-    const recordsEnd = writeHeaderBytes + byteCount;
     const end = paddedWriteBytes(byteCount);
-    const isSmall = byteCount <= copyBytesMax;
-    if (isSmall) {
+    let pieces: Uint8Array[];
+    if (byteCount <= copyBytesMax) {
+      block.fill(0, writeHeaderBytes + byteCount, end);
       for (let i = from, at = writeHeaderBytes; i < to; at += entries[i++]!.record.length)
         block.set(entries[i]!.record, at);
-      block.fill(0, recordsEnd, end);
-    }
-    const pieces = isSmall ? [block.subarray(0, recordsEnd)] : this.#gather(entries, from, to);
-    // The sector with the header never counts as zeros.
+      pieces = [block.subarray(0, end)];
+    } else pieces = this.#gather(entries, from, to, end - writeHeaderBytes - byteCount);
+    // The sector with the header never counts as zeros. The padding ends in the sector of the last record.
     block[0] = 1;
-    const zeroSectors = countZeroSectors(pieces, place.offset);
-    encodeWriteHeader(block, place.sequence, place.offset, { syncedTo: place.syncedTo, byteCount, zeroSectors });
-    if (isSmall) return [block.subarray(0, end)];
-    if (end > recordsEnd) pieces.push(Buffer.alloc(end - recordsEnd));
+    encodeWriteHeader(block, sequence, offset, { syncedTo, byteCount, zeroSectors: countZeroSectors(pieces, offset) });
     return pieces;
   }
 
-  /** Returns the room for the header, and the records in runs that are adjacent in memory. */
-  #gather(entries: readonly Entry[], from: number, to: number): Uint8Array[] {
+  /** Returns the room for the header, the records in runs that are adjacent in memory, and the padding. */
+  #gather(entries: readonly Entry[], from: number, to: number, paddingBytes: number): Uint8Array[] {
     this.#block = this.#firstBlock;
     this.#pieceStart = 0;
     this.#used = writeHeaderBytes;
@@ -60,6 +58,7 @@ export class WriteAssembler {
       }
       this.#addRun(new Uint8Array(first.buffer, first.byteOffset, end - first.byteOffset));
     }
+    this.#addRun(zeros.subarray(0, paddingBytes));
     this.#endPiece();
     return this.#pieces;
   }

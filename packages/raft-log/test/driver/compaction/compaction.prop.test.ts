@@ -56,7 +56,7 @@ t.test('compaction keeps a record above the snapshot, even if nothing refers to 
   // Such records arrive before the snapshot of a leader is installed.
   await addRecords(bench.storage, [entry(7, 1)]);
   await bench.compact();
-  const reads = await bench.storage.readRecords([7]);
+  const reads = await bench.storage.reader.read([7]);
   t.equal(typeof reads[0], 'object', 'the record is still there');
 });
 

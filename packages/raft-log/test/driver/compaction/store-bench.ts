@@ -8,7 +8,7 @@ import type { DurableSnapshot } from '../../../src/driver/compaction/compaction.
 import { Throttle } from '../../../src/driver/compaction/throttle.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { entryPayload } from '../../../src/driver/storage/index.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entry, open, written } from '../storage/harness.ts';
 
 /** The effect of an entry on the state. */
@@ -113,7 +113,7 @@ export class StoreBench {
     const inSnapshot = new LiveSet();
     if (storage.snapshot !== null) {
       let text = '';
-      await storage.loadSnapshot((chunk) => (text += decodeText(chunk)));
+      await storage.snapshots.load((chunk) => (text += decodeText(chunk)));
       for (const position of JSON.parse(text) as number[]) {
         live.retain(position);
         inSnapshot.retain(position);
@@ -161,7 +161,7 @@ export class StoreBench {
     for (const position of positionsOf(this.durableSnapshot.live)) wanted.add(position);
     for (let position = index + 1; position <= this.last; position++) wanted.add(position);
     const positions = [...wanted];
-    const reads = await this.storage.readRecords(positions);
+    const reads = await this.storage.reader.read(positions);
     for (const [i, read] of reads.entries()) {
       const position = positions[i]!;
       if (typeof read === 'string' || !('record' in read)) return `record ${position} is missing`;

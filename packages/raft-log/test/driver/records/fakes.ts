@@ -78,6 +78,7 @@ export function upTo(count: number, from = 1): number[] {
 
 /** The records of one member, in memory. */
 export class FakeRecords {
+  readonly reader: FakeRecords = this;
   appliedIndex = 0;
   readonly live: LiveSet = new LiveSet();
   readonly stored: Map<number, Entry> = new Map();

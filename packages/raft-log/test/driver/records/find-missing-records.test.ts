@@ -17,7 +17,7 @@ t.test('the search for missing records makes one query per missing record and pe
     queries++;
     return held.find(({ from, through }) => position >= from && position <= through)?.through ?? position - 1;
   };
-  const missing = await findMissingRecords(contextWith({ storage: { heldThrough } }), live);
+  const missing = await findMissingRecords(contextWith({ storage: { reader: { heldThrough } } }), live);
   const expected = Array.from({ length: 5000 }, (_, i) => i + 1).filter(
     (position) => live.has(position) && !held.some(({ from, through }) => position >= from && position <= through),
   );

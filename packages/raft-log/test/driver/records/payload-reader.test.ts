@@ -26,7 +26,7 @@ class Bench {
   readonly errors: string[] = [];
 
   constructor(changes: object = {}) {
-    const readRecords = async (positions: readonly number[]): Promise<readonly RecordRead[]> => {
+    const read = async (positions: readonly number[]): Promise<readonly RecordRead[]> => {
       this.readsAsked.push(positions);
       return positions.map((position) => {
         const record = this.disk.get(position) ?? 'missing';
@@ -36,7 +36,7 @@ class Bench {
     this.context = contextWith({
       log: { ...silentLogger, error: (text: string) => this.errors.push(text) },
       live: this.live,
-      storage: { cachedRecord: (position: number) => this.memory.get(position) ?? null, readRecords, ...changes },
+      storage: { reader: { cached: (position: number) => this.memory.get(position) ?? null, read, ...changes } },
       fail: (error: unknown) => (this.failure = error),
     });
   }
@@ -126,7 +126,7 @@ t.test('a record is reported as lost if the fetched copy is damaged too', async 
 
 t.test('a disk error is reported as a failure, and the read does not resolve', async (t) => {
   const broken = new Error('EIO');
-  const bench = new Bench({ readRecords: () => Promise.reject(broken) });
+  const bench = new Bench({ read: () => Promise.reject(broken) });
   bench.record(1);
   let answered = false;
   void bench.read(1).then(() => (answered = true));

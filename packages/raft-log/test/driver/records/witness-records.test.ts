@@ -5,7 +5,7 @@ import t from 'tap';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import type { Records } from '../../../src/driver/peers/messages.ts';
 import { RecordServer } from '../../../src/driver/records/record-server.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { Cluster } from '../cluster.ts';
 import { entry, newDisk, open, written } from '../storage/harness.ts';
 import { a, contextWith, indexesOf, StepClock, upTo } from './fakes.ts';
@@ -51,7 +51,7 @@ t.test('a witness still returns a record after a single wrong read', async (t) =
   const storage = await open(disk, options);
   for (const index of upTo(60)) await written(storage, { entries: [entry(index, 1)] });
   disk.device.fail({ operation: 'read', path: 'journal/', misdirected: true });
-  const damages = await storage.checkLog(() => Promise.resolve());
+  const damages = await storage.reader.checkLog(() => Promise.resolve());
   t.ok(damages.length > 0);
   t.same((await askWitness(storage, 1, 61, 1e6)).lacking, []);
 });

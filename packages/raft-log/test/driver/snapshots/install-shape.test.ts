@@ -18,7 +18,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
       identity: null,
       recovered: { configurations: [], lastIndex: 0 },
       setLogRetention: () => {},
-      createSnapshot: async (index: number) => ({ index }),
+      snapshots: { create: async (index: number) => ({ index }) },
       installSnapshot: () => new Promise<void>((resolve) => (done = resolve)),
     },
   });

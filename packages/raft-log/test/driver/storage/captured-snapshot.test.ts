@@ -54,7 +54,7 @@ for (const fsync of ['always', 'never'] as const) {
         continue;
       }
       found.after += 1;
-      const records = await storage.readRecords(retained);
+      const records = await storage.reader.read(retained);
       const texts = records.map((read) => (typeof read === 'object' && 'record' in read ? textOf(read) : 'lost'));
       t.same([snapshotIndex, lastIndex, await snapshotText(storage)], [last, last, 'the|state'], at);
       t.same(

@@ -93,7 +93,7 @@ t.test('a snapshot without a configuration keeps format version 1', async (t) =>
   await storage.writeIdentity(someIdentity);
   await written(storage, { entries: entries(1, 9, 1) });
   await storage.saveSnapshot(9, 1, chunksOf('state'), noLiveRecords);
-  const reader = (await storage.openSnapshot())!;
+  const reader = (await storage.snapshots.openReader())!;
   const header = await reader.read(0, 32);
   t.equal(new DataView(header.buffer, header.byteOffset).getUint32(12, true), 1);
   await reader.close();
@@ -125,7 +125,7 @@ t.test('the shape of a snapshot survives a crash of the witness', async (t) => {
   const storage = await open(disk);
   await written(storage, { entries: entries(1, 9, 2) });
   await storage.installSnapshot(
-    await storage.createSnapshot(50, 3, configurationAt(7, 'a', 'b', 'c')),
+    await storage.snapshots.create(50, 3, configurationAt(7, 'a', 'b', 'c')),
     null,
     nothingKept,
   );

@@ -3,7 +3,7 @@ import type { SimDisk } from '@lockstep/testkit';
 import t from 'tap';
 
 import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { chunksOf, contents, entries, entry, newDisk, open, someIdentity, snapshotText, written } from './harness.ts';
 
 const firstSegment = 'journal/0000000000000001-00000001.log';

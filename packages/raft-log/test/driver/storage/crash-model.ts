@@ -1,7 +1,7 @@
 import type { NodeId } from '@lockstep/kernel';
 
 import { contents, hasRecord, snapshotText, textOf } from './harness.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import type { HardState } from '../../../src/node/index.ts';
 
 /** A possible content of a data directory: the log from `start + 1` on, each entry as `index/term payload`. */
@@ -107,7 +107,7 @@ export function snapshotOf({ snapshotIndex, snapshotTerm }: LogState): string {
 
 /** Describes a record of the newest snapshot that cannot be read. Null: there is none. */
 export async function lostRecord(storage: Storage, live: ReadonlyMap<number, string>): Promise<string | null> {
-  const reads = await storage.readRecords([...live.keys()]);
+  const reads = await storage.reader.read([...live.keys()]);
   for (const [i, [position, text]] of [...live].entries()) {
     const read = reads[i]!;
     const found = read !== 'missing' && 'record' in read ? textOf(read) : JSON.stringify(read);

@@ -5,7 +5,8 @@ import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 import type { Complaint } from '../../complaint.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage, StorageOptions } from '../../../src/driver/storage-types.ts';
+import type { StorageOptions } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import {
   CrashModel,
   lastIndexOf,

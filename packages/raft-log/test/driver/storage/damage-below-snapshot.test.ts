@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { encodeWriteHeader } from '../../../src/driver/storage/segment-format.ts';
 import {
   addRecords,
@@ -48,7 +48,7 @@ const segmentOf = (index: number): number => Math.floor((index - 1) / perSegment
 
 async function recordTexts(storage: Storage, from: number, to: number): Promise<string[]> {
   const positions = Array.from({ length: to - from + 1 }, (_, i) => from + i);
-  const reads = await storage.readRecords(positions);
+  const reads = await storage.reader.read(positions);
   return reads.map((read) => (read !== 'missing' && 'record' in read ? textOf(read) : 'none'));
 }
 

@@ -1,7 +1,7 @@
 import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 
 import { CorruptionError } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import type { Complaint } from '../../complaint.ts';
 import { voteFor } from './crash-model.ts';
 import { contents, entry, open, textOf, written } from './harness.ts';
@@ -36,7 +36,7 @@ export async function damageAndOpen(seed: number): Promise<Complaint | null> {
 }
 
 async function readDamaged(storage: Storage, texts: readonly string[]): Promise<Complaint | null> {
-  const reads = await storage.readRecords(texts.map((_, i) => i + 1));
+  const reads = await storage.reader.read(texts.map((_, i) => i + 1));
   for (const [i, read] of reads.entries()) {
     if (read === 'missing')
       return { invariant: 'a damaged record is not reported as missing', detail: `record ${i + 1}` };

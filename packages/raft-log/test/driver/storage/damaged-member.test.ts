@@ -6,7 +6,7 @@ import t from 'tap';
 
 import { makeConfigurationEntry, openStorage } from '../../../src/driver/storage/index.ts';
 import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import {
   addRecords,
@@ -363,7 +363,7 @@ t.test(
       try {
         const storage = await openStorage({ disk, log: silentLogger, clock: new ManualClock(), ...settings });
         // A start also loads the snapshot.
-        await storage.loadSnapshot(() => {});
+        await storage.snapshots.load(() => {});
         return storage.recovered.hardState.standing;
       } catch (error) {
         return (error as Error).name;

@@ -4,13 +4,9 @@ import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 
 import { entryPayload, makeEntry, openStorage } from '../../../src/driver/storage/index.ts';
 import { noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type {
-  Identity,
-  KeptRecords,
-  SnapshotReceiver,
-  Storage,
-  StorageOptions,
-} from '../../../src/driver/storage-types.ts';
+import type { Identity, KeptRecords, StorageOptions } from '../../../src/driver/storage-types.ts';
+import type { SnapshotReceiver } from '../../../src/driver/storage/snapshot-files.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entryKind } from '../../../src/node/index.ts';
 import type { DurableWrite, Entry } from '../../../src/node/index.ts';
 
@@ -94,7 +90,7 @@ export function entries(from: number, to: number, term: number, payload?: Uint8A
 
 /** Whether the disk has an intact copy of the record. Records up to `committedIndex` are committed. */
 export function hasRecord(storage: Storage, position: number, committedIndex: number): boolean {
-  return storage.heldThrough(position, committedIndex) >= position;
+  return storage.reader.heldThrough(position, committedIndex) >= position;
 }
 
 export function written(storage: Storage, write: Partial<DurableWrite>): Promise<void> {
@@ -125,15 +121,15 @@ export function chunksOf(...texts: string[]): Uint8Array[] {
 
 export async function snapshotText(storage: Storage): Promise<string> {
   const texts: string[] = [];
-  await storage.loadSnapshot((chunk) => texts.push(new TextDecoder().decode(chunk)));
+  await storage.snapshots.load((chunk) => texts.push(new TextDecoder().decode(chunk)));
   return texts.join('|');
 }
 
 /** Copies the newest snapshot of one storage into another's receiver. */
 export async function transfer(from: Storage, to: Storage): Promise<SnapshotReceiver> {
-  const reader = (await from.openSnapshot())!;
+  const reader = (await from.snapshots.openReader())!;
   const { index, term, bytes } = reader.info;
-  const receiver = await to.receiveSnapshot(index, term, bytes);
+  const receiver = await to.snapshots.receive(index, term, bytes);
   while (receiver.offset < bytes) await receiver.write(await reader.read(receiver.offset, 100));
   await reader.close();
   const damage = await receiver.finish(() => {});

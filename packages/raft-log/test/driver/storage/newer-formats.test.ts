@@ -326,7 +326,7 @@ t.test('a record of a newer format in the record store is kept, and not reported
   });
   const storage = await open(disk, options);
   const refusal = { name: 'NewerFormatError', file: path, found: /^record format version 2/ };
-  await t.rejects(storage.readRecords([90]), refusal);
+  await t.rejects(storage.reader.read([90]), refusal);
   const file = storage.records.files.find((one) => one.path === path)!;
   const noPace = (): Promise<void> => Promise.resolve();
   await t.rejects(

@@ -2,7 +2,7 @@ import type { DiskFile } from '@lockstep/kernel';
 import type { SimDisk } from '@lockstep/testkit';
 import t from 'tap';
 
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entry, newDisk, open, written } from './harness.ts';
 
 const segments = 100;

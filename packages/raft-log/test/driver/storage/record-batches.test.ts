@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { parseRecords } from '../../../src/driver/storage/index.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import type { Entry } from '../../../src/node/index.ts';
 import { entries, entry, hasRecord, newDisk, open, textOf, written } from './harness.ts';
 
@@ -42,7 +42,7 @@ t.test('batches of records are stored unchanged, in files of limited length', as
   const all = [...range(1, 60), 65, far];
   for (const one of [storage, again]) {
     t.same(await served(one, all), [textsOf(...all), []]);
-    const read = await one.readRecords([70, 71]);
+    const read = await one.reader.read([70, 71]);
     t.same(
       read.map((found) => (found !== 'missing' && 'record' in found ? found.record : found)),
       large.map(({ record }) => record),

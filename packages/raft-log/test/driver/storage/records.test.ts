@@ -6,7 +6,8 @@ import t from 'tap';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import type { LivePositions } from '../../../src/driver/live-set.ts';
 import { parseRecords } from '../../../src/driver/storage/index.ts';
-import type { RecordDamage, RecordRead, Storage } from '../../../src/driver/storage-types.ts';
+import type { RecordDamage, RecordRead } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import {
   addRecords,
@@ -44,7 +45,7 @@ function describeRead(read: RecordRead): string {
 }
 
 async function texts(storage: Storage, ...positions: number[]): Promise<string[]> {
-  return (await storage.readRecords(positions)).map(describeRead);
+  return (await storage.reader.read(positions)).map(describeRead);
 }
 
 t.test('a snapshot moves segments with live records to the record store, and deletes the others', async (t) => {
@@ -128,7 +129,7 @@ t.test('a read reports a damaged record, and another copy replaces it', async (t
   await storage.saveSnapshot(55, 1, chunksOf('state'), liveAt(2, 5, 50));
   const [name] = (await disk.list('records')).toSorted();
   disk.device.rot(`records/${name}`, 64 + 32 + 40);
-  const [damage] = await storage.readRecords([1]);
+  const [damage] = await storage.reader.read([1]);
   t.same(damage, {
     position: 1,
     file: `records/${name}`,
@@ -149,26 +150,26 @@ t.test('a range of held records ends at a gap, at damage, and at the first uncom
   const committed = 50;
   const check = (): void => {
     for (let position = 1; position <= 70; position++) {
-      const through = storage.heldThrough(position, committed);
+      const through = storage.reader.heldThrough(position, committed);
       for (let at = position; at <= through; at++) {
         if (at > committed) t.fail(`entry ${at} may not be committed`);
-        if (storage.heldThrough(at, committed) < at)
+        if (storage.reader.heldThrough(at, committed) < at)
           t.fail(`record ${at} is not held, but ${position} to ${through} are`);
       }
     }
   };
   check();
-  t.ok(storage.heldThrough(1, committed) > 2, 'the range covers a whole file');
-  t.equal(storage.heldThrough(50, committed), 50);
-  t.equal(storage.heldThrough(51, committed), 50);
+  t.ok(storage.reader.heldThrough(1, committed) > 2, 'the range covers a whole file');
+  t.equal(storage.reader.heldThrough(50, committed), 50);
+  t.equal(storage.reader.heldThrough(51, committed), 50);
   // One record of the record store, and one of the log's first segment.
   disk.device.rot(storage.records.files[0]!.path, 64 + 32 + 40);
   const [segment] = (await disk.list('journal')).toSorted();
   disk.device.rot(`journal/${segment}`, 64 + 32 + 40);
   const first = Number(segment!.slice(0, 16));
-  t.match(await storage.readRecords([1, first]), [{ position: 1 }, { position: first }]);
-  t.equal(storage.heldThrough(1, committed), 0);
-  t.equal(storage.heldThrough(first, committed), first - 1);
+  t.match(await storage.reader.read([1, first]), [{ position: 1 }, { position: first }]);
+  t.equal(storage.reader.heldThrough(1, committed), 0);
+  t.equal(storage.reader.heldThrough(first, committed), first - 1);
   check();
 });
 
@@ -191,7 +192,7 @@ t.test('a record that was only read wrongly is intact when it is read again', as
     for (const part of ['log', 'store'] as const) {
       const path = part === 'log' ? 'journal/' : file!.path;
       const check = (): Promise<readonly RecordDamage[]> =>
-        part === 'log' ? storage.checkLog(noPace) : storage.records.check(file!.id, () => true, noPace);
+        part === 'log' ? storage.reader.checkLog(noPace) : storage.records.check(file!.id, () => true, noPace);
       // The scrubber reads a chunk, and then single records if the chunk is incomplete.
       disk.device.fail({ operation: 'read', path, misdirected, times: 2 });
       const damages = await check();
@@ -199,7 +200,7 @@ t.test('a record that was only read wrongly is intact when it is read again', as
       t.ok(first !== undefined, `${part} ${misdirected}`);
       const { position } = first!;
       t.equal(hasRecord(storage, position, 60), false);
-      for (const one of damages) t.equal(await storage.reread(one.position), true);
+      for (const one of damages) t.equal(await storage.reader.reread(one.position), true);
       t.equal(hasRecord(storage, position, 60), true);
       t.same(await texts(storage, position), [`${position} payload of ${position}`]);
       disk.device.clearFaults();
@@ -208,9 +209,9 @@ t.test('a record that was only read wrongly is intact when it is read again', as
   }
   disk.device.rot(file!.path, 64 + 32 + 40);
   t.match(await storage.records.check(file!.id, () => true, noPace), [{ position: 1 }]);
-  t.equal(await storage.reread(1), false, 'real damage remains when the record is read again');
+  t.equal(await storage.reader.reread(1), false, 'real damage remains when the record is read again');
   t.equal(hasRecord(storage, 1, 60), false);
-  t.equal(await storage.reread(2), false, 'a record that was never reported as damaged is not read again');
+  t.equal(await storage.reader.reread(2), false, 'a record that was never reported as damaged is not read again');
 });
 
 t.test('readLive returns the live records of a range, up to a size limit', async (t) => {
@@ -302,12 +303,12 @@ t.test('a read caches the record and its neighbours', async (t) => {
   const disk = newDisk();
   const storage = await writeSixtyEntries(disk);
   await storage.saveSnapshot(55, 1, chunksOf('state'), liveAt(1, 2, 50));
-  t.equal(storage.cachedRecord(2), null);
-  await storage.readRecords([1]);
+  t.equal(storage.reader.cached(2), null);
+  await storage.reader.read([1]);
   disk.device.fail({ operation: 'read', times: 100 });
-  t.equal(describeRead(storage.cachedRecord(2) ?? 'missing'), '2 payload of 2');
+  t.equal(describeRead(storage.reader.cached(2) ?? 'missing'), '2 payload of 2');
   t.same(await texts(storage, 2), ['2 payload of 2']);
-  t.equal(storage.cachedRecord(50), null, 'record 50 is in another file');
+  t.equal(storage.reader.cached(50), null, 'record 50 is in another file');
 });
 
 t.test('a segment with replaced entries stays in the log while a live record in it is damaged', async (t) => {
@@ -393,19 +394,19 @@ t.test('sequential reads load the next chunks in advance', async (t) => {
   for (let i = 1; i <= 300; i++) await written(storage, { entries: [entry(i, 1, body)] });
   await storage.saveSnapshot(299, 1, chunksOf('state'), liveAt(1, 299), null);
   // A chunk holds sixteen of them.
-  await storage.readRecords([3]);
-  t.equal(storage.cachedRecord(40), null, 'a single read loads no other chunks');
-  await storage.readRecords([20]);
-  await Promise.resolve(storage.readRecords([20]));
+  await storage.reader.read([3]);
+  t.equal(storage.reader.cached(40), null, 'a single read loads no other chunks');
+  await storage.reader.read([20]);
+  await Promise.resolve(storage.reader.read([20]));
   for (let i = 0; i < 100; i++) await Promise.resolve();
-  t.ok(storage.cachedRecord(40) !== null && storage.cachedRecord(90) !== null, 'four more chunks are loaded');
-  t.equal(storage.cachedRecord(110), null, 'not more than four chunks are loaded');
+  t.ok(storage.reader.cached(40) !== null && storage.reader.cached(90) !== null, 'four more chunks are loaded');
+  t.equal(storage.reader.cached(110), null, 'not more than four chunks are loaded');
   for (let i = 0; i < 100; i++) await Promise.resolve();
   t.ok(
-    storage.cachedRecord(110) !== null && storage.cachedRecord(150) !== null,
+    storage.reader.cached(110) !== null && storage.reader.cached(150) !== null,
     'four chunks after the last cached one are loaded',
   );
-  t.equal(storage.cachedRecord(230), null, 'not more than four chunks are loaded');
+  t.equal(storage.reader.cached(230), null, 'not more than four chunks are loaded');
 });
 
 t.test('an unreadable record table costs no records', async (t) => {

@@ -215,7 +215,7 @@ t.test('a snapshot replaces the entries below it, except the last ones', async (
     'the last entries stay for followers that are a little behind',
   );
   t.equal(await snapshotText(again), 'first|second');
-  const reader = (await again.openSnapshot())!;
+  const reader = (await again.snapshots.openReader())!;
   await again.saveSnapshot(50, 1, [], noLiveRecords);
   t.equal(reader.info.index, 40);
   t.equal((await reader.read(0, 10)).length, 10, 'an open snapshot can still be read after it was replaced');
@@ -264,7 +264,7 @@ t.test('an incomplete or damaged snapshot from a leader is refused', async (t) =
   const leader = await open(newDisk('leader'));
   await written(leader, { entries: entries(1, 10, 2) });
   await leader.saveSnapshot(9, 2, chunksOf('the', 'state'), noLiveRecords);
-  const bytes = await (await leader.openSnapshot())!.read(0, 1e6);
+  const bytes = await (await leader.snapshots.openReader())!.read(0, 1e6);
   const disk = newDisk('follower');
   const follower = await open(disk);
   const damaged = bytes.slice();
@@ -275,7 +275,7 @@ t.test('an incomplete or damaged snapshot from a leader is refused', async (t) =
     [8, bytes],
     [9, new Uint8Array(5)],
   ] as const) {
-    const receiver = await follower.receiveSnapshot(index, 2, bytes.length);
+    const receiver = await follower.snapshots.receive(index, 2, bytes.length);
     await receiver.write(sent);
     t.type(await receiver.finish(() => {}), 'string');
     await receiver.discard();
@@ -287,18 +287,18 @@ t.test('a partly received snapshot survives a restart, until another one is rece
   const leader = await open(newDisk('leader'));
   await written(leader, { entries: entries(1, 10, 2) });
   await leader.saveSnapshot(9, 2, chunksOf('the', 'state'), noLiveRecords);
-  const bytes = await (await leader.openSnapshot())!.read(0, 1e6);
+  const bytes = await (await leader.snapshots.openReader())!.read(0, 1e6);
   const disk = newDisk('follower');
-  const unfinished = await (await open(disk)).receiveSnapshot(9, 2, bytes.length);
+  const unfinished = await (await open(disk)).snapshots.receive(9, 2, bytes.length);
   await unfinished.write(bytes.subarray(0, 40));
   const follower = await open(disk);
-  const receiver = await follower.receiveSnapshot(9, 2, bytes.length);
+  const receiver = await follower.snapshots.receive(9, 2, bytes.length);
   t.equal(receiver.offset, 40);
   await receiver.write(bytes.subarray(40));
   const chunks: Uint8Array[] = [];
   t.equal(await receiver.finish((chunk) => chunks.push(chunk)), null);
   t.same(chunks.map(decodeText), ['the', 'state']);
-  const other = await (await open(disk)).receiveSnapshot(12, 2, bytes.length);
+  const other = await (await open(disk)).snapshots.receive(12, 2, bytes.length);
   t.equal(other.offset, 0);
   t.equal((await disk.list('snapshot')).length, 1);
 });
@@ -307,7 +307,7 @@ t.test('a start removes a partly received snapshot if a newer one exists', async
   const disk = newDisk();
   const storage = await open(disk);
   await written(storage, { entries: entries(1, 10, 1) });
-  await storage.receiveSnapshot(9, 1, 1000);
+  await storage.snapshots.receive(9, 1, 1000);
   await storage.saveSnapshot(9, 1, chunksOf('state'), noLiveRecords);
   await open(disk);
   t.same(await disk.list('snapshot'), ['0000000000000009-1.snap']);

@@ -9,12 +9,6 @@ import type { StoredRecordReader } from './stored-record-reader.ts';
 import { checksumOfRegister, emptyRegister } from '../crc-register.ts';
 import { commandLengthAt, intactCommandLengthAt, registerAfterRecord } from '../record.ts';
 
-export interface LiveRange {
-  readonly from: number;
-  readonly to: number;
-  readonly bytesMax: number;
-}
-
 /** Limits the number of records in one call, whatever their size. */
 const positionsMax = 16_384;
 /** Wanted records with a gap of at most this size between them share a read, which costs less than a second one. */
@@ -34,8 +28,14 @@ interface Plan {
  * object for each; only those that fail are read one by one. The caller owns the returned bytes and may release them
  * (`releaseLargeBuffer`).
  */
-export async function readLive(reader: StoredRecordReader, live: LivePositions, range: LiveRange): Promise<LiveRead> {
-  const { runs, unlocated, next } = planReads(reader, live, range);
+export async function readLive(
+  reader: StoredRecordReader,
+  live: LivePositions,
+  from: number,
+  to: number,
+  bytesMax: number,
+): Promise<LiveRead> {
+  const { runs, unlocated, next } = planReads(reader, live, from, to, bytesMax);
   // Start all reads in the same turn, before any file can be replaced.
   const buffers = await Promise.all(runs.map(readRun));
   const doubtful = [...unlocated];
@@ -50,10 +50,10 @@ export async function readLive(reader: StoredRecordReader, live: LivePositions, 
   missing.sort((one, other) => one - other);
   const bytes = joinPieces(pieces);
   if (pieces.length !== 1) for (const memory of buffers) releaseLargeBuffer(memory);
-  return { bytes, next: next === null || next > range.to ? range.to + 1 : next, missing };
+  return { bytes, next: next === null || next > to ? to + 1 : next, missing };
 }
 
-function planReads(reader: StoredRecordReader, live: LivePositions, { from, to, bytesMax }: LiveRange): Plan {
+function planReads(reader: StoredRecordReader, live: LivePositions, from: number, to: number, bytesMax: number): Plan {
   const runs: RecordRun[] = [];
   const unlocated: number[] = [];
   let run: RecordRun | null = null;

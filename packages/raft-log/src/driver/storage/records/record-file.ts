@@ -1,16 +1,21 @@
 import { DiskError } from '@lockstep/kernel';
-import type { RecordDamage, RecordFileInfo } from '../../storage-types.ts';
+import type { RecordDamage } from '../../storage-types.ts';
 import type { RecordFault } from '../record.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
 import type { SlotTable } from './slot-table.ts';
 
 /** A file of the record store. Its content never changes. */
-export class RecordFile implements RecordFileInfo, ByteSource {
+export class RecordFile implements ByteSource {
   readonly id: number;
   readonly path: string;
+  /**
+   * `segment`: a retired segment with everything that was ever written to it. `store`: a file that was written for its
+   * records.
+   */
   readonly kind: 'segment' | 'store';
   readonly table: SlotTable;
+  /** Size of the file without its sidecar. */
   readonly bytes: number;
   /** Describes the damage of each record that was found damaged in this file, by position. */
   readonly damaged: Map<number, string> = new Map();

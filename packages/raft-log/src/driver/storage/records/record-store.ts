@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { assert } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
-import type { RecordDamage, RecordFiles, RecordFileInfo, IoPace, RewriteResult } from '../../storage-types.ts';
+import type { RecordDamage, IoPace } from '../../storage-types.ts';
 import { createAtomically } from '../files.ts';
 import type { RecordFault } from '../record.ts';
 import { segmentSequence } from '../segment-format.ts';
@@ -18,6 +18,14 @@ import { StoreOutput } from './store-output.ts';
 const openFilesMax = 64;
 const noPace: IoPace = () => Promise.resolve();
 
+interface RewriteResult {
+  /** Number of records in the new files. */
+  readonly kept: number;
+  readonly bytes: number;
+  /** Wanted records without an intact copy in any file. For `rewrite`: if there are any, nothing was changed. */
+  readonly damaged: readonly number[];
+}
+
 /** A file from which records are copied. */
 export interface RecordSourceFile {
   readonly source: ByteSource;
@@ -28,7 +36,7 @@ export interface RecordSourceFile {
  * The committed records below the log, in retired segments and store files. A file never changes; a rewrite creates new
  * files and then removes the old ones. A crash may leave both, which hold the same records.
  */
-export class RecordStore implements RecordFiles {
+export class RecordStore {
   readonly fileIndex: RecordFileIndex = new RecordFileIndex();
   readonly #disk: Disk;
   readonly #fileBytes: number;
@@ -95,8 +103,10 @@ export class RecordStore implements RecordFiles {
   }
 
   /**
-   * Replaces files with new store files that hold only the wanted records. Concurrent calls must not share a file. A
-   * crash leaves the old files, the new ones, or both.
+   * Replaces these files with files that hold only their wanted records; without wanted records, the files are deleted.
+   * Calls `pace` about every 256 KiB read. Concurrent calls must not share a file. A crash leaves the old files, the
+   * new ones, or both, which is harmless. When no intact copy of a wanted record exists on this disk, the record is
+   * marked as damaged and nothing else changes.
    */
   async rewrite(
     ids: readonly number[],
@@ -138,7 +148,7 @@ export class RecordStore implements RecordFiles {
       for (const file of this.fileIndex.files) if (sourceIds.has(file.id)) file.markDamaged(position, fault);
       if (this.fileIndex.find(position) === null) damaged.push(position);
     };
-    await mergeRecords(cursors, { add, onDamaged: onDamaged }, pace);
+    await mergeRecords(cursors, { add, onDamaged }, pace);
     return { kept, damaged };
   }
 
@@ -174,10 +184,12 @@ export class RecordStore implements RecordFiles {
     return damages;
   }
 
-  get files(): readonly RecordFileInfo[] {
+  /** Sorted by first position. They may overlap. */
+  get files(): readonly RecordFile[] {
     return this.fileIndex.files;
   }
 
+  /** The bytes that the wanted records take in a file, including the gaps after them. Reads nothing from disk. */
   recordBytes(id: number, wanted: (position: number) => boolean): number {
     const table = this.fileIndex.files.find((file) => file.id === id)?.table;
     let bytes = 0;

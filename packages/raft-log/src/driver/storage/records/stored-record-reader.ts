@@ -46,18 +46,19 @@ export class StoredRecordReader {
     this.#readAheadChunks = Math.min(readAheadChunks, Math.floor((cache.bytesMax * readAheadCacheShare) / chunkBytes));
   }
 
-  /**
-   * Location of a record; null when it is not on this disk or is known to be damaged. `inLog` false restricts the
-   * search to the record store.
-   */
-  locate(position: number, inLog = true): RecordSpan | null {
-    const found = !inLog || this.#damagedInLog.has(position) ? null : this.#log.locate(position);
+  /** Location of a record; null when it is not on this disk or is known to be damaged. */
+  #locate(position: number): RecordSpan | null {
+    const found = this.#damagedInLog.has(position) ? null : this.#log.locate(position);
     if (found === null) return this.#fileIndex.locate(position);
     const { segment, place } = found;
     return { source: segment, offset: place.offset, limit: place.offset + place.length };
   }
 
-  /** See `Storage.heldThrough`. Skips whole files, because there may be millions of records. */
+  /**
+   * This disk has copies without known damage of all records from `position` to the returned one, in the record store,
+   * or in the log at or below `committedIndex`. More may follow. `position` − 1: it has none of `position`.
+   * Skips whole files, because there may be millions of records.
+   */
   heldThrough(position: number, committedIndex: number): number {
     if (position <= committedIndex) {
       if (this.#unwritten.get(position) !== null) return position;
@@ -70,16 +71,22 @@ export class StoredRecordReader {
     return file.table.deltas === null && file.damaged.size === 0 ? file.lastPosition : position;
   }
 
-  /** Like `locate`, but also null while the current entry at this position is not on disk yet. */
+  /** Like `#locate`, but also null while the current entry at this position is not on disk yet. */
   locateOnDisk(position: number): RecordSpan | null {
-    return this.#unwritten.get(position) === null ? this.locate(position) : null;
+    return this.#unwritten.get(position) === null ? this.#locate(position) : null;
+  }
+
+  /** The record's size in the log or the record store; 0 when it is in neither. */
+  recordBytes(position: number): number {
+    const span = this.#locate(position);
+    return span === null ? 0 : span.limit - span.offset;
   }
 
   /** Returns the record if it is in memory. Triggers read-ahead when the caller reads a file sequentially. */
   cached(position: number): Entry | null {
     const queued = this.#unwritten.get(position);
     if (queued !== null) return queued;
-    const span = this.locate(position);
+    const span = this.#locate(position);
     if (span === null) return null;
     const chunk = Math.floor(span.offset / chunkBytes);
     const end = span.limit - chunk * chunkBytes;
@@ -92,9 +99,10 @@ export class StoredRecordReader {
 
   /**
    * Reads records and returns them in the order of `positions`. `keep` says whether the chunks stay in the cache. Marks
-   * damaged copies and uses another copy if there is one.
+   * damaged copies and uses another copy if there is one. Verifies every checksum. Rejects only when the storage is
+   * unusable.
    */
-  async read(positions: readonly number[], keep: boolean): Promise<RecordRead[]> {
+  async read(positions: readonly number[], keep = true): Promise<RecordRead[]> {
     const results: RecordRead[] = positions.map(() => 'missing');
     let remaining: number[] = [];
     for (let i = 0; i < positions.length; i++) {
@@ -113,7 +121,7 @@ export class StoredRecordReader {
     results: RecordRead[],
     keep: boolean,
   ): Promise<number[]> {
-    const spans = wanted.map((i) => this.locate(positions[i]!));
+    const spans = wanted.map((i) => this.#locate(positions[i]!));
     const chunksBySource: ChunksBySource = new Map();
     await this.#loadChunks(spans, chunksBySource, keep);
     const retries: number[] = [];
@@ -125,12 +133,12 @@ export class StoredRecordReader {
         continue;
       }
       let entry = entryOf(span, chunksBySource, position);
-      if (typeof entry === 'string' && this.locate(position)?.source === span.source) {
+      if (typeof entry === 'string' && this.#locate(position)?.source === span.source) {
         entry = await this.#readAlone(span, position);
       }
       if (typeof entry === 'string') {
         // If the file was replaced and closed during the read, the record is not damaged: retry with the new file.
-        if (this.locate(position)?.source === span.source) this.#markDamaged(span, position, entry);
+        if (this.#locate(position)?.source === span.source) this.#markDamaged(span, position, entry);
         retries.push(i);
       } else results[i] = entry;
     }
@@ -200,7 +208,10 @@ export class StoredRecordReader {
     return entry;
   }
 
-  /** See `Storage.reread`. */
+  /**
+   * Reads the damaged copies of the record again. True: one of them is intact after all, and counts as intact from then
+   * on: a read may fail or return wrong bytes although the stored data is correct.
+   */
   async reread(position: number): Promise<boolean> {
     const inLog = this.#log.locate(position);
     if (inLog === null) this.#damagedInLog.delete(position);
@@ -232,10 +243,14 @@ export class StoredRecordReader {
     }
   }
 
-  /**
-   * Reads all records of a log segment from the disk and bypasses the cache. Marks the damaged ones and returns them.
-   */
-  async check(segment: Segment, pace: IoPace): Promise<readonly RecordDamage[]> {
+  /** Reads the finished segments of the log from the disk, not from the cache. Marks and returns the damaged records. */
+  async checkLog(pace: IoPace): Promise<readonly RecordDamage[]> {
+    const damages: RecordDamage[] = [];
+    for (const segment of this.#log.segments.slice(0, -1)) damages.push(...(await this.#check(segment, pace)));
+    return damages;
+  }
+
+  async #check(segment: Segment, pace: IoPace): Promise<readonly RecordDamage[]> {
     const { id, path, stableEnd } = segment;
     const read = async (into: Uint8Array, position: number): Promise<number> => {
       try {

@@ -1,38 +1,25 @@
 import { assert, isOutOfSpace } from '@lockstep/kernel';
-import type { Disk } from '@lockstep/kernel';
 import { Lock } from '@rocicorp/lock';
 import type { ConfigurationAt, DurableWrite, Entry, HardState, RecoveredLog } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
-import type {
-  CorruptionError,
-  Identity,
-  KeptRecords,
-  LiveRead,
-  RecordDamage,
-  RecordRead,
-  SnapshotInfo,
-  SnapshotFileReader,
-  Storage,
-  StorageOptions,
-  IoPace,
-} from '../storage-types.ts';
+import { CorruptionError } from '../storage-types.ts';
+import type { Identity, KeptRecords, LiveRead, SnapshotInfo, StorageOptions } from '../storage-types.ts';
 import { GroupWriter } from './group-writer.ts';
 import type { HardStateFile } from './hard-state-file.ts';
 import { identityWithMembers, writeIdentity } from './identity-file.ts';
 import type { Journal } from './journal.ts';
-import { LogReader } from './log-reader.ts';
 import { ChunkCache } from './records/chunk-cache.ts';
 import { readLive } from './records/read-live.ts';
 import { StoredRecordReader } from './records/stored-record-reader.ts';
 import type { RecordStore } from './records/record-store.ts';
-import type { LocalSnapshotReceiver, ReadySnapshot } from './snapshot-files.ts';
+import type { SnapshotReceiver, ReadySnapshot } from './snapshot-files.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 import { UnwrittenEntries } from './unwritten-entries.ts';
 
 const defaultCacheBytes = 64 * 1024 * 1024;
 
 /** What `openStorage` found in the data directory. */
-export interface StorageParts {
+interface StorageParts {
   readonly identity: Identity | null;
   readonly hardState: HardStateFile;
   readonly snapshots: SnapshotStore;
@@ -43,19 +30,24 @@ export interface StorageParts {
   readonly damages: readonly CorruptionError[];
 }
 
-export class FileStorage implements Storage {
+/**
+ * Journal, hard state, snapshots and record store of one node, in its data directory. Only the driver uses it. A failed
+ * write or sync makes the storage unusable, and the process must end: the page cache can no longer be trusted.
+ */
+export class Storage {
   readonly recovered: RecoveredLog;
+  /** Damage that was found and cut off at the start; already logged. */
+  readonly damages: readonly CorruptionError[];
+  /** The newest snapshot's file. Only `saveSnapshot` and `installSnapshot` may replace it. */
+  readonly snapshots: SnapshotStore;
+  readonly records: RecordStore;
+  /** Reads committed records, wherever they are. */
+  readonly reader: StoredRecordReader;
   readonly #options: StorageOptions;
-  readonly #disk: Disk;
   readonly #hardState: HardStateFile;
-  readonly #snapshots: SnapshotStore;
   readonly #journal: Journal;
   readonly #unwritten = new UnwrittenEntries();
-  readonly #logReader: LogReader;
   readonly #writer: GroupWriter;
-  readonly records: RecordStore;
-  readonly damages: readonly CorruptionError[];
-  readonly #reader: StoredRecordReader;
   #identity: Identity | null;
   #bytesSinceSnapshot: number;
   /** Index of the snapshot whose installation is in progress. */
@@ -65,25 +57,23 @@ export class FileStorage implements Storage {
   /** Held while a snapshot of the state is written. */
   readonly #snapshotWrites = new Lock();
   #heldIndex: () => number | null = () => null;
-  #failure: Error | null = null;
-  #failureListener: ((error: Error) => void) | null = null;
+  /** Counts replacements of entries. A read that spans one may hold stale entries and is repeated. */
+  #replacements = 0;
   #closed = false;
 
   constructor(options: StorageOptions, parts: StorageParts) {
     const { identity, hardState, snapshots, journal, configurations, records } = parts;
     this.#options = options;
-    this.#disk = options.disk;
     this.#identity = identity;
     this.#hardState = hardState;
-    this.#snapshots = snapshots;
+    this.snapshots = snapshots;
     this.#journal = journal;
     journal.onNewSegment = (sequence) => hardState.writeNewestSegment(sequence);
     this.records = records;
     this.damages = parts.damages;
     const cache = new ChunkCache(options.cacheBytes ?? defaultCacheBytes);
-    this.#reader = new StoredRecordReader(this.#unwritten, journal.index, records.fileIndex, cache);
-    this.#logReader = new LogReader(journal, this.#unwritten, () => this.lastIndex);
-    this.#writer = new GroupWriter(options, parts, this.#unwritten, (error) => this.#fail(error));
+    this.reader = new StoredRecordReader(this.#unwritten, journal.index, records.fileIndex, cache);
+    this.#writer = new GroupWriter(options, hardState, journal, this.#unwritten);
     const { index } = journal;
     this.recovered = {
       hardState: hardState.state,
@@ -101,10 +91,12 @@ export class FileStorage implements Storage {
     return this.#identity;
   }
 
+  /** Size of the journal's records above the newest snapshot. */
   get bytesSinceSnapshot(): number {
     return this.#bytesSinceSnapshot;
   }
 
+  /** Approximate size of log, record store and snapshot on disk. */
   get diskBytes(): number {
     const log = this.#journal.index.segments.reduce((sum, { end }) => sum + end, 0);
     const store = this.records.files.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -112,7 +104,7 @@ export class FileStorage implements Storage {
   }
 
   get snapshot(): SnapshotInfo | null {
-    return this.#snapshots.info;
+    return this.snapshots.info;
   }
 
   writeIdentity(identity: Identity): Promise<void> {
@@ -120,10 +112,14 @@ export class FileStorage implements Storage {
   }
 
   async #writeIdentity(identity: Identity): Promise<void> {
-    await writeIdentity(this.#disk, identity);
+    await writeIdentity(this.#options.disk, identity);
     this.#identity = identity;
   }
 
+  /**
+   * Records a committed configuration's members in the identity, durably when this resolves. Cheap when they are
+   * unchanged.
+   */
   updateIdentityMembers(configuration: ConfigurationAt): Promise<void> {
     return this.#writer.runTask(() => this.#followMembers(configuration));
   }
@@ -137,32 +133,31 @@ export class FileStorage implements Storage {
     await this.#writeIdentity(next);
   }
 
+  /** The listener is called once, when a write has failed; no `done` is called after it. */
   onFailure(listener: (error: Error) => void): void {
-    this.#failureListener = listener;
-    if (this.#failure !== null) listener(this.#failure);
+    this.#writer.onFailure(listener);
   }
 
-  #fail(error: unknown): void {
-    if (this.#failure !== null) return;
-    this.#failure = error instanceof Error ? error : new Error('the storage failed', { cause: error });
-    this.#writer.stop();
-    this.#failureListener?.(this.#failure);
-  }
-
+  /** The last entry of the log, including entries that are queued for the disk. */
   get lastIndex(): number {
     return this.#unwritten.lastIndex ?? this.#installing ?? this.#journal.index.lastIndex;
   }
 
+  /**
+   * Queues a write. `done` is called, in call order, when this write and all before it are on disk. Writes that arrive
+   * during an fsync share the next one. It takes a callback rather than returning a promise because this is the hot
+   * path.
+   */
   write(write: DurableWrite, done: () => void): void {
     assert(!this.#closed, 'nothing is written to a closed storage');
-    if (this.#failure !== null) return;
+    if (this.#writer.hasFailed) return;
     const first = write.entries[0];
     if (first !== undefined) {
       const { lastIndex } = this;
       assert(first.index <= lastIndex + 1, 'the log has no holes');
       this.#unwritten.add(write.entries);
       if (first.index <= lastIndex) {
-        this.#logReader.entriesReplaced();
+        this.#replacements++;
         this.#bytesSinceSnapshot = this.#countBytesSinceSnapshot();
       } else {
         for (const entry of write.entries) this.#bytesSinceSnapshot += entry.record.length;
@@ -171,67 +166,73 @@ export class FileStorage implements Storage {
     this.#writer.add(write, done);
   }
 
-  read(from: number, to: number, bytesMax: number): Promise<readonly Entry[]> {
-    return this.#logReader.read(from, to, bytesMax);
+  /**
+   * Reads entries from `from` up to `to`, about `bytesMax` of records at most but at least one entry, including those
+   * still queued by `write`. Empty when `from` has left the log. Stops before the first damaged entry; rejects with a
+   * CorruptionError when that is `from` itself.
+   */
+  async read(from: number, to: number, bytesMax: number): Promise<readonly Entry[]> {
+    for (;;) {
+      const replacements = this.#replacements;
+      const entries = await this.#readOnce(from, Math.min(to, this.lastIndex), bytesMax);
+      if (replacements === this.#replacements) return entries;
+    }
+  }
+
+  async #readOnce(from: number, last: number, bytesMax: number): Promise<Entry[]> {
+    const entries: Entry[] = [];
+    let bytes = 0;
+    for (let index = from; index <= last && (bytes < bytesMax || entries.length === 0);) {
+      const queued = this.#unwritten.get(index);
+      const lastWritten = Math.min(last, this.#unwritten.firstIndex - 1);
+      const batch = queued === null ? await this.#journal.read(index, lastWritten, bytesMax - bytes) : [queued];
+      if (batch instanceof CorruptionError && entries.length === 0) throw batch;
+      if (batch instanceof CorruptionError || batch.length === 0) break;
+      for (const entry of batch) {
+        bytes += entry.record.length;
+        if (bytes > bytesMax && entries.length > 0) break;
+        entries.push(entry);
+      }
+      index += batch.length;
+    }
+    return entries;
   }
 
   #countBytesSinceSnapshot(): number {
-    const above = this.#snapshots.info?.index ?? 0;
-    const last = this.#unwritten.isEmpty ? Infinity : this.#unwritten.firstIndex - 1;
-    return this.#journal.index.recordBytes(above, last) + this.#unwritten.bytesAbove(above);
+    const above = this.snapshots.info?.index ?? 0;
+    return this.#journal.index.recordBytes(above, this.#unwritten.firstIndex - 1) + this.#unwritten.bytesAbove(above);
   }
 
-  readRecords(positions: readonly number[]): Promise<readonly RecordRead[]> {
-    return this.#reader.read(positions, true);
-  }
-
-  reread(position: number): Promise<boolean> {
-    return this.#reader.reread(position);
-  }
-
-  async checkLog(pace: IoPace): Promise<readonly RecordDamage[]> {
-    const damages: RecordDamage[] = [];
-    for (const segment of this.#journal.index.segments.slice(0, -1)) {
-      damages.push(...(await this.#reader.check(segment, pace)));
-    }
-    return damages;
-  }
-
-  checkSnapshot(pace: IoPace): Promise<CorruptionError | null> {
-    return this.#snapshots.check(pace);
-  }
-
-  get snapshotDamaged(): boolean {
-    return this.#snapshots.isDamaged;
-  }
-
-  cachedRecord(position: number): Entry | null {
-    return this.#reader.cached(position);
-  }
-
-  heldThrough(position: number, committedIndex: number): number {
-    return this.#reader.heldThrough(position, committedIndex);
-  }
-
-  recordBytes(position: number): number {
-    const span = this.#reader.locate(position);
-    return span === null ? 0 : span.limit - span.offset;
-  }
-
+  /** Reads the records of the positions in `live` from `from` to `to`, about `bytesMax` at most but at least one. */
   readLive(live: LivePositions, from: number, to: number, bytesMax: number): Promise<LiveRead> {
-    return readLive(this.#reader, live, { from, to, bytesMax });
+    return readLive(this.reader, live, from, to, bytesMax);
   }
 
+  /**
+   * Adds committed records to the record store, durably; it accepts records that it already holds. A batch consists of
+   * whole records of commands whose checksums were verified. Positions ascend within a batch and across batches. The
+   * bytes must not change afterwards. Rejects when the disk is full (`isOutOfSpace`).
+   */
   async addRecordBatches(batches: readonly Uint8Array[]): Promise<void> {
     try {
       await this.records.addRecordBatches(batches);
     } catch (error) {
       // A full disk is harmless here: nothing depends on these records yet.
-      if (!isOutOfSpace(error)) this.#fail(error);
+      if (!isOutOfSpace(error)) this.#writer.fail(error);
       throw error;
     }
   }
 
+  /**
+   * Writes a snapshot under a temporary name, syncs it, and renames it once the journal is on disk up to `index`; the
+   * previous snapshot is then deleted. `write` must already have been given the entries up to `index`, but they need
+   * not be on disk: a state can be captured before that.
+   *
+   * Log segments without entries above the snapshot then leave the log, except for a tail: those with records in `live`
+   * (the records that the snapshot's state refers to; it must not change) move to the record store, the others are
+   * deleted. Chunks are pulled with pauses between them. `configuration` is the one in use at `index`
+   * (`RaftNode.configurationAt`); null: the log holds none.
+   */
   async saveSnapshot(
     index: number,
     term: number,
@@ -241,14 +242,14 @@ export class FileStorage implements Storage {
   ): Promise<void> {
     try {
       await this.#snapshotWrites.withLock(async () => {
-        const ready = await this.#snapshots.prepare(index, term, configuration, this.#untilClosed(chunks));
-        if (this.#closed) await this.#snapshots.discard(ready);
+        const ready = await this.snapshots.prepare(index, term, configuration, this.#untilClosed(chunks));
+        if (this.#closed) await this.snapshots.discard(ready);
         else await this.#writer.runTask(() => this.#adoptSnapshot(ready));
       });
       await this.#segmentMoves.withLock(() => this.#retire(index, live));
     } catch (error) {
       // A full disk is not fatal: the previous snapshot and the journal still exist.
-      if (!isOutOfSpace(error)) this.#fail(error);
+      if (!isOutOfSpace(error)) this.#writer.fail(error);
       throw error;
     }
   }
@@ -266,13 +267,13 @@ export class FileStorage implements Storage {
     // A snapshot from the leader may have been installed meanwhile. One of the same index is replaced only if it is
     // damaged.
     const newest = this.snapshot?.index ?? 0;
-    if (index < newest || (index === newest && !this.snapshotDamaged)) return this.#snapshots.discard(ready);
+    if (index < newest || (index === newest && !this.snapshots.isDamaged)) return this.snapshots.discard(ready);
     // The journal may hold the only copy of the message bodies, so it must be on disk before the snapshot.
     await this.#journal.sync();
     assert(this.#journal.index.lastIndex >= index, 'a snapshot follows the journal');
     // The configuration entry may leave the log from here on, so the identity takes over its members.
     if (configuration !== null) await this.#followMembers(configuration);
-    await this.#snapshots.adopt(ready);
+    await this.snapshots.adopt(ready);
     this.#bytesSinceSnapshot = this.#countBytesSinceSnapshot();
   }
 
@@ -293,45 +294,36 @@ export class FileStorage implements Storage {
     }
   }
 
+  /**
+   * Removes the segments from the log that `setLogRetention` kept when the newest snapshot was taken. `index` and
+   * `live` are that snapshot's; does nothing when a newer snapshot exists.
+   */
   async retireSegments(index: number, live: LivePositions): Promise<void> {
     try {
       await this.#segmentMoves.withLock(() => this.#retire(index, live));
     } catch (error) {
-      this.#fail(error);
+      this.#writer.fail(error);
     }
   }
 
+  /**
+   * Keeps entries above the returned index in the log, whatever snapshots are taken; null: keeps none. Called whenever
+   * segments are about to leave the log.
+   */
   setLogRetention(heldIndex: () => number | null): void {
     this.#heldIndex = heldIndex;
   }
 
-  openSnapshot(): Promise<SnapshotFileReader | null> {
-    return this.#snapshots.openReader();
-  }
-
-  receiveSnapshot(index: number, term: number, bytes: number): Promise<LocalSnapshotReceiver> {
-    return this.#snapshots.receive(index, term, bytes);
-  }
-
-  createSnapshot(
-    index: number,
-    term: number,
-    configuration: ConfigurationAt | null,
-    chunks: Iterable<Uint8Array> = [],
-  ): Promise<LocalSnapshotReceiver> {
-    return this.#snapshots.createSnapshot(index, term, configuration, chunks);
-  }
-
-  async installSnapshot(
-    receiver: LocalSnapshotReceiver,
-    hardState: HardState | null,
-    kept: KeptRecords,
-  ): Promise<void> {
+  /**
+   * Makes a received snapshot the newest and empties the journal after it, atomically with respect to crashes, together
+   * with `hardState`. The record store stays, and receives the log's records that are in `kept`.
+   */
+  async installSnapshot(receiver: SnapshotReceiver, hardState: HardState | null, kept: KeptRecords): Promise<void> {
     const { index, term } = receiver;
     // Writes from here on continue after the snapshot, even while its installation is still in progress.
     this.#installing = index;
     this.#unwritten.clear();
-    this.#logReader.entriesReplaced();
+    this.#replacements++;
     // Both places are taken now: in the queue before later writes, and between the moves before and after this call.
     const segmentMove = this.#segmentMoves.lock();
     const installed = this.#writer.runTask(async () => {
@@ -339,7 +331,7 @@ export class FileStorage implements Storage {
       if (hardState !== null) await this.#hardState.write(hardState);
       await this.#keepRecords(kept);
       // Once this rename is durable the snapshot is valid: recovery voids a journal that does not match it.
-      await this.#snapshots.adopt(receiver.toReadySnapshot());
+      await this.snapshots.adopt(receiver.toReadySnapshot());
       await this.#journal.resetAt(index, term);
       if (receiver.configuration !== null) await this.#followMembers(receiver.configuration);
       this.#installing = null;
@@ -365,17 +357,14 @@ export class FileStorage implements Storage {
     );
   }
 
-  loadSnapshot(onChunk: (chunk: Uint8Array) => void): Promise<void> {
-    return this.#snapshots.load(onChunk);
-  }
-
+  /** Waits for queued writes, then closes the files. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     // Wait for the work in progress, which sees that the storage is closed, and ends early.
     await this.#snapshotWrites.withLock(() => {});
     await this.#segmentMoves.withLock(() => {});
-    if (this.#failure === null) {
+    if (!this.#writer.hasFailed) {
       await this.#writer.runTask(async () => {
         await this.#journal.close();
         const { sequence, end } = this.#journal.index.active;
