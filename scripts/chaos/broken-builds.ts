@@ -46,7 +46,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
         from: 'leadership.ownTermCommitted && leadership.hasConfirmedQuorum',
         to: 'leadership.ownTermCommitted',
       },
-      { file: 'raft-log/build/src/node/peers.js', from: 'this.#member.majorities.agree(this.#isHeard)', to: 'true' },
+      { file: 'raft-log/build/src/node/peers.js', from: 'this.isQuorumHeard = ', to: 'this.isQuorumHeard = true || ' },
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/attachments.js',

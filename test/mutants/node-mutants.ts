@@ -31,7 +31,7 @@ const trustsCommitIndex = [
   edit('follower-state', 'Math.min(append.commitIndex, previousIndex + entries.length)', 'append.commitIndex'),
   edit('follower-state', 'Math.min(heartbeat.commitIndex, this.#validatedIndex)', 'heartbeat.commitIndex'),
 ];
-const repliesBeforeDisk = edit('batch', 'this.#sendAfterPersist.push(message);', 'this.#sendNow.push(message);');
+const repliesBeforeDisk = edit('batch', '#next.sendAfterPersist.push(', '#next.sendNow.push(');
 const answersReadsAtOnce = edit('leader-state', '(round) => this.#peers.isRoundConfirmed(round)', '() => true');
 
 /** Changes the hard state that a node finds at its start. */

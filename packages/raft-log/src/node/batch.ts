@@ -149,68 +149,56 @@ export type RaftInput =
       readonly configuration: ConfigurationAt | null;
     };
 
-type Collected = Pick<RaftBatch, 'sendNow' | 'sendAfterPersist' | 'reads' | 'sendSnapshots' | 'readsConfirmed'>;
+/** The messages and requests of a batch. */
+class Collected {
+  readonly sendNow: RaftMessage[] = [];
+  readonly sendAfterPersist: RaftMessage[] = [];
+  readonly reads: ReadRequest[] = [];
+  readonly sendSnapshots: NodeId[] = [];
+  readonly readsConfirmed: ReadConfirmed[] = [];
+}
 
-const none: readonly never[] = [];
-const nothing: Collected = {
-  sendNow: none,
-  sendAfterPersist: none,
-  reads: none,
-  sendSnapshots: none,
-  readsConfirmed: none,
-};
+const nothing = new Collected();
 
 /** Collects the messages and requests of the next batch while inputs are processed. */
 export class BatchBuilder {
-  isEmpty = true;
-  readonly #sendNow: RaftMessage[] = [];
-  readonly #sendAfterPersist: RaftMessage[] = [];
-  readonly #reads: ReadRequest[] = [];
-  readonly #snapshots: NodeId[] = [];
-  readonly #readsConfirmed: ReadConfirmed[] = [];
+  #collected: Collected | null = null;
+
+  get isEmpty(): boolean {
+    return this.#collected === null;
+  }
+
+  get #next(): Collected {
+    return (this.#collected ??= new Collected());
+  }
 
   /** For messages that do not depend on this member's disk. */
   sendNow(message: RaftMessage): void {
-    this.#sendNow.push(message);
-    this.isEmpty = false;
+    this.#next.sendNow.push(message);
   }
 
   /** For messages that are valid only once this member's term, vote or entries are on disk. */
   sendAfterPersist(message: RaftMessage): void {
-    this.#sendAfterPersist.push(message);
-    this.isEmpty = false;
+    this.#next.sendAfterPersist.push(message);
   }
 
   read(request: ReadRequest): void {
-    this.#reads.push(request);
-    this.isEmpty = false;
+    this.#next.reads.push(request);
   }
 
   sendSnapshot(peer: NodeId): void {
-    this.#snapshots.push(peer);
-    this.isEmpty = false;
+    this.#next.sendSnapshots.push(peer);
   }
 
   /** `index` null: the read is refused. */
   confirmRead(context: number, index: number | null): void {
-    this.#readsConfirmed.push({ context, index });
-    this.isEmpty = false;
+    this.#next.readsConfirmed.push({ context, index });
   }
 
   /** Returns everything collected, and starts a new batch. */
-  take(): Collected {
-    if (this.isEmpty) return nothing;
-    this.isEmpty = true;
-    return {
-      sendNow: takeAll(this.#sendNow),
-      sendAfterPersist: takeAll(this.#sendAfterPersist),
-      reads: takeAll(this.#reads),
-      sendSnapshots: takeAll(this.#snapshots),
-      readsConfirmed: takeAll(this.#readsConfirmed),
-    };
+  take(): Pick<RaftBatch, keyof Collected> {
+    const collected = this.#collected ?? nothing;
+    this.#collected = null;
+    return collected;
   }
-}
-
-function takeAll<T>(list: T[]): readonly T[] {
-  return list.length === 0 ? none : list.splice(0);
 }

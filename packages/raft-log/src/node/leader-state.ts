@@ -113,6 +113,7 @@ export class LeaderState {
 
   /** Returns false if this member must stop leading. `unread`: see `RaftInput`. */
   tick(ticks: number, unread: number): boolean {
+    this.#peers.countQuorums();
     if (this.#peers.isQuorumHeard) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
@@ -175,6 +176,7 @@ export class LeaderState {
   onHeartbeatReply(reply: HeartbeatReply): void {
     const peer = this.#recordReply(reply.from, reply.standing);
     if (peer === null || !this.#heartbeats.recordReply(peer, reply.round)) return;
+    this.#peers.countQuorums();
     this.#replication.resume(peer);
     this.#admitAbstaining();
     this.#answerReads();
@@ -265,18 +267,21 @@ export class LeaderState {
   #recordReply(id: NodeId, standing: Standing): FollowerProgress | null {
     const peer = this.#peers.get(id);
     if (peer === undefined) return null;
+    const isChanged = peer.heardAt !== this.#member.now || peer.standing !== standing;
+    const isAdmitted = standing === 'voter' && peer.standing === 'abstaining';
     peer.heardAt = this.#member.now;
     peer.isKnown = true;
     if (standing === 'abstaining' && peer.abstainingSince === null) {
       if (peer.standing === 'voter') peer.reset(this.#member.log.lastIndex + 1);
       peer.standing = 'abstaining';
       peer.abstainingSince = this.#heartbeats.round;
-    } else if (standing === 'voter' && peer.standing === 'abstaining') {
+    } else if (isAdmitted) {
       peer.standing = 'voter';
       peer.abstainingSince = null;
       peer.admitIndex = null;
-      this.commit();
     }
+    if (isChanged) this.#peers.countQuorums();
+    if (isAdmitted) this.commit();
     return peer;
   }
 

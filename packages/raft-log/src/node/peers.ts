@@ -9,6 +9,12 @@ export class Peers {
   readonly #byId: Map<NodeId, FollowerProgress> = new Map();
   /** All other members, including those that are leaving. */
   all: readonly FollowerProgress[] = [];
+  /** Whether a majority has replied within the last election timeout. `countQuorums` sets this and the next two. */
+  isQuorumHeard = false;
+  /** Whether a majority has replied within two heartbeats. */
+  isQuorumClose = false;
+  /** Whether a majority has replied to a round that began within the last election timeout. */
+  hasConfirmedQuorum = false;
 
   /** `voters`: the members that elected this leader, and so have just been heard. */
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
@@ -19,6 +25,7 @@ export class Peers {
       peer.heardAt = member.now;
       peer.confirmedAt = member.now;
     }
+    this.countQuorums();
   }
 
   get(id: NodeId): FollowerProgress | undefined {
@@ -41,6 +48,7 @@ export class Peers {
     for (const peer of this.#byId.values())
       if (!members.includes(peer.id)) peer.removedAt ??= { index: log.lastIndex, since: now };
     this.all = [...this.#byId.values()];
+    this.countQuorums();
   }
 
   dropRemoved(): void {
@@ -67,47 +75,28 @@ export class Peers {
     return candidates.length > 0 && candidates.every(({ needsState }) => needsState);
   }
 
-  get isQuorumHeard(): boolean {
-    return this.#member.majorities.agree(this.#isHeard);
+  /** Call it after each change of the time, the configuration, or a peer's `standing`, `heardAt` or `confirmedAt`. */
+  countQuorums(): void {
+    const { now, options } = this.#member;
+    const isRecent = (at: number | null, ticks: number): boolean => at !== null && now - at < ticks;
+    this.isQuorumHeard = this.#agree((peer) => peer.standing === 'voter' && this.isAlive(peer));
+    this.isQuorumClose = this.#agree(({ heardAt }) => isRecent(heardAt, 2 * options.heartbeatTicks + 1));
+    this.hasConfirmedQuorum = this.#agree(
+      ({ standing, confirmedAt }) => standing === 'voter' && isRecent(confirmedAt, options.electionTicks),
+    );
   }
 
-  /** Whether a majority has replied within two heartbeats. */
-  get isQuorumClose(): boolean {
-    return this.#member.majorities.agree(this.#isClose);
+  /** Whether this member and the peers that pass the test are a majority. */
+  #agree(test: (peer: FollowerProgress) => boolean): boolean {
+    return this.#member.majorities.agree((id) => {
+      const peer = this.#byId.get(id);
+      return peer === undefined ? id === this.#member.id : test(peer);
+    });
   }
-
-  readonly #isClose = (id: NodeId): boolean => {
-    const { id: self, now, options } = this.#member;
-    const heardAt = id === self ? now : (this.#byId.get(id)?.heardAt ?? null);
-    return heardAt !== null && now - heardAt <= 2 * options.heartbeatTicks;
-  };
-
-  readonly #isHeard = (id: NodeId): boolean => {
-    if (id === this.#member.id) return true;
-    const peer = this.#byId.get(id);
-    return peer?.standing === 'voter' && this.isAlive(peer);
-  };
-
-  /** Whether a majority has replied to a round that began within the last election timeout. */
-  get hasConfirmedQuorum(): boolean {
-    return this.#member.majorities.agree(this.#isConfirmed);
-  }
-
-  readonly #isConfirmed = (id: NodeId): boolean => {
-    const { id: self, now, options } = this.#member;
-    if (id === self) return true;
-    const peer = this.#byId.get(id);
-    if (peer?.standing !== 'voter' || peer.confirmedAt === null) return false;
-    return now - peer.confirmedAt < options.electionTicks;
-  };
 
   /** Whether a majority has replied to that round or a later one. */
   isRoundConfirmed(round: number): boolean {
-    return this.#member.majorities.agree((id) => {
-      if (id === this.#member.id) return true;
-      const peer = this.#byId.get(id);
-      return peer?.standing === 'voter' && peer.ackedRound >= round;
-    });
+    return this.#agree((peer) => peer.standing === 'voter' && peer.ackedRound >= round);
   }
 
   /** Whether the member is alive and holds everything that it has acknowledged. */

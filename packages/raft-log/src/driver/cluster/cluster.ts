@@ -11,7 +11,7 @@ import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peer
 import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
 import { PeerTransport } from '../peers/peer-transport.ts';
 import type { PeerEvents } from '../peers/peer-transport.ts';
-import { entryPayload, parseRecordsOrNull, UnknownFormatError } from '../storage/index.ts';
+import { parseRecordsOrNull, recordHeaderBytes, UnknownFormatError } from '../storage/index.ts';
 import type { MachineFormats } from '../types.ts';
 import { ClusterBootstrap, makeClusterId } from './cluster-bootstrap.ts';
 import { DivergentPeers } from './divergent-peers.ts';
@@ -216,8 +216,8 @@ function recordParser(machine: MachineFormats | undefined): (bytes: Uint8Array) 
   if (machine === undefined) return parseRecordsOrNull;
   return (bytes) => {
     const entries = parseRecordsOrNull(bytes);
-    for (const entry of entries ?? []) {
-      const unknown = entry.kind === entryKind.command ? machine.unknownInCommand(entryPayload(entry)) : null;
+    for (const { kind, record } of entries ?? []) {
+      const unknown = kind === entryKind.command ? machine.unknownInCommand(record, recordHeaderBytes) : null;
       if (unknown !== null) throw new UnknownFormatError(unknown);
     }
     return entries;

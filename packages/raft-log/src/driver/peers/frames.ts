@@ -26,18 +26,14 @@ export function encodePeerFrame(body: Uint8Array): Uint8Array {
 export class FrameReader {
   #chunk: Uint8Array = new Uint8Array(0);
   #at = 0;
-  readonly #header: Uint8Array = new Uint8Array(lengthBytes);
+  /** The length of the next body, as far as its bytes have arrived. */
+  #length = 0;
   #headerReceived = 0;
   #body: Uint8Array | null = null;
   #bodyReceived = 0;
-  #bodyBytesMax: number;
+  readonly #bodyBytesMax: number;
 
   constructor(bodyBytesMax: number) {
-    this.#bodyBytesMax = bodyBytesMax;
-  }
-
-  /** Applies from the next frame on. */
-  raiseLimit(bodyBytesMax: number): void {
     this.#bodyBytesMax = bodyBytesMax;
   }
 
@@ -53,10 +49,13 @@ export class FrameReader {
    */
   next(): Uint8Array | 'too-large' | null {
     if (this.#body === null) {
-      if (!this.#fillHeader()) return null;
-      const length = new DataView(this.#header.buffer).getUint32(0);
+      for (; this.#headerReceived < lengthBytes; this.#headerReceived++) {
+        if (this.#at === this.#chunk.length) return null;
+        this.#length = this.#length * 256 + this.#chunk[this.#at++]!;
+      }
+      const length = this.#length;
       if (length > this.#bodyBytesMax) return 'too-large';
-      this.#headerReceived = 0;
+      this.#length = this.#headerReceived = 0;
       if (this.#chunk.length - this.#at >= length) {
         const frame = this.#chunk.subarray(this.#at, this.#at + length);
         this.#at += length;
@@ -81,14 +80,5 @@ export class FrameReader {
    */
   rest(): Uint8Array {
     return this.#chunk.subarray(this.#at);
-  }
-
-  #fillHeader(): boolean {
-    while (this.#headerReceived < lengthBytes && this.#at < this.#chunk.length) {
-      this.#header[this.#headerReceived] = this.#chunk[this.#at] ?? 0;
-      this.#headerReceived += 1;
-      this.#at += 1;
-    }
-    return this.#headerReceived === lengthBytes;
   }
 }
