@@ -93,9 +93,6 @@ export interface KeptRecords {
   readonly live: LivePositions;
 }
 
-/** For a log whose records are not needed once they are applied. */
-export const noLiveRecords: LivePositions = { size: 0, has: () => false, countBetween: () => 0, next: () => null };
-
 /** Limits the rate of reads and writes: called after each number of bytes; the work continues when it resolves. */
 export type IoPace = (bytes: number) => Promise<void>;
 

@@ -2,9 +2,9 @@ import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { readFile, temporaryEnding } from '../driver/storage/files.ts';
 import { decodeRecord } from '../driver/storage/record.ts';
-import { recordsDirectory } from '../driver/storage/records/open-records.ts';
+import { recordsDirectory, serialOf } from '../driver/storage/records/open-records.ts';
 import { sidecarEnding } from '../driver/storage/records/sidecar-format.ts';
-import { parseStoreName, storeName } from '../driver/storage/records/store-format.ts';
+import { storeName } from '../driver/storage/records/store-format.ts';
 import { StoreWriter } from '../driver/storage/records/store-writer.ts';
 import type { Survey } from './survey.ts';
 import type { RecordStoreFile } from './survey-records.ts';
@@ -31,10 +31,6 @@ export async function rewriteRecords(
     }
     await disk.syncDirectory(recordsDirectory);
   }
-}
-
-function serialOf(path: string): number {
-  return parseStoreName(path.slice(recordsDirectory.length + 1))?.serial ?? 0;
 }
 
 async function writeIntact(disk: Disk, { path, table }: RecordStoreFile, serial: number): Promise<void> {

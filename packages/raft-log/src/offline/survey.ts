@@ -7,7 +7,7 @@ import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
 import { recordHeaderBytes } from '../driver/storage/record.ts';
 import { scanSnapshot } from '../driver/storage/snapshot-format.ts';
-import { snapshotDirectory, listSnapshots } from '../driver/storage/snapshot-store.ts';
+import { findNewestSnapshot } from '../driver/storage/snapshot-store.ts';
 import { LogRows } from './record-table.ts';
 import type { RecordTable } from './record-table.ts';
 import { reportMissingFiles, reportMissingSegments } from './missing-files.ts';
@@ -70,7 +70,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   for (const one of segments) {
     if (one.header === null) found.push(damageAt(one.path, 0, segmentHeaderBytes, 'segment', one.damage.detail));
   }
-  const snapshotPath = await newestSnapshot(disk);
+  const snapshotPath = await findNewestSnapshot(disk);
   const leastIndex = snapshotPath !== null && identity?.members.length === 1 ? indexOfSnapshot(snapshotPath) : 0;
   const recordFiles = await listRecordFiles(disk);
   const sizes = await sizesOf(disk, [
@@ -155,11 +155,6 @@ async function readOrReport<T>(
   }
 }
 
-async function newestSnapshot(disk: ReadableDisk): Promise<string | null> {
-  const newest = (await listSnapshots(disk)).at(-1);
-  return newest === undefined ? null : `${snapshotDirectory}/${newest}`;
-}
-
 function indexOfSnapshot(path: string): number {
   return Number(/(\d{16})-\d+\.snap$/.exec(path)![1]);
 }
@@ -173,27 +168,17 @@ async function sizesOf(disk: ReadableDisk, paths: readonly string[]): Promise<nu
 async function surveySnapshot(disk: ReadableDisk, path: string, found: FoundDamage[]): Promise<SurveyedSnapshot> {
   const named = /(\d{16})-(\d+)\.snap$/.exec(path)!;
   const [index, term] = [Number(named[1]), Number(named[2])];
-  const file = await disk.open(path, 'read');
   try {
-    const scan = await scanSnapshot(file, path, () => {});
+    const scan = await withFile(disk, path, (file) => scanSnapshot(file, path, () => {}));
     if ('detail' in scan) {
       found.push(damageAt(path, scan.offset, 0, 'snapshot', scan.detail));
     } else if (scan.index !== index || scan.term !== term) {
-      found.push(
-        damageAt(
-          path,
-          0,
-          0,
-          'snapshot',
-          `its header is that of the snapshot at entry ${scan.index} of term ${scan.term}`,
-        ),
-      );
+      const detail = `its header is that of the snapshot at entry ${scan.index} of term ${scan.term}`;
+      found.push(damageAt(path, 0, 0, 'snapshot', detail));
     } else return { path, index, term, intact: true, configuration: scan.configuration };
   } catch (error) {
     if (!(error instanceof NewerFormatError)) throw error;
     found.push(damageAt(path, 0, 0, 'newer', error.message));
-  } finally {
-    await file.close();
   }
   return { path, index, term, intact: false, configuration: null };
 }

@@ -2,11 +2,10 @@ import { encodeText } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
-import { AcceptHandshake, DialHandshake } from '../../src/driver/peers/handshake.ts';
+import { AcceptHandshake, DialHandshake, makeProof } from '../../src/driver/peers/handshake.ts';
 import type { HandshakeOutcome } from '../../src/driver/peers/handshake.ts';
 import { encodeHello, encodeProof, parseHandshakeFrame } from '../../src/driver/peers/peer-hello.ts';
 import type { PeerHello, LocalIdentity } from '../../src/driver/peers/peer-hello.ts';
-import { makeProof } from '../../src/driver/peers/proof.ts';
 
 const identity = (node: string): LocalIdentity => ({
   broker: 'east',

@@ -5,8 +5,16 @@ import t from 'tap';
 
 import { SurveyedRecordReader, rewriteSegments, surveyData } from '../../src/offline/index.ts';
 import type { Survey } from '../../src/offline/index.ts';
-import { noLiveRecords } from '../../src/driver/storage-types.ts';
-import { chunksOf, contents, entries, newDisk, open, someIdentity, written } from '../driver/storage/harness.ts';
+import {
+  chunksOf,
+  contents,
+  entries,
+  newDisk,
+  open,
+  someIdentity,
+  written,
+  noLiveRecords,
+} from '../driver/storage/harness.ts';
 
 const vote = { term: 1, votedFor: 'a' as never, standing: 'voter' } as const;
 const small = { segmentBytes: 900, retainBytes: 0 };

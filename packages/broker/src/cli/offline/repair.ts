@@ -23,12 +23,11 @@ import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
-import { findObstacle } from './repair-obstacle.ts';
 import { SingleMemberLog } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 import { discardedText, formatCount } from './texts.ts';
-import { formatDamage } from './verify.ts';
+import { findObstacle, formatDamage } from './verify.ts';
 import { jsonText, printText } from '../standard-output.ts';
 
 export interface RepairFlags {

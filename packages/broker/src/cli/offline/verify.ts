@@ -2,12 +2,12 @@ import { resolve } from 'node:path';
 
 import { NewerFormatError } from '@lockstep/raft-log';
 
+import { ownerName } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
-import { findObstacle } from './repair-obstacle.ts';
 import { discardedText, formatBytes, formatCount } from './texts.ts';
 import { jsonText, printText } from '../standard-output.ts';
 
@@ -15,12 +15,7 @@ export interface VerifyFlags {
   readonly json?: boolean;
 }
 
-interface MessageCount {
-  readonly messages: number;
-  readonly queues: number;
-}
-
-function countMessages({ state }: OfflineData): MessageCount {
+function countMessages({ state }: OfflineData): { readonly messages: number; readonly queues: number } {
   const queues = state.broker.status.queues();
   // Messages of scheduled jobs are in no queue.
   const jobs = state.broker.replica.scheduledJobs().length;
@@ -31,6 +26,30 @@ function countMessages({ state }: OfflineData): MessageCount {
 /** Counts intact records. A record in two files counts twice. */
 function countRecords({ survey }: OfflineData): number {
   return survey.stored.reduce((sum, { table }) => sum + table.count, survey.records.count);
+}
+
+/** Returns the reason why the data cannot be repaired here, or null. */
+export function findObstacle({ survey, state, damages }: OfflineData): string | null {
+  const kinds = new Set(damages.map(({ kind }) => kind));
+  if (kinds.has('newer')) return 'a newer version of Lockstep wrote it: use that version';
+  if (!survey.alone) {
+    return (
+      `other members hold the data that is damaged here: start this node, and it repairs itself from them; ` +
+      'if it does not start, move this directory away and start it with an empty one; ' +
+      'if the others are lost for good, save its messages first with `lockstep export --partial`'
+    );
+  }
+  if (damages.some(({ file }) => file === ownerName)) {
+    const { broker = 'lockstep', node = 'a' } = survey.identity ?? {};
+    return `${ownerName} must name this node and its broker, such as ${JSON.stringify({ broker, node })}: write that into it`;
+  }
+  if (kinds.has('identity')) {
+    return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export` and `lockstep import`';
+  }
+  if (state.rootless) return 'its snapshot is damaged: only a backup can restore the messages from before it';
+  if (damages.some(({ kind, weight }) => kind === 'missing' && weight === 'fatal'))
+    return 'a file is missing: restore it';
+  return null;
 }
 
 /** Returns the remedy for the damage. */

@@ -1,7 +1,6 @@
 import { isOutOfSpace } from '@lockstep/kernel';
-import type { Clock, Logger } from '@lockstep/kernel';
+import type { DriverContext } from '../context.ts';
 import type { LivePositions } from '../live-set.ts';
-import type { RecordStore } from '../storage/records/record-store.ts';
 import { planRewrite, sumOf, compactionThreshold } from './plan-rewrite.ts';
 import type { RecordFileUsage } from './plan-rewrite.ts';
 import type { Throttle } from './throttle.ts';
@@ -10,23 +9,6 @@ import type { Throttle } from './throttle.ts';
 export interface DurableSnapshot {
   readonly index: number;
   readonly live: LivePositions;
-}
-
-export interface CompactionPorts {
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly files: RecordStore;
-  readonly throttle: Throttle;
-  /** The newest snapshot on disk. Only records that are dead in it may be removed, because a start begins with it. */
-  readonly durableSnapshot: () => DurableSnapshot;
-  /** Fetches intact copies of these live records from other members. Resolves when nothing more can be done. */
-  readonly repair: (positions: readonly number[]) => Promise<void>;
-}
-
-export interface CompactionOptions {
-  readonly segmentBytes: number;
-  /** Read rate while the record store is near its target size. */
-  readonly bytesPerSecond: number;
 }
 
 /** Size of a store file beyond its records: header and trailer, and a table row per record. */
@@ -45,34 +27,38 @@ interface Counted {
  * hold only the live records. Works in the background, one step at a time.
  */
 export class Compaction {
-  readonly #options: CompactionOptions;
-  readonly #ports: CompactionPorts;
+  readonly #context: DriverContext;
+  readonly #throttle: Throttle;
+  readonly #repair: (positions: readonly number[]) => Promise<void>;
   /** Live records by file. Dead records stay dead, so an equal count means the same records. */
   #counted = new Map<number, Counted>();
   #skippedUntilMs = new Map<number, number>();
 
-  constructor(options: CompactionOptions, ports: CompactionPorts) {
-    this.#options = options;
-    this.#ports = ports;
+  /** `repair` fetches intact copies of live records from other members, and resolves when nothing more can be done. */
+  constructor(context: DriverContext, throttle: Throttle, repair: (positions: readonly number[]) => Promise<void>) {
+    this.#context = context;
+    this.#throttle = throttle;
+    this.#repair = repair;
   }
 
   /**
    * Rewrites or removes some files. Returns false when there was nothing to do. Rejects with StoppedError, or with an
    * error that makes the disk unusable.
+   * @param snapshot the newest one on disk. Only records that are dead in it may go, because a start begins with it.
    */
-  async step(): Promise<boolean> {
-    const snapshot = this.#ports.durableSnapshot();
+  async step(snapshot: DurableSnapshot): Promise<boolean> {
+    const { storage, log, settings } = this.#context;
     const uses = await this.#count(snapshot);
-    const plan = planRewrite(uses, this.#options.segmentBytes);
+    const plan = planRewrite(uses, settings.segmentBytes);
     if (plan === null) return false;
-    const { files, log, throttle } = this.#ports;
     const rate = this.#rate(uses);
     try {
       const isWantedHere = (position: number): boolean => isRecordNeeded(snapshot, position);
-      const { damaged, kept, bytes } = await files.rewrite(plan.ids, isWantedHere, (done) => throttle.pace(done, rate));
+      const pace = (done: number): Promise<void> => this.#throttle.pace(done, rate);
+      const { damaged, kept, bytes } = await storage.records.rewrite(plan.ids, isWantedHere, pace);
       if (damaged.length > 0) {
         this.#skipForNow(plan.ids);
-        await this.#ports.repair(damaged);
+        await this.#repair(damaged);
         return true;
       }
       log.debug('compacted', { why: plan.why, files: plan.ids.length, kept, bytes });
@@ -86,24 +72,24 @@ export class Compaction {
   }
 
   #skipForNow(ids: readonly number[]): void {
-    const until = this.#ports.clock.monotonicMs() + retryMs;
+    const until = this.#context.clock.monotonicMs() + retryMs;
     for (const id of ids) this.#skippedUntilMs.set(id, until);
   }
 
   /** Yields to the event loop after each file, because counting a large table takes some milliseconds. */
   async #count(snapshot: DurableSnapshot): Promise<readonly RecordFileUsage[]> {
-    const { files, throttle, clock } = this.#ports;
+    const { storage, clock } = this.#context;
     const now = clock.monotonicMs();
     const counted = new Map<number, Counted>();
     const skippedUntilMs = new Map<number, number>();
     const uses: RecordFileUsage[] = [];
-    for (const { id, firstPosition, lastPosition, bytes, damagedCount } of files.files) {
+    for (const { id, firstPosition, lastPosition, bytes, damagedCount } of storage.records.files) {
       const above = Math.max(0, lastPosition - Math.max(snapshot.index, firstPosition - 1));
       const liveCount = snapshot.live.countBetween(firstPosition, Math.min(lastPosition, snapshot.index)) + above;
       let known = this.#counted.get(id);
       if (known?.liveCount !== liveCount) {
         known = { liveCount, liveBytes: this.#liveBytes(snapshot, id) };
-        await throttle.sleep(0);
+        await this.#throttle.sleep(0);
       }
       counted.set(id, known);
       const until = this.#skippedUntilMs.get(id) ?? 0;
@@ -117,7 +103,7 @@ export class Compaction {
 
   #liveBytes(snapshot: DurableSnapshot, id: number): number {
     let count = 0;
-    const recordBytes = this.#ports.files.recordBytes(id, (position) => {
+    const recordBytes = this.#context.storage.records.recordBytes(id, (position) => {
       const wanted = isRecordNeeded(snapshot, position);
       if (wanted) count += 1;
       return wanted;
@@ -130,10 +116,11 @@ export class Compaction {
    * about to exceed twice the live bytes.
    */
   #rate(uses: readonly RecordFileUsage[]): number {
-    const targetBytes = compactionThreshold(uses, this.#options.segmentBytes);
-    const margin = sumOf(uses, 'liveBytes') / 4 + this.#options.segmentBytes / 2;
+    const { segmentBytes, compactionBytesPerSecond } = this.#context.settings;
+    const targetBytes = compactionThreshold(uses, segmentBytes);
+    const margin = sumOf(uses, 'liveBytes') / 4 + segmentBytes / 2;
     const pressure = Math.max(0, (sumOf(uses, 'bytes') - targetBytes) / margin);
-    return pressure >= 1 ? Infinity : this.#options.bytesPerSecond / (1 - pressure);
+    return pressure >= 1 ? Infinity : compactionBytesPerSecond / (1 - pressure);
   }
 }
 

@@ -69,24 +69,12 @@ export class StoreMaintenance {
   }
 
   async #compact(): Promise<void> {
-    const { settings, clock, log, storage } = this.#context;
-    const { segmentBytes, compactionBytesPerSecond: bytesPerSecond } = settings;
-    if (bytesPerSecond <= 0) return;
-    const compaction = new Compaction(
-      { segmentBytes, bytesPerSecond },
-      {
-        clock,
-        log,
-        files: storage.records,
-        throttle: this.#compactionThrottle,
-        durableSnapshot: this.#durableSnapshot,
-        repair: this.#repair,
-      },
-    );
+    if (this.#context.settings.compactionBytesPerSecond <= 0) return;
+    const compaction = new Compaction(this.#context, this.#compactionThrottle, this.#repair);
     await this.#pauses.sleep(firstLookMs);
     for (;;) {
       this.#hasWork = false;
-      while (await compaction.step());
+      while (await compaction.step(this.#durableSnapshot()));
       if (!this.#hasWork) await this.#pauses.sleep(lookAgainMs);
     }
   }

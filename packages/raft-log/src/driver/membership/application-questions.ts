@@ -1,7 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 import type { PendingReads } from '../cluster/pending-reads.ts';
 import type { DriverContext } from '../context.ts';
-import { NoAnswerError } from './peer-requests.ts';
 import type { PeerRequests } from './peer-requests.ts';
 
 /**
@@ -77,11 +76,6 @@ export class ApplicationQuestions implements MemberQuestions {
   }
 
   async #ask(to: NodeId, question: ApplicationQuestion, timeoutMs: number): Promise<unknown> {
-    try {
-      return (await this.#requests.ask(to, question, timeoutMs)) ?? null;
-    } catch (error) {
-      if (error instanceof NoAnswerError) return null;
-      throw error;
-    }
+    return (await this.#requests.ask(to, question, timeoutMs)) ?? null;
   }
 }

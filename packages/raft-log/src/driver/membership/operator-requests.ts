@@ -7,7 +7,7 @@ import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
 import type { MemberQuestions, ApplicationQuestion } from './application-questions.ts';
 import type { MembershipDriver } from './membership-driver.ts';
-import { NoAnswerError, PeerRequests } from './peer-requests.ts';
+import { PeerRequests } from './peer-requests.ts';
 import type { RequestMessage } from '../peers/messages.ts';
 
 /** The result of a request to the leader. `reason` is for operators. */
@@ -135,14 +135,8 @@ export class OperatorRequests implements MemberControl {
   async view(): Promise<MembersView> {
     if (this.#leads) return this.#viewHere();
     const leader = this.#context.raft?.leader ?? null;
-    if (leader !== null) {
-      try {
-        const answer = (await this.#requests.ask(leader, { type: 'members' }, readMs)) as MembersView | null;
-        if (answer !== null) return answer;
-      } catch (error) {
-        if (!(error instanceof NoAnswerError)) throw error;
-      }
-    }
+    const answer = leader === null ? null : await this.#requests.ask(leader, { type: 'members' }, readMs);
+    if (answer !== null && answer !== undefined) return answer as MembersView;
     return { by: this.#context.options.node, confirmed: false, members: this.#membership.statuses };
   }
 
@@ -176,13 +170,10 @@ export class OperatorRequests implements MemberControl {
   async #forwardToLeader(question: Question): Promise<MemberChangeResult> {
     const leader = this.#context.raft?.leader ?? null;
     if (leader === null || leader === this.#context.options.node) return noLeader;
-    try {
-      const answer = (await this.#requests.ask(leader, question, answerMs)) as MemberChangeResult | null;
-      return answer ?? noLeader;
-    } catch (error) {
-      if (!(error instanceof NoAnswerError)) throw error;
-      return { ...outcomeUnknown, reason: `${error.message}, so the outcome is unknown: check the list of members` };
-    }
+    const answer = await this.#requests.ask(leader, question, answerMs);
+    if (answer !== undefined) return (answer as MemberChangeResult | null) ?? noLeader;
+    const reason = `node ${leader} did not reply within ${answerMs} ms, so the outcome is unknown: check the list of members`;
+    return { ...outcomeUnknown, reason };
   }
 
   /**
@@ -258,14 +249,11 @@ export class OperatorRequests implements MemberControl {
   /** A reply from before the request does not show that a member is alive. Any answer does, also a refusal. */
   async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
     const { node } = this.#context.options;
-    const silent = new Set<NodeId>();
     // Members of the first level answer no questions.
-    if (this.#context.members.level < configurationLevel) return silent;
+    if (this.#context.members.level < configurationLevel) return new Set();
     const asked = this.#membership.statuses.filter(({ id, alive }) => id !== node && alive);
-    await Promise.all(
-      asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs).catch(() => silent.add(id))),
-    );
-    return silent;
+    const answers = await Promise.all(asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs)));
+    return new Set(asked.filter((_, i) => answers[i] === undefined).map(({ id }) => id));
   }
 }
 
@@ -273,14 +261,12 @@ function refusal(reason: string): MemberChangeResult {
   return { done: false, why: 'refused', reason };
 }
 
+const busyTexts: Readonly<Record<string, string>> = {
+  'change-under-way': 'another membership change is in progress',
+  'no-quorum': 'the master has not heard from a majority recently',
+  transferring: 'mastership is being transferred',
+};
+
 function busy(reason: string): MemberChangeResult {
-  const text =
-    reason === 'change-under-way'
-      ? 'another membership change is in progress'
-      : reason === 'no-quorum'
-        ? 'the master has not heard from a majority recently'
-        : reason === 'transferring'
-          ? 'mastership is being transferred'
-          : reason;
-  return { done: false, why: 'busy', reason: text };
+  return { done: false, why: 'busy', reason: busyTexts[reason] ?? reason };
 }

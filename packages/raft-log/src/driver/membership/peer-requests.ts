@@ -3,11 +3,6 @@ import type { NodeId, Timer } from '@lockstep/kernel';
 import type { DriverContext } from '../context.ts';
 import type { RequestMessage } from '../peers/messages.ts';
 
-/** The other member did not reply in time. */
-export class NoAnswerError extends Error {
-  override readonly name = 'NoAnswerError';
-}
-
 interface PendingRequest {
   readonly resolve: (answer: unknown) => void;
   readonly timer: Timer;
@@ -30,13 +25,13 @@ export class PeerRequests {
     this.#answer = answer;
   }
 
-  /** Rejects with NoAnswerError. */
+  /** Resolves with undefined when the member does not reply in time. */
   ask(to: NodeId, question: unknown, timeoutMs: number): Promise<unknown> {
     const request = ++this.#lastRequest;
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const timer = this.#context.clock.setTimer(timeoutMs, () => {
         this.#pending.delete(request);
-        reject(new NoAnswerError(`node ${to} did not reply within ${timeoutMs} ms`));
+        resolve(undefined);
       });
       this.#pending.set(request, { resolve, timer });
       this.#context.sendNow(to, { type: 'ask', request, body: encodeText(JSON.stringify(question)) });

@@ -3,8 +3,8 @@ import type { Address, Connection } from '@lockstep/kernel';
 import { DialHandshake } from './handshake.ts';
 import { helloVersionOf, nonceBytes } from './peer-hello.ts';
 import type { ChannelKind, HelloVersion, HelloRefusal } from './peer-hello.ts';
-import { connectTimeoutMs, performHandshake } from './perform-handshake.ts';
-import type { PeerPorts, ValidatePeer } from './perform-handshake.ts';
+import { connectTimeoutMs, HandshakeRun } from './handshake-run.ts';
+import type { PeerPorts, ValidatePeer } from './handshake-run.ts';
 
 /** The other member refuses the channel. The message gives the reason. */
 export class ChannelRefusedError extends Error {
@@ -34,7 +34,7 @@ export async function dialChannel(
     const nonce = random.bytes(nonceBytes);
     const handshake = new DialHandshake(local, kind, secret, nonce, (hello) => validate(hello, connection), version);
     return new Promise((resolve, reject) => {
-      performHandshake(connection, handshake, clock, (result) => {
+      void new HandshakeRun(connection, handshake, clock, (result) => {
         if (result.type === 'refused') return reject(new ChannelRefusedError(result.refusal, result.byPeer));
         if (result.type === 'lost') return reject(result.error ?? new ChannelRefusedError(connectionClosed, false));
         const channel = new ResumedConnection(connection, clock);

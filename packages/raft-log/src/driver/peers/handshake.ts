@@ -1,3 +1,4 @@
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import { encodePeerFrame } from './frames.ts';
 import {
   encodeAccepted,
@@ -10,7 +11,6 @@ import {
   parseHandshakeFrame,
 } from './peer-hello.ts';
 import type { PeerHello, HelloVersion, PeerConnectionKind, LocalIdentity, HelloRefusal } from './peer-hello.ts';
-import { makeProof, proofMatches } from './proof.ts';
 
 /** `accepted`: both sides have proved that they know the secret; `hello` is the other side's. */
 export type HandshakeOutcome =
@@ -101,9 +101,7 @@ export class DialHandshake implements Handshake {
     }
     if (parsed.type !== 'answer') return endHandshake(malformed, false);
     const expected = makeProof(this.#secret, 'acceptor', this.#hello, parsed.signed);
-    if (!proofMatches(expected, parsed.proof)) {
-      return endHandshake(secretMismatch, false);
-    }
+    if (!proofMatches(expected, parsed.proof)) return endHandshake(secretMismatch, false);
     const refusal = this.#validate(parsed.hello);
     if (refusal !== null) return endHandshake(refusal, false);
     this.#answer = parsed.hello;
@@ -140,9 +138,7 @@ export class AcceptHandshake implements Handshake {
       return this.#answerHello(parsed.hello, parsed.version, frame);
     }
     if (parsed.type !== 'proof') return endHandshake(malformed, false);
-    if (!proofMatches(this.#expected, parsed.proof)) {
-      return refuse(secretMismatch);
-    }
+    if (!proofMatches(this.#expected, parsed.proof)) return refuse(secretMismatch);
     const refusal = this.#validate(this.#hello);
     if (refusal !== null) return refuse(refusal);
     return { send: [encodePeerFrame(encodeAccepted())], outcome: { type: 'accepted', hello: this.#hello } };
@@ -156,4 +152,36 @@ export class AcceptHandshake implements Handshake {
     const proof = makeProof(this.#secret, 'acceptor', bytes, signed);
     return { send: [encodePeerFrame(encodeAnswer(signed, proof))], outcome: null };
   }
+}
+
+/** The side that makes the proof. It is signed too, so that one side's proof cannot be replayed as the other's. */
+type ProofRole = 'dialler' | 'acceptor';
+
+/**
+ * HMAC-SHA256 over the role and both hellos as sent, which contain nonces, ids and kind, so that a proof is valid for
+ * one connection only. Empty without a secret.
+ */
+export function makeProof(
+  secret: Uint8Array | null,
+  role: ProofRole,
+  hello: Uint8Array,
+  answer: Uint8Array,
+): Uint8Array {
+  if (secret === null) return new Uint8Array(0);
+  const lengths = new Uint8Array(8);
+  const view = new DataView(lengths.buffer);
+  view.setUint32(0, hello.length);
+  view.setUint32(4, answer.length);
+  const digest = createHmac('sha256', secret)
+    .update(`lockstep-peer ${role}\n`)
+    .update(lengths)
+    .update(hello)
+    .update(answer)
+    .digest();
+  return new Uint8Array(digest.buffer, digest.byteOffset, digest.byteLength);
+}
+
+/** Compares in constant time for proofs of the right length. */
+function proofMatches(expected: Uint8Array, given: Uint8Array): boolean {
+  return expected.length === given.length && timingSafeEqual(expected, given);
 }

@@ -1,23 +1,16 @@
-import type { Clock, Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
+import type { Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
-import type { PeerHello, LocalIdentity, MemberState } from './peer-hello.ts';
+import type { PeerHello, MemberState } from './peer-hello.ts';
 import { decodeMessage } from './message-codec.ts';
 import { isMemberMessage } from './messages.ts';
 import type { PeerMessage } from './messages.ts';
-import type { RecordParser } from './message-codec.ts';
+import type { PeerPorts } from './handshake-run.ts';
 import { UnknownFormatError } from '../storage/newer-format-error.ts';
 
 /** Size of a read that fills Node.js's buffer, so that more may follow in the same turn. */
 const fullReadBytes = 64 * 1024;
 /** After this many full reads in a row, the rest waits for the next turn: records take long to check. */
 const fullReadsMax = 8;
-
-export interface IncomingPeerOptions {
-  readonly clock: Pick<Clock, 'atNextTurn'>;
-  readonly local: () => LocalIdentity;
-  readonly parseRecords: RecordParser;
-  readonly frameBytesMax: number;
-}
 
 export interface IncomingPeerEvents {
   message(message: PeerMessage): void;
@@ -31,7 +24,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
   readonly #peer: NodeId;
   readonly #node: NodeId;
   readonly #connection: Connection;
-  readonly #options: IncomingPeerOptions;
+  readonly #ports: PeerPorts;
   readonly #events: IncomingPeerEvents;
   readonly #reader: FrameReader;
   /** The peer's state according to its last announcement on this connection. */
@@ -44,13 +37,13 @@ export class IncomingPeerConnection implements ConnectionHandlers {
   /** Time since the last received byte, counted by ticks, milliseconds. */
   silentMs = 0;
 
-  constructor(connection: Connection, hello: PeerHello, options: IncomingPeerOptions, events: IncomingPeerEvents) {
+  constructor(connection: Connection, hello: PeerHello, ports: PeerPorts, events: IncomingPeerEvents) {
     this.#connection = connection;
     this.#peer = hello.node;
-    this.#node = options.local().node;
-    this.#options = options;
+    this.#node = ports.local().node;
+    this.#ports = ports;
     this.#events = events;
-    this.#reader = new FrameReader(options.frameBytesMax);
+    this.#reader = new FrameReader(ports.frameBytesMax);
     this.#state = hello.state;
     this.#clusterId = hello.clusterId;
   }
@@ -78,7 +71,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
 
   #pauseForTurn(): void {
     this.#connection.pause();
-    this.#options.clock.atNextTurn(() => {
+    this.#ports.clock.atNextTurn(() => {
       this.#fullReads = 0;
       if (!this.#isOver) this.#connection.resume();
     });
@@ -87,7 +80,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
   /** Returns the message, or the reason why the frame is invalid. */
   #decode(frame: Uint8Array): PeerMessage | string {
     try {
-      return decodeMessage(frame, this.#peer, this.#node, this.#options.parseRecords) ?? 'it sent an invalid message';
+      return decodeMessage(frame, this.#peer, this.#node, this.#ports.parseRecords) ?? 'it sent an invalid message';
     } catch (error) {
       if (!(error instanceof UnknownFormatError)) throw error;
       return `it sent ${error.found}: this node needs a newer program, and has stored nothing`;
@@ -117,7 +110,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
       this.#isSameCluster = false;
     }
     if (!this.#isSameCluster) {
-      const local = this.#options.local();
+      const local = this.#ports.local();
       const areMembers = local.state === 'founded' && this.#state === 'founded';
       this.#isSameCluster = areMembers && local.clusterId === this.#clusterId;
       if (message.type === 'announce' && areMembers && !this.#isSameCluster) {

@@ -4,6 +4,7 @@ import type { NodeId } from '@lockstep/kernel';
 import type { AppendReply, AppendRequest, RaftMessage } from '../../node/messages.ts';
 import type { ConfigurationAt, Entry } from '../../node/index.ts';
 import { decodeConfiguration, encodeConfiguration } from '../membership/configuration-codec.ts';
+import { joinAdjacent } from '../storage/pieces.ts';
 import { writeFrameHeader } from './frames.ts';
 import type { PeerMessage } from './messages.ts';
 
@@ -221,7 +222,7 @@ export function encodeMessage(message: PeerMessage): readonly Uint8Array[] {
   return [head];
 }
 
-/** Returns the head and the pieces as few chunks. Pieces that are adjacent in memory, as records mostly are, are one. */
+/** Returns the head and the pieces as few chunks. */
 function gather(head: Uint8Array, pieces: readonly Uint8Array[]): readonly Uint8Array[] {
   const chunks: Uint8Array[] = [];
   let small = [head];
@@ -229,11 +230,7 @@ function gather(head: Uint8Array, pieces: readonly Uint8Array[]): readonly Uint8
     if (small.length > 0) chunks.push(small.length === 1 ? small[0]! : Buffer.concat(small));
     small = [];
   };
-  for (let i = 0; i < pieces.length;) {
-    const { buffer, byteOffset } = pieces[i]!;
-    let end = byteOffset;
-    for (; pieces[i]?.buffer === buffer && pieces[i]!.byteOffset === end; i++) end += pieces[i]!.length;
-    const run = new Uint8Array(buffer, byteOffset, end - byteOffset);
+  for (const run of joinAdjacent(pieces)) {
     if (run.length < copyBelowBytes) small.push(run);
     else {
       endSmall();

@@ -3,8 +3,8 @@ import { NetworkError } from '@lockstep/kernel';
 import { DialHandshake } from './handshake.ts';
 import { helloVersionOf, nonceBytes } from './peer-hello.ts';
 import type { PeerHello, HelloVersion, HelloRefusal } from './peer-hello.ts';
-import { connectTimeoutMs, ignoreEvents, performHandshake } from './perform-handshake.ts';
-import type { HandshakeResult, PeerPorts, ValidatePeer } from './perform-handshake.ts';
+import { connectTimeoutMs, discardConnection, HandshakeRun } from './handshake-run.ts';
+import type { HandshakeResult, PeerPorts, ValidatePeer } from './handshake-run.ts';
 
 export interface OutgoingPeerEvents {
   readonly validate: ValidatePeer;
@@ -42,7 +42,7 @@ export class OutgoingPeerConnection {
   readonly #events: OutgoingPeerEvents;
   #state: 'waiting' | 'dialling' | 'up' | 'closed' = 'waiting';
   #connection: Connection | null = null;
-  #abandonHandshake: (() => void) | null = null;
+  #handshake: HandshakeRun | null = null;
   #timer: Timer | null = null;
   #tries = 0;
   /** Consecutive handshakes that the other side closed. */
@@ -98,8 +98,7 @@ export class OutgoingPeerConnection {
     this.#ports.network.connect(this.address, connectTimeoutMs).then(
       (connection) => {
         this.#isProbing = false;
-        connection.start(ignoreEvents);
-        connection.destroy();
+        discardConnection(connection);
       },
       (error: unknown) => {
         this.#isProbing = false;
@@ -147,7 +146,7 @@ export class OutgoingPeerConnection {
   close(): void {
     this.#state = 'closed';
     this.#timer?.cancel();
-    this.#abandonHandshake?.();
+    this.#handshake?.abandon();
     this.#connection?.destroy();
     this.#connection = null;
     this.#clearPending();
@@ -156,15 +155,14 @@ export class OutgoingPeerConnection {
   #connected(connection: Connection): void {
     const { clock, random, secret, local } = this.#ports;
     if (this.#state === 'closed') {
-      connection.start(ignoreEvents);
-      connection.destroy();
+      discardConnection(connection);
       return;
     }
     const validateHello = (hello: PeerHello): HelloRefusal | null => this.#events.validate(hello, connection);
     const version = this.#helloVersion ?? helloVersionOf(local().levels);
     const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello, version);
-    this.#abandonHandshake = performHandshake(connection, handshake, clock, (result) => {
-      this.#abandonHandshake = null;
+    this.#handshake = new HandshakeRun(connection, handshake, clock, (result) => {
+      this.#handshake = null;
       this.#handshakeEnded(connection, result);
     });
   }

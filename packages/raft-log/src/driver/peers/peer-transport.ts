@@ -10,9 +10,8 @@ import { encodeMessage } from './message-codec.ts';
 import { levelOfMessage } from './messages.ts';
 import type { MeaningfulMessage, PeerMessage } from './messages.ts';
 import { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
-import { ignoreEvents, performHandshake } from './perform-handshake.ts';
-import type { HandshakeResult, PeerPorts } from './perform-handshake.ts';
-import type { RecordParser } from './message-codec.ts';
+import { discardConnection, HandshakeRun } from './handshake-run.ts';
+import type { HandshakeResult, PeerPorts } from './handshake-run.ts';
 import { dialChannel } from './dial-channel.ts';
 
 export interface PeerTransportOptions extends PeerPorts {
@@ -21,9 +20,6 @@ export interface PeerTransportOptions extends PeerPorts {
   /** Null: no listener. */
   readonly listen: Address | null;
   readonly log: Logger;
-  readonly parseRecords: RecordParser;
-  /** Size limit of one message. */
-  readonly frameBytesMax: number;
   /** A peer with more buffered bytes than this gets no entries. */
   readonly bufferedBytesMax: number;
 }
@@ -92,7 +88,7 @@ export class PeerTransport {
   readonly #events: PeerEvents;
   readonly #peers: Map<NodeId, Peer> = new Map();
   readonly #problems: RecurringProblemLogger;
-  readonly #unauthenticated: Map<Connection, () => void> = new Map();
+  readonly #unauthenticated: Map<Connection, HandshakeRun> = new Map();
   #listener: Listener | null = null;
   #hasUnflushed = false;
   #closed = false;
@@ -206,7 +202,7 @@ export class PeerTransport {
   async close(): Promise<void> {
     this.#closed = true;
     await this.#listener?.close();
-    for (const abandon of this.#unauthenticated.values()) abandon();
+    for (const run of this.#unauthenticated.values()) run.abandon();
     this.#unauthenticated.clear();
     for (const peer of this.#peers.values()) {
       peer.outgoing.close();
@@ -269,26 +265,25 @@ export class PeerTransport {
 
   #accept(connection: Connection): void {
     if (this.#closed || this.#unauthenticated.size >= unauthenticatedMax) {
-      connection.start(ignoreEvents);
-      connection.destroy();
+      discardConnection(connection);
       return;
     }
     const { local, secret, random, clock } = this.#options;
     const handshake = new AcceptHandshake(local(), secret, random.bytes(nonceBytes), (hello) =>
       this.#validate(hello, connection, null),
     );
-    const abandon = performHandshake(connection, handshake, clock, (result) => {
+    const run = new HandshakeRun(connection, handshake, clock, (result) => {
       this.#unauthenticated.delete(connection);
       this.#accepted(connection, result);
     });
-    this.#unauthenticated.set(connection, abandon);
+    this.#unauthenticated.set(connection, run);
   }
 
   /** `expected`: the node that this node dialled; null for incoming connections. */
   #validate(hello: PeerHello, connection: Connection, expected: NodeId | null): HelloRefusal | null {
     const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
     const isPeer = this.#peers.has(hello.node) && !this.#events.hasLeft(hello.node);
-    const refusal = validateHello({ hello, names, expected }, this.#options.local(), isPeer);
+    const refusal = validateHello(hello, names, expected, this.#options.local(), isPeer);
     // These refusals mean that the certificate, if required, is valid.
     const isKnown = refusal === null || refusal.code === 'version' || refusal.code === 'node';
     if (isKnown && hello.kind === 'raft') this.#events.identified(hello);

@@ -2,17 +2,15 @@ import type { NodeId } from '@lockstep/kernel';
 import { explainLevelRefusal } from '../levels.ts';
 import type { PeerHello, LocalIdentity, HelloRefusal } from './peer-hello.ts';
 
-export interface HelloValidation {
-  readonly hello: PeerHello;
-  /** The names in its certificate; null without TLS. */
-  readonly names: readonly string[] | null;
-  /** The node that this node dialled; null for incoming connections. */
-  readonly expected: NodeId | null;
-}
-
-/** Decides whether this node accepts an authenticated node as its peer. Null: it does. */
+/**
+ * Decides whether this node accepts an authenticated node as its peer. Null: it does.
+ * @param names those in its certificate; null without TLS.
+ * @param expected the node that this node dialled; null for incoming connections.
+ */
 export function validateHello(
-  { hello, names, expected }: HelloValidation,
+  hello: PeerHello,
+  names: readonly string[] | null,
+  expected: NodeId | null,
   local: LocalIdentity,
   isPeer: boolean,
 ): HelloRefusal | null {

@@ -69,10 +69,7 @@ export class SnapshotDownload {
     const incoming = this.#incoming;
     // The log has caught up with the snapshot meanwhile, for example through another leader.
     if (incoming === null || this.#isBusy || incoming.receiver.index > this.#context.appliedIndex) return;
-    void this.#runExclusively(async () => {
-      await this.#abandon();
-      return 'done';
-    });
+    void this.#runExclusively(() => this.#abandon());
   }
 
   /** Called when the snapshot is installed, or was not needed. */
@@ -95,30 +92,28 @@ export class SnapshotDownload {
       this.#context.send(from, { type: 'snapshotDone', index: offer.index, installed: true });
     } else if (!same) {
       void this.#runExclusively(() => this.#begin(offer, from));
-    } else if (!current.hasFile) {
-      current.offer = offer;
-      this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: current.receiver.offset });
     } else {
       current.offer = offer;
-      this.#context.send(from, { type: 'snapshotWorking', index: offer.index });
+      if (current.hasFile) this.#context.send(from, { type: 'snapshotWorking', index: offer.index });
+      else this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: current.receiver.offset });
     }
   }
 
-  async #runExclusively(work: () => Promise<'arrived' | 'done'>): Promise<void> {
+  async #runExclusively(work: () => Promise<void>): Promise<void> {
     if (this.#context.isStopped) return;
     this.#isBusy = true;
     try {
-      // After a complete snapshot, this stays busy until `concluded`.
-      if ((await work()) === 'done') this.#isBusy = false;
+      await work();
+      this.#isBusy = false;
     } catch (error) {
       if (isOutOfSpace(error)) await this.#handleFullDisk();
       else this.#context.fail(error);
     }
   }
 
-  async #begin(offer: SnapshotOffer, from: NodeId): Promise<'done'> {
+  async #begin(offer: SnapshotOffer, from: NodeId): Promise<void> {
     const current = this.#incoming;
-    if (current !== null && current.offer.term > offer.term) return 'done';
+    if (current !== null && current.offer.term > offer.term) return;
     await this.#abandon();
     const receiver = await this.#context.storage.snapshots.receive(offer.index, offer.snapshotTerm, offer.bytes);
     const there = receiver.offset > 0 ? `, of which ${receiver.offset} have already arrived` : '';
@@ -126,9 +121,8 @@ export class SnapshotDownload {
       `too far behind for the log: receiving a snapshot of ${offer.bytes} bytes (up to entry ${offer.index}) from node ${from}${there}`,
     );
     this.#incoming = { from, offer, receiver, hasFile: false };
-    if (await this.#refuseUnreadable(this.#incoming)) return 'done';
+    if (await this.#refuseUnreadable(this.#incoming)) return;
     this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: receiver.offset });
-    return 'done';
   }
 
   /** True: only a newer program can read the snapshot, and its received part has been deleted. */
@@ -151,28 +145,27 @@ export class SnapshotDownload {
     await current?.receiver.discard();
   }
 
-  async #receivePiece(piece: SnapshotPiece, from: NodeId): Promise<'arrived' | 'done'> {
+  async #receivePiece(piece: SnapshotPiece, from: NodeId): Promise<void> {
     const incoming = this.#incoming;
-    if (incoming === null || incoming.from !== from || incoming.offer.index !== piece.index) return 'done';
+    if (incoming === null || incoming.from !== from || incoming.offer.index !== piece.index) return;
     const { receiver } = incoming;
-    if (piece.offset !== receiver.offset || incoming.hasFile) return 'done';
+    if (piece.offset !== receiver.offset || incoming.hasFile) return;
     if (piece.bytes.length > 0) {
       await receiver.write(piece.bytes);
-      if (piece.offset === 0 && (await this.#refuseUnreadable(incoming))) return 'done';
+      if (piece.offset === 0 && (await this.#refuseUnreadable(incoming))) return;
       this.#context.send(from, { type: 'snapshotWant', index: piece.index, offset: receiver.offset });
-      return 'done';
+      return;
     }
-    const state = await readDownloadedSnapshot(receiver, this.#context);
+    const state = await readDownloadedSnapshot(receiver, this.#context.machine);
     if (typeof state === 'string') {
       this.#context.log.warn(`the snapshot from node ${from} is damaged; requesting it again: ${state}`);
       await this.#abandon();
       this.#context.send(from, { type: 'snapshotDone', index: piece.index, installed: false });
-      return 'done';
+      return;
     }
     incoming.hasFile = true;
     this.#context.send(from, { type: 'snapshotWorking', index: piece.index });
     this.#fetchRecords(incoming, state).catch((error: unknown) => this.#runExclusively(() => Promise.reject(error)));
-    return 'done';
   }
 
   /** Fetches the records that the snapshot's state refers to and this node lacks. */
@@ -200,6 +193,7 @@ export class SnapshotDownload {
         `${lacking.length} live records are damaged on all reachable members; the first is entry ${lacking[0]!}`,
       );
     }
+    // Until `concluded`.
     this.#isBusy = true;
     this.#onArrived({ receiver, from, term: incoming.offer.term, restore, live, ...result });
   }
@@ -228,10 +222,7 @@ function isSame({ from, offer }: Pick<Incoming, 'from' | 'offer'>, other: Snapsh
   );
 }
 
-interface DownloadedState {
-  readonly restore: SnapshotRestore;
-  readonly live: LiveSet;
-}
+type DownloadedState = Pick<DownloadedSnapshot, 'restore' | 'live'>;
 
 /**
  * Verifies a received snapshot file and passes its state to a restore that is not finished yet. Resolves with the
@@ -239,7 +230,7 @@ interface DownloadedState {
  */
 async function readDownloadedSnapshot(
   receiver: SnapshotReceiver,
-  { machine }: { readonly machine: Pick<StateMachine, 'restore'> },
+  machine: StateMachine,
 ): Promise<DownloadedState | string> {
   const live = new LiveSet();
   let last = 0;

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
+import { crc32 } from 'node:zlib';
+import { decodeTextStrictly, DiskError, encodeText } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import { CorruptionError } from '../storage-types.ts';
 
@@ -25,8 +26,24 @@ export async function readPart(file: Pick<DiskFile, 'read'>, position: number, l
   return bytes.subarray(0, await file.read(bytes, position));
 }
 
+export async function readAll(file: Pick<DiskFile, 'size' | 'read'>): Promise<Buffer> {
+  return readPart(file, 0, await file.size());
+}
+
 export function readFile(disk: ReadableDisk, path: string): Promise<Buffer> {
-  return withFile(disk, path, async (file) => readPart(file, 0, await file.size()));
+  return withFile(disk, path, readAll);
+}
+
+/** Resolves with `fallback` when the disk fails with one of these codes. By default: it cannot read a sector. */
+export function unlessUnreadable<T, F>(
+  reading: Promise<T>,
+  fallback: F,
+  codes: readonly string[] = ['EIO'],
+): Promise<T | F> {
+  return reading.catch((error: unknown) => {
+    if (error instanceof DiskError && codes.includes(error.code)) return fallback;
+    throw error;
+  });
 }
 
 /** Turns an unreadable sector into damage, and rethrows any error that is neither. */
@@ -47,7 +64,7 @@ const unreadableFill = 0xff;
 /** The same file, but unreadable sectors count as overwritten. Reads must stay within its size. */
 export function salvaging(file: DiskFile): Pick<DiskFile, 'size' | 'read'> {
   const read = async (into: Uint8Array, position: number, unit = blockBytes): Promise<number> => {
-    if (await readInto(file, into, position)) return into.length;
+    if ((await unlessUnreadable(file.read(into, position), null)) === into.length) return into.length;
     if (unit === 0) return into.fill(unreadableFill).length;
     for (let at = 0, end; at < into.length; at = end) {
       end = at + unit - ((position + at) % unit);
@@ -56,16 +73,6 @@ export function salvaging(file: DiskFile): Pick<DiskFile, 'size' | 'read'> {
     return into.length;
   };
   return { size: () => file.size(), read };
-}
-
-/** Returns false when the disk cannot read it. */
-async function readInto(file: DiskFile, into: Uint8Array, position: number): Promise<boolean> {
-  try {
-    return (await file.read(into, position)) === into.length;
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'EIO') return false;
-    throw error;
-  }
 }
 
 /** Creates or replaces the file at `path`. A crash leaves either all of these bytes there or the previous state. */
@@ -78,6 +85,26 @@ export async function createAtomically(disk: Disk, path: string, chunks: readonl
   await file.close();
   await disk.rename(temporary, path);
   await disk.syncDirectory(directoryOf(path));
+}
+
+function checksumOf(value: object): string {
+  return crc32(JSON.stringify(value)).toString(16).padStart(8, '0');
+}
+
+/** Stores `{"crc32": …, KEY: value}` atomically. The checksum covers the value as `JSON.stringify` writes it. */
+export function writeCheckedJson(disk: Disk, path: string, key: string, value: object): Promise<void> {
+  const text = JSON.stringify({ crc32: checksumOf(value), [key]: value }, null, 2);
+  return createAtomically(disk, path, [encodeText(`${text}\n`)]);
+}
+
+/** Returns the value that `writeCheckedJson` has stored in these bytes; null when they are damaged. */
+export function parseCheckedJson(bytes: Uint8Array, key: string): object | null {
+  try {
+    const { crc32: checksum, [key]: value } = JSON.parse(decodeTextStrictly(bytes) ?? '') as Record<string, unknown>;
+    return typeof value === 'object' && value !== null && checksumOf(value) === checksum ? value : null;
+  } catch {
+    return null;
+  }
 }
 
 /** `.` stands for the data directory itself. */

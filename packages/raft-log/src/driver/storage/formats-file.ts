@@ -1,9 +1,7 @@
-import { crc32 } from 'node:zlib';
-import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { configurationVersion } from '../membership/configuration-codec.ts';
 import type { MachineFormats } from '../types.ts';
-import { createAtomically, readFile } from './files.ts';
+import { parseCheckedJson, readFile, writeCheckedJson } from './files.ts';
 import type { ReadableDisk } from './files.ts';
 import { hardStateVersion } from './hard-state-file.ts';
 import { identityVersion } from './identity-file.ts';
@@ -41,20 +39,11 @@ function formatsWith(machine: MachineFormats | null): Readonly<Record<string, nu
   return { ...storageFormats, ...machine?.versions };
 }
 
-function checksumOf(stored: object): string {
-  return crc32(JSON.stringify(stored)).toString(16).padStart(8, '0');
-}
-
 /** Null when there is none or it is damaged. That is harmless, because each file also has its own version. */
 export async function readStoredFormats(disk: ReadableDisk): Promise<FormatsFile | null> {
   if (!(await disk.list('.')).includes(formatsPath)) return null;
-  try {
-    const envelope: unknown = JSON.parse(decodeTextStrictly(await readFile(disk, formatsPath)) ?? '');
-    const { crc32: checksum, stored } = envelope as { readonly crc32: string; readonly stored: FormatsFile };
-    return checksumOf(stored) === checksum ? stored : null;
-  } catch {
-    return null;
-  }
+  const bytes = await readFile(disk, formatsPath).catch(() => null);
+  return bytes === null ? null : (parseCheckedJson(bytes, 'stored') as FormatsFile | null);
 }
 
 /** @throws NewerFormatError */
@@ -84,7 +73,5 @@ export async function writeStoredFormats(
     ([name]) => (machine?.levels?.[name] ?? 1) <= level || previous?.formats[name] !== undefined,
   );
   const stored: FormatsFile = { writer, formats: Object.fromEntries(inUse) };
-  if (previous !== null && checksumOf(previous) === checksumOf(stored)) return;
-  const text = JSON.stringify({ crc32: checksumOf(stored), stored }, null, 2);
-  await createAtomically(disk, formatsPath, [encodeText(`${text}\n`)]);
+  if (JSON.stringify(previous) !== JSON.stringify(stored)) await writeCheckedJson(disk, formatsPath, 'stored', stored);
 }

@@ -4,7 +4,7 @@ import { assert, decodeText, encodeText } from '@lockstep/kernel';
 import type { Disk, DiskFile, NodeId } from '@lockstep/kernel';
 import type { HardState } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import { createAtomically } from './files.ts';
+import { createAtomically, readPart, withFile } from './files.ts';
 import { NewerFormatError, refuseNewer } from './newer-format-error.ts';
 
 /*
@@ -111,7 +111,8 @@ function decodeSlot(bytes: Buffer, offset: number): Slot | null {
   };
 }
 
-function newestSlot(bytes: Buffer): Slot {
+async function readNewestSlot(file: DiskFile): Promise<Slot> {
+  const bytes = await readPart(file, 0, slotDistance + slotBytes);
   // Both slots are checked, so that a newer one is recognized even if the other is damaged.
   for (const offset of [0, slotDistance]) refuseNewerSlot(bytes, offset);
   const even = decodeSlot(bytes, 0);
@@ -129,11 +130,7 @@ function newestSlot(bytes: Buffer): Slot {
  */
 export async function readHardState(disk: Pick<Disk, 'list' | 'open'>): Promise<StoredHardState | null> {
   if (!(await disk.list('.')).includes(hardStatePath)) return null;
-  const file = await disk.open(hardStatePath, 'read');
-  const bytes = Buffer.alloc(slotDistance + slotBytes);
-  const length = await file.read(bytes, 0);
-  await file.close();
-  return newestSlot(bytes.subarray(0, length));
+  return withFile(disk, hardStatePath, readNewestSlot);
 }
 
 /** The node's term, vote and standing on disk. */
@@ -160,8 +157,7 @@ export class HardStateFile {
   static async open(disk: Disk): Promise<HardStateFile | null> {
     if (!(await disk.list('.')).includes(hardStatePath)) return null;
     const file = await disk.open(hardStatePath, 'update');
-    const bytes = Buffer.alloc(slotDistance + slotBytes);
-    const newest = newestSlot(bytes.subarray(0, await file.read(bytes, 0)));
+    const newest = await readNewestSlot(file);
     // A killed process may have left the newest slot only in the page cache. After a failed sync the system marks the
     // page as clean, so another sync alone would not write it. Write it again.
     await file.write([encodeSlot(newest)], (newest.sequence % 2) * slotDistance);

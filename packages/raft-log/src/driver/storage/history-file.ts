@@ -1,12 +1,12 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
-import { DiskError, isOutOfSpace } from '@lockstep/kernel';
+import { isOutOfSpace } from '@lockstep/kernel';
 import type { Clock, Disk, DiskFile, Timer } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
 import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
-import { readPart } from './files.ts';
+import { readAll, unlessUnreadable } from './files.ts';
 import { writeU64 } from './record.ts';
 
 /*
@@ -94,13 +94,8 @@ export class HistoryFile implements History {
   static async open(options: HistoryFileOptions, log: RecoveredLog): Promise<HistoryFile> {
     const { disk } = options;
     const file = (await disk.list('.')).includes(historyPath) ? await disk.open(historyPath, 'update') : null;
-    let bytes: Buffer = Buffer.alloc(0);
-    try {
-      if (file !== null) bytes = await readPart(file, 0, await file.size());
-    } catch (error) {
-      if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
-    }
-    return new HistoryFile(options, file, bytes, log);
+    const bytes = file === null ? null : await unlessUnreadable(readAll(file), null);
+    return new HistoryFile(options, file, bytes ?? Buffer.alloc(0), log);
   }
 
   /** Records these committed entries. Returns whether a term begins among them. */

@@ -1,22 +1,13 @@
-import { crc32 } from 'node:zlib';
-import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { isJoint, membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { Identity } from '../storage-types.ts';
-import { createAtomically, readFile } from './files.ts';
+import { parseCheckedJson, readFile, writeCheckedJson } from './files.ts';
 import { refuseNewer } from './newer-format-error.ts';
 
 const identityPath = 'identity.json';
 export const identityVersion = 2;
-
-/**
- * The file holds `{"crc32": …, "identity": …}`, where the checksum covers the identity as `JSON.stringify` writes it.
- */
-function checksumOf(identity: object): string {
-  return crc32(JSON.stringify(identity)).toString(16).padStart(8, '0');
-}
 
 /**
  * Null when there is none.
@@ -24,32 +15,15 @@ function checksumOf(identity: object): string {
  */
 export async function readIdentity(disk: Pick<Disk, 'list' | 'open'>): Promise<Identity | null> {
   if (!(await disk.list('.')).includes(identityPath)) return null;
-  const text = decodeTextStrictly(await readFile(disk, identityPath));
-  const identity = text === null ? null : parseIdentity(text);
+  const identity = parseCheckedJson(await readFile(disk, identityPath), 'identity') as Identity | null;
   if (identity === null) throw new CorruptionError(identityPath, 0, 'its checksum does not match its content');
   refuseNewer(identityPath, 'identity format', identity.formatVersion, identityVersion);
   return identity;
 }
 
-function parseIdentity(text: string): Identity | null {
-  let envelope: unknown;
-  try {
-    envelope = JSON.parse(text);
-  } catch {
-    return null;
-  }
-  if (typeof envelope !== 'object' || envelope === null || !('identity' in envelope) || !('crc32' in envelope))
-    return null;
-  const { identity } = envelope;
-  if (typeof identity !== 'object' || identity === null || checksumOf(identity) !== envelope.crc32) return null;
-  // The checksum matches, so `writeIdentity` wrote it.
-  return identity as Identity;
-}
-
 /** The identity is on disk when this resolves. A crash leaves the previous one or this one. */
-export async function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
-  const text = JSON.stringify({ crc32: checksumOf(identity), identity }, null, 2);
-  await createAtomically(disk, identityPath, [encodeText(`${text}\n`)]);
+export function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
+  return writeCheckedJson(disk, identityPath, 'identity', identity);
 }
 
 /**

@@ -1,10 +1,9 @@
 import type { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { Entry } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
 import { CorruptionError } from '../storage-types.ts';
-import { createAtomically, readPart } from './files.ts';
+import { createAtomically, readPart, unlessUnreadable } from './files.ts';
 import type { LogIndex } from './log-index.ts';
 import { areRecordsIntact, decodeExpectedRecord, decodeIntactRecord, decodeRecord } from './record.ts';
 import type { RecordStore } from './records/record-store.ts';
@@ -185,11 +184,11 @@ export class Journal {
       places.push(next);
       end = next.offset + next.length;
     }
-    const bytes = await readIfReadable(segment, place.offset, end - place.offset);
+    const bytes = await unlessUnreadable(readPart(segment, place.offset, end - place.offset), null);
     const entries = bytes === null ? [] : decodeEntries(bytes, places, from);
     if (entries.length > 0) return entries;
     // An unreadable sector makes a larger read fail for its intact neighbours too.
-    const alone = await readIfReadable(segment, place.offset, place.length);
+    const alone = await unlessUnreadable(readPart(segment, place.offset, place.length), null);
     const entry = alone === null ? 'the disk cannot read it' : decodeExpectedRecord(from, alone, 0, alone.length);
     return typeof entry === 'string' ? new CorruptionError(segment.path, place.offset, entry) : [entry];
   }
@@ -233,16 +232,6 @@ function decodeEntries(bytes: Buffer, places: readonly RecordPlace[], from: numb
     }
   }
   return entries;
-}
-
-/** Null when the disk cannot read it. */
-async function readIfReadable(segment: Segment, offset: number, length: number): Promise<Buffer | null> {
-  try {
-    return await readPart(segment, offset, length);
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'EIO') return null;
-    throw error;
-  }
 }
 
 /** The file appears under its name only after its header is on disk. */

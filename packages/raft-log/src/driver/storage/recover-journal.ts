@@ -5,7 +5,7 @@ import type { JournalTail } from './replay-journal.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { StoredHardState } from './hard-state-file.ts';
-import { removeTemporaries, createAtomically, directoryOf, withFile, readPart, salvaging } from './files.ts';
+import { removeTemporaries, createAtomically, directoryOf, withFile, readAll, salvaging } from './files.ts';
 import type { LogBase, LogIndex, LogBeforeDamage } from './log-index.ts';
 import { createSegment, Journal } from './journal.ts';
 import { journalDirectory, segmentSequence } from './segment-format.ts';
@@ -14,17 +14,15 @@ import type { RecordStore } from './records/record-store.ts';
 
 const firstSegment: SegmentHeader = { sequence: 1, reset: false, previousIndex: 0, previousTerm: 0, previousBytes: 0 };
 
-export interface RecoveredJournal {
-  readonly journal: Journal;
-  /** The journal's configuration entries, oldest first. */
-  readonly configurations: readonly ConfigurationAt[];
-}
-
 /**
  * The caller decides whether recovery may lose data. Each callback runs before anything is changed, and throws to
  * abort recovery.
  */
-export interface DamageCallbacks {
+interface RecoveryPorts {
+  readonly disk: Disk;
+  readonly log: Logger;
+  readonly records: RecordStore;
+  readonly hardState: StoredHardState;
   /** Entries above the snapshot may be lost. When it resolves, the journal is truncated at the damage. */
   readonly beforeTruncation: (damage: CorruptionError) => Promise<void>;
   /** Only entries that the snapshot covers are lost. When it returns, the journal continues without them. */
@@ -34,13 +32,6 @@ export interface DamageCallbacks {
    * its last file ends within a write.
    */
   readonly beforeReset: (damage: CorruptionError, isTorn: boolean) => Promise<void>;
-}
-
-export interface RecoveryPorts extends DamageCallbacks {
-  readonly disk: Disk;
-  readonly log: Logger;
-  readonly records: RecordStore;
-  readonly hardState: Pick<StoredHardState, 'newestSegment' | 'journalEnd'>;
 }
 
 /**
@@ -59,7 +50,7 @@ export async function recoverJournal(
   segmentBytes: number,
   snapshot: LogBase,
   found: ReplayedJournal,
-): Promise<RecoveredJournal> {
+): Promise<{ readonly journal: Journal; readonly configurations: readonly ConfigurationAt[] }> {
   const { disk, log, records, beforeSkip } = ports;
   await removeTemporaries(disk, journalDirectory);
   for (const name of await disk.list(journalDirectory)) {
@@ -186,7 +177,7 @@ async function copyDamagedFiles(disk: Disk, log: Logger, paths: readonly string[
       const name = source.slice(directoryOf(source).length + 1);
       // Another place in it was damaged, too. The first copy has more entries.
       if (copied.includes(name)) continue;
-      const bytes = await withFile(disk, source, async (file) => readPart(salvaging(file), 0, await file.size()));
+      const bytes = await withFile(disk, source, (file) => readAll(salvaging(file)));
       await createAtomically(disk, `${copiesDirectory}/${name}`, [bytes]);
     }
   } catch (error) {

@@ -1,9 +1,9 @@
-import { DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
+import { unlessUnreadable } from './files.ts';
 import { nextSourceId } from './records/byte-source.ts';
 import type { ByteSource } from './records/byte-source.ts';
 import type { FilePool } from './records/file-pool.ts';
-import { SlotTable } from './records/slot-table.ts';
+import { grown, SlotTable } from './records/slot-table.ts';
 import { SharedFile } from './records/file-pool.ts';
 
 /** Location of an entry's record in its segment. */
@@ -117,11 +117,8 @@ export class Segment implements ByteSource {
   /** Reads from the file, which stays open until the read ends even if the segment is closed meanwhile. */
   read(into: Uint8Array, position: number): Promise<number> {
     if (this.#pool === null) return this.#readable.read(into, position);
-    return this.#pool.read(this.path, into, position).catch((error: unknown) => {
-      // A missing file counts as truncated.
-      if (error instanceof DiskError && error.code === 'ENOENT') return 0;
-      throw error;
-    });
+    // A missing file counts as truncated.
+    return unlessUnreadable(this.#pool.read(this.path, into, position), 0, ['ENOENT']);
   }
 
   /** Closes the file, which must be complete and on disk. `pool` opens it when it is read. */
@@ -149,10 +146,4 @@ export class Segment implements ByteSource {
   close(): Promise<void> {
     return this.#pool === null ? this.#readable.close() : this.#leavePool();
   }
-}
-
-function grown(table: Uint32Array): Uint32Array {
-  const larger = new Uint32Array(table.length * 2);
-  larger.set(table);
-  return larger;
 }

@@ -1,9 +1,11 @@
-import { assert, DiskError } from '@lockstep/kernel';
+import { assert } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
 import type { SnapshotInfo } from '../storage-types.ts';
 import type { MachineFormats } from '../types.ts';
+import { unlessUnreadable } from './files.ts';
 import { UnknownFormatError } from './newer-format-error.ts';
+import { SharedFile } from './records/file-pool.ts';
 import { readFirstStateChunk, scanSnapshot } from './snapshot-format.ts';
 
 /** A complete snapshot on disk that still has its temporary name. */
@@ -15,41 +17,30 @@ export interface ReadySnapshot {
 /** Reads a snapshot file to send it to a follower. It stays readable when a newer snapshot replaces it. */
 export class SnapshotFileReader {
   readonly info: SnapshotInfo;
-  readonly #file: DiskFile;
+  readonly #file: SharedFile;
   readonly #onUnreadable: () => void;
-  #readers = 0;
-  #closing = false;
 
   /** `onUnreadable` is called when the disk cannot read a part of the file. */
   constructor(info: SnapshotInfo, file: DiskFile, onUnreadable: () => void) {
     this.info = info;
-    this.#file = file;
+    this.#file = new SharedFile(file);
     this.#onUnreadable = onUnreadable;
   }
 
-  /** Empty at the end of the file. */
+  /**
+   * Empty at the end of the file, and where the disk cannot read it: the receiver then finds that the snapshot is
+   * incomplete, and requests it again.
+   */
   async read(offset: number, bytesMax: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, this.info.bytes - offset)));
-    this.#readers++;
-    try {
-      return bytes.subarray(0, await this.#file.read(bytes, offset));
-    } catch (error) {
-      if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
-      // Return nothing, as if the file ended here: the receiver finds that the snapshot is incomplete and requests it
-      // again.
-      this.#onUnreadable();
-      return bytes.subarray(0, 0);
-    } finally {
-      this.#readers--;
-      if (this.#closing && this.#readers === 0) await this.#file.close();
-    }
+    const length = await unlessUnreadable(this.#file.read(bytes, offset), null);
+    if (length === null) this.#onUnreadable();
+    return bytes.subarray(0, length ?? 0);
   }
 
-  /** The file stays open for the reads in progress. */
-  async close(): Promise<void> {
-    if (this.#closing) return;
-    this.#closing = true;
-    if (this.#readers === 0) await this.#file.close();
+  /** Waits for the reads in progress. */
+  close(): Promise<void> {
+    return this.#file.close();
   }
 }
 

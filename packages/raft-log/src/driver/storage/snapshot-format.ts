@@ -7,6 +7,7 @@ import {
   encodeConfigurationAt,
   unknownConfiguration,
 } from '../membership/configuration-codec.ts';
+import type { IoPace } from '../storage-types.ts';
 import { NewerFormatError, refuseNewer } from './newer-format-error.ts';
 
 /*
@@ -220,9 +221,6 @@ export async function readFirstStateChunk(file: DiskFile, path: string): Promise
   return read === null || 'detail' in read ? null : read.chunk;
 }
 
-/** Called after each chunk with the number of bytes read. The scan continues when it resolves. */
-export type ChunkPace = (bytes: number) => Promise<void>;
-
 /**
  * Passes every chunk, checked and in memory of its own, to `onChunk`. The caller must discard the chunks if the scan
  * then reports damage.
@@ -232,7 +230,7 @@ export async function scanSnapshot(
   file: DiskFile,
   path: string,
   onChunk: (chunk: Uint8Array) => void,
-  pace: ChunkPace | null = null,
+  pace: IoPace | null = null,
 ): Promise<SnapshotHeader | SnapshotDamage> {
   const size = await file.size();
   const header = await readHeader(file, path);

@@ -2,12 +2,11 @@ import { assert, DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { SnapshotInfo } from '../storage-types.ts';
-import { removeTemporaries, temporaryEnding, asDamage, withFile } from './files.ts';
+import type { IoPace, SnapshotInfo } from '../storage-types.ts';
+import { removeTemporaries, temporaryEnding, asDamage, unlessUnreadable, withFile } from './files.ts';
 import { SnapshotFileReader, SnapshotReceiver } from './snapshot-files.ts';
 import type { ReadySnapshot } from './snapshot-files.ts';
 import { readSnapshotEnds, scanSnapshot, SnapshotWriter } from './snapshot-format.ts';
-import type { ChunkPace } from './snapshot-format.ts';
 
 export const snapshotDirectory = 'snapshot';
 /**
@@ -80,24 +79,15 @@ export class SnapshotStore {
   /**
    * Reads the newest snapshot's file from the disk. Null when it is intact or another snapshot replaced it meanwhile.
    */
-  async check(pace: ChunkPace): Promise<CorruptionError | null> {
+  async check(pace: IoPace): Promise<CorruptionError | null> {
     const info = this.#info;
     if (info === null) return null;
-    const found = await this.#scan(info, pace);
-    if (found === null || this.#info !== info) return null;
-    this.#isDamaged = true;
-    return found;
-  }
-
-  async #scan(info: SnapshotInfo, pace: ChunkPace): Promise<CorruptionError | null> {
     const path = pathOf(info);
-    try {
-      const found = await withFile(this.#disk, path, (file) => scanSnapshot(file, path, () => {}, pace));
-      return 'detail' in found ? new CorruptionError(path, found.offset, found.detail) : null;
-    } catch (error) {
-      if (!(error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT'))) throw error;
-      return new CorruptionError(path, 0, 'the disk cannot read it');
-    }
+    const scan = withFile(this.#disk, path, (file) => scanSnapshot(file, path, () => {}, pace));
+    const found = await unlessUnreadable(scan, { offset: 0, detail: 'the disk cannot read it' }, ['EIO', 'ENOENT']);
+    if (!('detail' in found) || this.#info !== info) return null;
+    this.#isDamaged = true;
+    return new CorruptionError(path, found.offset, found.detail);
   }
 
   /** Writes a snapshot under a temporary name. Takes the next chunk only when the disk has taken the previous one. */
@@ -203,13 +193,15 @@ export class SnapshotStore {
   }
 }
 
-function isSnapshotName(name: string): boolean {
-  return /^\d{16}-\d+\.snap$/.test(name);
-}
-
 /** Oldest first. */
 export async function listSnapshots(disk: Pick<Disk, 'list'>): Promise<string[]> {
-  return (await disk.list(snapshotDirectory)).filter(isSnapshotName).sort();
+  return (await disk.list(snapshotDirectory)).filter((name) => /^\d{16}-\d+\.snap$/.test(name)).sort();
+}
+
+/** Returns its path; null when there is no snapshot. */
+export async function findNewestSnapshot(disk: Pick<Disk, 'list'>): Promise<string | null> {
+  const newest = (await listSnapshots(disk)).at(-1);
+  return newest === undefined ? null : `${snapshotDirectory}/${newest}`;
 }
 
 /**
@@ -221,9 +213,8 @@ export async function checkNewestSnapshot(
   disk: Disk,
   checkFully: boolean,
 ): Promise<SnapshotInfo | CorruptionError | null> {
-  const newest = (await listSnapshots(disk)).at(-1);
-  if (newest === undefined) return null;
-  const path = `${snapshotDirectory}/${newest}`;
+  const path = await findNewestSnapshot(disk);
+  if (path === null) return null;
   const file = await disk.open(path, 'read');
   try {
     const ends = await readSnapshotEnds(file, path);

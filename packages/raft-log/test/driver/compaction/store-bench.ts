@@ -1,4 +1,4 @@
-import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
+import { decodeText, encodeText } from '@lockstep/kernel';
 import type { Clock, Disk, DiskFile } from '@lockstep/kernel';
 import { SimDisk } from '@lockstep/testkit';
 import type { SimDevice, SimRandom } from '@lockstep/testkit';
@@ -10,6 +10,7 @@ import { LiveSet } from '../../../src/driver/live-set.ts';
 import { entryPayload } from '../../../src/driver/storage/index.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entry, open, written } from '../storage/harness.ts';
+import { contextWith } from '../records/fakes.ts';
 
 /** The effect of an entry on the state. */
 export interface Step {
@@ -86,16 +87,11 @@ export class StoreBench {
     this.live = found.live;
     this.durableSnapshot = found.durableSnapshot;
     this.last = storage.recovered.lastIndex;
+    const settings = { segmentBytes: options.segmentBytes, compactionBytesPerSecond: 1 };
     this.compaction = new Compaction(
-      { segmentBytes: options.segmentBytes, bytesPerSecond: 1 },
-      {
-        clock: immediateClock,
-        log: silentLogger,
-        files: storage.records,
-        throttle: new Throttle(immediateClock),
-        durableSnapshot: () => this.durableSnapshot,
-        repair: (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
-      },
+      contextWith({ clock: immediateClock, storage, settings }),
+      new Throttle(immediateClock),
+      (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
     );
   }
 
@@ -150,7 +146,7 @@ export class StoreBench {
   /** Compacts until nothing is left to do. Returns the number of steps. */
   async compact(): Promise<number> {
     let steps = 0;
-    while (await this.compaction.step()) steps += 1;
+    while (await this.compaction.step(this.durableSnapshot)) steps += 1;
     return steps;
   }
 

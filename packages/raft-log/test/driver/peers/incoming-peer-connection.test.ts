@@ -1,6 +1,7 @@
 import type { Connection, NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
+import type { PeerPorts } from '../../../src/driver/peers/handshake-run.ts';
 import { IncomingPeerConnection } from '../../../src/driver/peers/incoming-peer-connection.ts';
 import type { LocalIdentity, PeerHello } from '../../../src/driver/peers/peer-hello.ts';
 
@@ -16,7 +17,7 @@ t.test('data from a busy peer is read in limited portions, one per turn', async 
   } as unknown as Connection;
   let nextTurn = (): void => {};
   const clock = { atNextTurn: (callback: () => void) => void (nextTurn = callback) };
-  const options = { clock, local, parseRecords: () => [], frameBytesMax: 1 << 30 };
+  const options = { clock, local, parseRecords: () => [], frameBytesMax: 1 << 30 } as unknown as PeerPorts;
   const events = { message: () => {}, violated: (text: string) => void calls.push(text), closed: () => {} };
   const incoming = new IncomingPeerConnection(connection, hello, options, events);
   // A frame that is longer than everything that follows.

@@ -2,7 +2,6 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { makeConfigurationEntry } from '../../../src/driver/storage/index.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import type { Configuration, ConfigurationAt, Entry } from '../../../src/node/index.ts';
 import {
@@ -15,6 +14,7 @@ import {
   someIdentity,
   transfer,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 const configurationWith = (...voters: string[]): Configuration => ({

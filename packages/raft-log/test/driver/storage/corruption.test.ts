@@ -2,9 +2,20 @@ import { SimRandom } from '@lockstep/testkit';
 import type { SimDisk } from '@lockstep/testkit';
 import t from 'tap';
 
-import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
+import { CorruptionError } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
-import { chunksOf, contents, entries, entry, newDisk, open, someIdentity, snapshotText, written } from './harness.ts';
+import {
+  chunksOf,
+  contents,
+  entries,
+  entry,
+  newDisk,
+  open,
+  someIdentity,
+  snapshotText,
+  written,
+  noLiveRecords,
+} from './harness.ts';
 
 const firstSegment = 'journal/0000000000000001-00000001.log';
 const recordBytes = entry(1, 1).record.length;

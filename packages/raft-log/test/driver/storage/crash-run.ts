@@ -4,7 +4,6 @@ import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 
 import type { Complaint } from '../../complaint.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { StorageOptions } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
 import {
@@ -19,7 +18,7 @@ import {
   withSnapshot,
 } from './crash-model.ts';
 import type { LogState } from './crash-model.ts';
-import { addRecords, chunksOf, entry, ManualClock, open, textOf, transfer, written } from './harness.ts';
+import { addRecords, chunksOf, entry, ManualClock, open, textOf, transfer, written, noLiveRecords } from './harness.ts';
 
 /*
  * Runs random work on a storage until a power failure at a random moment, during a write or between two. The recovered

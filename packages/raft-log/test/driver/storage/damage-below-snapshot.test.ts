@@ -4,7 +4,7 @@ import type { SimDevice } from '@lockstep/testkit';
 import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
+import { CorruptionError } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { encodeWriteHeader } from '../../../src/driver/storage/segment-format.ts';
 import {
@@ -18,6 +18,7 @@ import {
   snapshotText,
   textOf,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 /*

@@ -5,7 +5,7 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { makeConfigurationEntry, openStorage } from '../../../src/driver/storage/index.ts';
-import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
+import { CorruptionError } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import {
@@ -20,6 +20,7 @@ import {
   open,
   someIdentity,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 /*

@@ -3,12 +3,15 @@ import type { Clock, Disk, NodeId, Timer } from '@lockstep/kernel';
 import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 
 import { entryPayload, makeEntry, openStorage } from '../../../src/driver/storage/index.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { Identity, KeptRecords, StorageOptions } from '../../../src/driver/storage-types.ts';
 import type { SnapshotReceiver } from '../../../src/driver/storage/snapshot-files.ts';
+import type { LivePositions } from '../../../src/driver/live-set.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entryKind } from '../../../src/node/index.ts';
 import type { DurableWrite, Entry } from '../../../src/node/index.ts';
+
+/** For a log whose records are not needed once they are applied. */
+export const noLiveRecords: LivePositions = { size: 0, has: () => false, countBetween: () => 0, next: () => null };
 
 /** A clock whose timers fire when the test calls `fire`. */
 export class ManualClock implements Clock {

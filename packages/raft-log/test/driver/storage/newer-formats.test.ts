@@ -10,11 +10,20 @@ import { surveyData } from '../../../src/offline/index.ts';
 import { encodeConfiguration } from '../../../src/driver/membership/configuration-codec.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { makeConfigurationEntry, makeEntry } from '../../../src/driver/storage/index.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { MachineFormats } from '../../../src/driver/types.ts';
 import { configurationOf, entryKind } from '../../../src/node/index.ts';
 import type { Entry } from '../../../src/node/index.ts';
-import { addRecords, chunksOf, entries, entry, newDisk, open, someIdentity, written } from './harness.ts';
+import {
+  addRecords,
+  chunksOf,
+  entries,
+  entry,
+  newDisk,
+  open,
+  someIdentity,
+  written,
+  noLiveRecords,
+} from './harness.ts';
 
 /** In this test, commands and states are texts. Those that begin with "newer" have a newer format. */
 const machine: MachineFormats = {

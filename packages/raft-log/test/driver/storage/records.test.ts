@@ -8,7 +8,6 @@ import type { LivePositions } from '../../../src/driver/live-set.ts';
 import { parseRecords } from '../../../src/driver/storage/index.ts';
 import type { RecordDamage, RecordRead } from '../../../src/driver/storage-types.ts';
 import type { Storage } from '../../../src/driver/storage/storage.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import {
   addRecords,
   chunksOf,
@@ -20,6 +19,7 @@ import {
   open,
   transfer,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 const noPace = (): Promise<void> => Promise.resolve();

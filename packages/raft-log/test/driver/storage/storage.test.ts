@@ -3,7 +3,6 @@ import type { NodeId } from '@lockstep/kernel';
 import { SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import {
   chunksOf,
   contents,
@@ -17,6 +16,7 @@ import {
   someIdentity,
   transfer,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 t.test('a new data directory is empty, and keeps its identity after a restart', async (t) => {

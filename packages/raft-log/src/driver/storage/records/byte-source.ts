@@ -1,3 +1,5 @@
+import { DiskError } from '@lockstep/kernel';
+
 /** A file with records. Its identity stays the same when the file is renamed. */
 export interface ByteSource {
   /** Unique to this file within the process. */
@@ -21,4 +23,12 @@ let lastSourceId = 0;
 export function nextSourceId(): number {
   lastSourceId += 1;
   return lastSourceId;
+}
+
+/** Like `ByteSource.read`, but after any failure of the disk the file counts as truncated. */
+export function readOrTruncate(source: ByteSource, into: Uint8Array, position: number): Promise<number> {
+  return source.read(into, position).catch((error: unknown) => {
+    if (error instanceof DiskError) return 0;
+    throw error;
+  });
 }

@@ -1,8 +1,16 @@
 import type { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile, Logger } from '@lockstep/kernel';
-import { createAtomically, removeTemporaries, readPart, readFile } from '../files.ts';
+import {
+  createAtomically,
+  removeTemporaries,
+  readAll,
+  readPart,
+  readFile,
+  unlessUnreadable,
+  withFile,
+} from '../files.ts';
 import { segmentSequence, segmentHeaderBytes, writeHeaderBytes } from '../segment-format.ts';
+import type { SegmentName } from '../segment-format.ts';
 import { nextSourceId } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
 import { RecordFile } from './record-file.ts';
@@ -18,7 +26,7 @@ export const recordsDirectory = 'records';
 
 /**
  * Opens the files of the record store without reading their records. A missing or damaged table is rebuilt from the
- * records that are still readable; unreadable ones are not listed.
+ * records that are still readable; unreadable ones are not listed, and neither is a file without any.
  * @throws NewerFormatError, DiskError
  */
 export async function openRecordFiles(disk: Disk, log: Logger, pool: FilePool): Promise<RecordFile[]> {
@@ -30,11 +38,21 @@ export async function openRecordFiles(disk: Disk, log: Logger, pool: FilePool): 
     const sequence = segmentSequence(name);
     const isStore = parseStoreName(name) !== null;
     if (sequence !== null || isStore) {
-      const hasSidecar = names.has(`${name}${sidecarEnding}`);
-      const open = (): Promise<RecordFile> =>
-        sequence === null ? openStore(disk, log, pool, path) : openRetired(disk, log, pool, path, sequence, hasSidecar);
-      const file = await openReadable(log, path, open);
-      if (file !== null) files.push(file);
+      const sidecar = names.has(`${name}${sidecarEnding}`) ? `${path}${sidecarEnding}` : null;
+      const open = async (file: DiskFile): Promise<RecordFile> => {
+        const table = await (sequence === null
+          ? findStoreTable(log, file, path)
+          : findRetiredTable(disk, log, file, { path, sequence }, sidecar));
+        return new RecordFile(nextSourceId(), path, isStore ? 'store' : 'segment', table, await file.size(), pool);
+      };
+      const file = await unlessUnreadable(withFile(disk, path, open), null);
+      if (file !== null && file.count > 0) files.push(file);
+      else {
+        const detail = file === null ? 'the disk cannot read it' : 'no record in it is intact';
+        log.error(
+          `${path} is damaged: ${detail}. This node fetches its live records from the other members, if there are any`,
+        );
+      }
     } else if (!name.endsWith(sidecarEnding))
       log.warn('ignoring a file in the records directory that is not part of the record store', { path });
     else if (!names.has(name.slice(0, -sidecarEnding.length))) await disk.remove(path);
@@ -42,59 +60,17 @@ export async function openRecordFiles(disk: Disk, log: Logger, pool: FilePool): 
   return files;
 }
 
-/** Returns null when nothing in the file is readable. The node starts all the same. */
-async function openReadable(log: Logger, path: string, open: () => Promise<RecordFile>): Promise<RecordFile | null> {
-  let detail = 'no record in it is intact';
-  try {
-    const file = await open();
-    if (file.count > 0) return file;
-  } catch (error) {
-    if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
-    detail = 'the disk cannot read it';
-  }
-  log.error(
-    `${path} is damaged: ${detail}. This node fetches its live records from the other members, if there are any`,
-  );
-  return null;
-}
-
-async function openRetired(
-  disk: Disk,
-  log: Logger,
-  pool: FilePool,
-  path: string,
-  sequence: number,
-  hasSidecar: boolean,
-): Promise<RecordFile> {
-  const file = await disk.open(path, 'read');
-  try {
-    const bytes = await file.size();
-    const found = hasSidecar ? await readSidecar(disk, path, sequence) : null;
-    const table = found ?? (await rebuildSidecar(disk, log, file, path, sequence));
-    return new RecordFile(nextSourceId(), path, 'segment', table, bytes, pool);
-  } finally {
-    await file.close();
-  }
-}
-
-/** Returns null also when the table is unreadable: it can be rebuilt, because the records are in another file. */
-async function readSidecar(disk: Disk, path: string, sequence: number): Promise<SlotTable | null> {
-  const name = `${path}${sidecarEnding}`;
-  try {
-    return decodeSidecar(name, await readFile(disk, name), sequence);
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'EIO') return null;
-    throw error;
-  }
-}
-
-async function rebuildSidecar(
+/** Reads the sidecar of a retired segment, or rebuilds it when it is missing, damaged or unreadable. */
+async function findRetiredTable(
   disk: Disk,
   log: Logger,
   file: DiskFile,
-  path: string,
-  sequence: number,
+  { path, sequence }: SegmentName,
+  sidecar: string | null,
 ): Promise<SlotTable> {
+  const stored = sidecar === null ? null : await unlessUnreadable(readFile(disk, sidecar), null);
+  const found = stored === null ? null : decodeSidecar(sidecar!, stored, sequence);
+  if (found !== null) return found;
   const slots = new SlotTableBuilder();
   let end = segmentHeaderBytes;
   const onRecords = (bytes: Buffer, from: number, to: number, offset: number): void => {
@@ -107,10 +83,7 @@ async function rebuildSidecar(
     onRecords(bytes, writeHeaderBytes, writeHeaderBytes + intactBytes, offset + writeHeaderBytes);
   await new SegmentScanner(null).scan(file, { path, sequence }, { onRecords, onDamage, mayBeTorn: () => false });
   const table = slots.build(end);
-  log.warn('rebuilt the missing or damaged table of a retired segment', {
-    path,
-    records: table.count,
-  });
+  log.warn('rebuilt the missing or damaged table of a retired segment', { path, records: table.count });
   // A retired segment has no gaps. If damage left some, do not store the table, so that the next start finds the
   // missing records too.
   if (table.deltas === null && table.count > 0) {
@@ -119,23 +92,20 @@ async function rebuildSidecar(
   return table;
 }
 
-async function openStore(disk: Disk, log: Logger, pool: FilePool, path: string): Promise<RecordFile> {
-  const file = await disk.open(path, 'read');
-  try {
-    const bytes = await file.size();
-    const found = await readStoreTable(path, bytes, (position, length) => readPart(file, position, length));
-    let { table } = found;
-    if (table === null || !found.headerIntact) {
-      table = scanStoreRecords(await readPart(file, 0, bytes));
-      log.warn('the table of a store file is damaged; scanned the file for its records instead', {
-        path,
-        records: table.count,
-      });
-    }
-    return new RecordFile(nextSourceId(), path, 'store', table, bytes, pool);
-  } finally {
-    await file.close();
-  }
+async function findStoreTable(log: Logger, file: DiskFile, path: string): Promise<SlotTable> {
+  const found = await readStoreTable(path, await file.size(), (position, length) => readPart(file, position, length));
+  if (found.table !== null && found.headerIntact) return found.table;
+  const table = scanStoreRecords(await readAll(file));
+  log.warn('the table of a store file is damaged; scanned the file for its records instead', {
+    path,
+    records: table.count,
+  });
+  return table;
+}
+
+/** The serial number in the name of a store file; 0 for other files. */
+export function serialOf(path: string): number {
+  return parseStoreName(path.slice(recordsDirectory.length + 1))?.serial ?? 0;
 }
 
 /**

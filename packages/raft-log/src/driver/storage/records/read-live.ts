@@ -1,9 +1,9 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
-import { DiskError } from '@lockstep/kernel';
 import { releaseLargeBuffer, allocateLargeBuffer } from '../../large-memory.ts';
 import type { LivePositions } from '../../live-set.ts';
 import type { LiveRead } from '../../storage-types.ts';
+import { readOrTruncate } from './byte-source.ts';
 import type { RecordSpan } from './byte-source.ts';
 import type { StoredRecordReader } from './stored-record-reader.ts';
 import { checksumOfRegister, emptyRegister } from '../crc-register.ts';
@@ -87,12 +87,7 @@ function planReads(reader: StoredRecordReader, live: LivePositions, from: number
 /** An unreadable run counts as truncated. */
 async function readRun({ source, offset, end }: RecordRun): Promise<Buffer> {
   const memory = allocateLargeBuffer(end - offset);
-  try {
-    return memory.subarray(0, await source.read(memory, offset));
-  } catch (error) {
-    if (error instanceof DiskError) return memory.subarray(0, 0);
-    throw error;
-  }
+  return memory.subarray(0, await readOrTruncate(source, memory, offset));
 }
 
 function joinPieces(pieces: RecordPiece[]): Uint8Array {

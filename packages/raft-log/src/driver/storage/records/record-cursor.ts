@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
+import { unlessUnreadable } from '../files.ts';
 import { decodeExpectedRecord, refuseUnknownRecord } from '../record.ts';
 import type { RecordFault } from '../record.ts';
 import type { ByteSource } from './byte-source.ts';
@@ -65,13 +65,8 @@ export class RecordCursor {
   }
 
   /** Unreadable bytes count as truncated. */
-  async #read(into: Uint8Array, position: number): Promise<number> {
-    try {
-      return await this.#source.read(into, position);
-    } catch (error) {
-      if (error instanceof DiskError && error.code === 'EIO') return 0;
-      throw error;
-    }
+  #read(into: Uint8Array, position: number): Promise<number> {
+    return unlessUnreadable(this.#source.read(into, position), 0);
   }
 
   advance(): void {

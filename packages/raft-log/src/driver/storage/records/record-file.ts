@@ -1,5 +1,5 @@
-import { DiskError } from '@lockstep/kernel';
 import type { RecordDamage } from '../../storage-types.ts';
+import { unlessUnreadable } from '../files.ts';
 import type { RecordFault } from '../record.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
@@ -73,13 +73,8 @@ export class RecordFile implements ByteSource {
   }
 
   /** An unreadable or missing file counts as truncated. */
-  async read(into: Uint8Array, position: number): Promise<number> {
-    try {
-      return await this.#pool.read(this.path, into, position);
-    } catch (error) {
-      if (error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT')) return 0;
-      throw error;
-    }
+  read(into: Uint8Array, position: number): Promise<number> {
+    return unlessUnreadable(this.#pool.read(this.path, into, position), 0, ['EIO', 'ENOENT']);
   }
 }
 

@@ -8,11 +8,10 @@ import { segmentSequence } from '../segment-format.ts';
 import type { ByteSource } from './byte-source.ts';
 import { FilePool } from './file-pool.ts';
 import { mergeRecords, RecordCursor } from './record-cursor.ts';
-import { openRecordFiles, recordsDirectory } from './open-records.ts';
+import { openRecordFiles, recordsDirectory, serialOf } from './open-records.ts';
 import { RecordFileIndex, RecordFile } from './record-file.ts';
 import { encodeSidecar, sidecarEnding } from './sidecar-format.ts';
 import type { SlotTable } from './slot-table.ts';
-import { parseStoreName } from './store-format.ts';
 import { StoreOutput } from './store-output.ts';
 
 const openFilesMax = 64;
@@ -216,8 +215,4 @@ export class RecordStore {
 
 function bytesOf(files: readonly RecordFile[]): number {
   return files.reduce((sum, { bytes }) => sum + bytes, 0);
-}
-
-function serialOf(path: string): number {
-  return parseStoreName(path.slice(recordsDirectory.length + 1))?.serial ?? 0;
 }

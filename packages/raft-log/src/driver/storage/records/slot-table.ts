@@ -94,7 +94,8 @@ export class SlotTableBuilder {
   }
 }
 
-function grown(table: Uint32Array): Uint32Array {
+/** A copy of twice the length. */
+export function grown(table: Uint32Array): Uint32Array {
   const larger = new Uint32Array(table.length * 2);
   larger.set(table);
   return larger;

@@ -1,11 +1,11 @@
-import { Buffer } from 'node:buffer';
+import type { Buffer } from 'node:buffer';
 import type { Disk, DiskFile } from '@lockstep/kernel';
+import { pieceBlockBytes, Pieces } from '../pieces.ts';
 import { recordIndexAt, recordLengthAt } from '../record.ts';
 import { SlotTableBuilder } from './slot-table.ts';
 import type { SlotTable } from './slot-table.ts';
 import { encodeStoreHeader, encodeStoreTable } from './store-format.ts';
 
-const blockBytes = 256 * 1024;
 /** Sync in portions: one large sync would delay the journal's syncs. */
 const unsyncedBytesMax = 4 * 1024 * 1024;
 
@@ -16,9 +16,7 @@ export class StoreWriter {
   #end = 0;
   #written = 0;
   #unsynced = 0;
-  #pieces: Uint8Array[] = [];
-  #block: Buffer = Buffer.alloc(0);
-  #used = 0;
+  readonly #pieces = new Pieces(pieceBlockBytes / 4);
 
   private constructor(file: DiskFile) {
     this.#file = file;
@@ -30,10 +28,6 @@ export class StoreWriter {
     return new StoreWriter(await disk.open(temporary, 'create'));
   }
 
-  get count(): number {
-    return this.#slots.count;
-  }
-
   /** Length of the file so far, without the table that `finish` adds. */
   get bytes(): number {
     return this.#end;
@@ -41,7 +35,7 @@ export class StoreWriter {
 
   /** Whether the caller must call `flush` before it adds more. */
   get needsFlush(): boolean {
-    return this.#end - this.#written >= blockBytes;
+    return this.#end - this.#written >= pieceBlockBytes;
   }
 
   /** Adds a record; positions must ascend. The bytes of a large record must not change before the next `flush`. */
@@ -71,33 +65,12 @@ export class StoreWriter {
 
   #append(bytes: Uint8Array): void {
     this.#end += bytes.length;
-    if (bytes.length > blockBytes / 4) {
-      this.#endPiece();
-      this.#pieces.push(bytes);
-      return;
-    }
-    if (this.#used + bytes.length > this.#block.length) {
-      this.#endPiece();
-      this.#block = Buffer.allocUnsafeSlow(blockBytes);
-    }
-    this.#block.set(bytes, this.#used);
-    this.#used += bytes.length;
-  }
-
-  /** Closes the filled part of the block as a piece; the next piece uses the rest of the block. */
-  #endPiece(): void {
-    if (this.#used === 0) return;
-    this.#pieces.push(this.#block.subarray(0, this.#used));
-    this.#block = this.#block.subarray(this.#used);
-    this.#used = 0;
+    this.#pieces.add(bytes);
   }
 
   async flush(): Promise<void> {
-    this.#endPiece();
-    const pieces = this.#pieces;
     const bytes = this.#end - this.#written;
-    this.#pieces = [];
-    await this.#file.write(pieces, this.#written);
+    await this.#file.write(this.#pieces.take(), this.#written);
     this.#written += bytes;
     this.#unsynced += bytes;
     if (this.#unsynced < unsyncedBytesMax) return;

@@ -6,6 +6,7 @@ import type { RecordFault } from '../record.ts';
 import type { UnwrittenEntries } from '../unwritten-entries.ts';
 import type { Entry } from '../../../node/index.ts';
 import type { RecordDamage, RecordRead, IoPace } from '../../storage-types.ts';
+import { readOrTruncate } from './byte-source.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import { chunkBytes } from './chunk-cache.ts';
 import type { ChunkCache } from './chunk-cache.ts';
@@ -197,12 +198,7 @@ export class StoredRecordReader {
    */
   async #readAlone({ source, offset, limit }: RecordSpan, position: number): Promise<Entry | RecordFault> {
     const bytes = Buffer.allocUnsafeSlow(limit - offset);
-    let length = 0;
-    try {
-      length = await source.read(bytes, offset);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    const length = await readOrTruncate(source, bytes, offset);
     const entry = decodeExpectedRecord(position, bytes, 0, length);
     if (typeof entry === 'string') refuseUnknownRecord(source.path, bytes, 0, length);
     return entry;
@@ -252,15 +248,7 @@ export class StoredRecordReader {
 
   async #check(segment: Segment, pace: IoPace): Promise<readonly RecordDamage[]> {
     const { id, path, stableEnd } = segment;
-    const read = async (into: Uint8Array, position: number): Promise<number> => {
-      try {
-        return await segment.read(into, position);
-      } catch (error) {
-        // Unreadable bytes count as truncated.
-        if (error instanceof DiskError) return 0;
-        throw error;
-      }
-    };
+    const read = (into: Uint8Array, position: number): Promise<number> => readOrTruncate(segment, into, position);
     const cursor = new RecordCursor({ id, path, stableEnd, read }, segment.table(), () => true);
     const damages: RecordDamage[] = [];
     for (let { position } = cursor; position !== null; { position } = cursor) {

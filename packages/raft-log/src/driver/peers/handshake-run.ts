@@ -10,6 +10,7 @@ import type {
 } from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
 import type { Handshake, HandshakeOutcome } from './handshake.ts';
+import type { RecordParser } from './message-codec.ts';
 import { handshakeFrameBytesMax } from './peer-hello.ts';
 import type { PeerHello, HelloRefusal, LocalIdentity } from './peer-hello.ts';
 
@@ -23,6 +24,9 @@ export interface PeerPorts {
   readonly tls: MutualTls | null;
   /** Returns the current state at each call. */
   readonly local: () => LocalIdentity;
+  readonly parseRecords: RecordParser;
+  /** Size limit of one message. */
+  readonly frameBytesMax: number;
 }
 
 /** Checks the hello of a dialled member, whose proof is valid. Null: it is accepted. */
@@ -31,8 +35,11 @@ export type ValidatePeer = (hello: PeerHello, connection: Connection) => HelloRe
 export const connectTimeoutMs = 1000;
 const handshakeTimeoutMs = 2000;
 
-/** For a connection that is closed without being read. */
-export const ignoreEvents: ConnectionHandlers = { data() {}, drain() {}, end() {}, close() {} };
+/** Closes a connection that has not been started. */
+export function discardConnection(connection: Connection): void {
+  connection.start({ data() {}, drain() {}, end() {}, close() {} });
+  connection.destroy();
+}
 
 export type HandshakeResult =
   /**
@@ -47,35 +54,20 @@ export type HandshakeResult =
 
 /**
  * Performs a handshake on a connection that has not been started. Buffers at most one small frame, and closes the
- * connection after the timeout. Calls `done` exactly once, unless the returned function was called before to abandon
- * the handshake.
+ * connection after the timeout. Calls `done` exactly once, unless `abandon` was called before.
  */
-export function performHandshake(
-  connection: Connection,
-  handshake: Handshake,
-  clock: Clock,
-  done: (result: HandshakeResult) => void,
-): () => void {
-  const run = new HandshakeRun(connection, handshake, done);
-  run.start(clock);
-  return () => run.abandon();
-}
-
-class HandshakeRun implements ConnectionHandlers {
+export class HandshakeRun implements ConnectionHandlers {
   readonly #connection: Connection;
   readonly #handshake: Handshake;
   readonly #reader: FrameReader = new FrameReader(handshakeFrameBytesMax);
   #done: ((result: HandshakeResult) => void) | null;
   #handlers: ConnectionHandlers | null = null;
-  #timer: Timer | null = null;
+  readonly #timer: Timer;
 
-  constructor(connection: Connection, handshake: Handshake, done: (result: HandshakeResult) => void) {
+  constructor(connection: Connection, handshake: Handshake, clock: Clock, done: (result: HandshakeResult) => void) {
     this.#connection = connection;
     this.#handshake = handshake;
     this.#done = done;
-  }
-
-  start(clock: Clock): void {
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.#connection.destroy();
       this.#finish({ type: 'lost', error: null });
@@ -86,7 +78,7 @@ class HandshakeRun implements ConnectionHandlers {
 
   abandon(): void {
     this.#done = null;
-    this.#timer?.cancel();
+    this.#timer.cancel();
     this.#connection.destroy();
   }
 
@@ -125,7 +117,7 @@ class HandshakeRun implements ConnectionHandlers {
   }
 
   close(error: NetworkError | null): void {
-    this.#timer?.cancel();
+    this.#timer.cancel();
     if (this.#handlers !== null) this.#handlers.close(error);
     else this.#finish({ type: 'lost', error });
   }
@@ -149,7 +141,7 @@ class HandshakeRun implements ConnectionHandlers {
   #finish(result: HandshakeResult): void {
     const done = this.#done;
     this.#done = null;
-    if (result.type !== 'refused') this.#timer?.cancel();
+    if (result.type !== 'refused') this.#timer.cancel();
     done?.(result);
   }
 }
