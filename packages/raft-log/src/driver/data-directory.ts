@@ -46,7 +46,7 @@ export async function openDataDirectory(
   });
   let history: HistoryFile | null = null;
   try {
-    history = await HistoryFile.open({ disk, clock, syncs: fsync !== 'never' }, storage.recovered);
+    history = await HistoryFile.open({ disk, clock, fsync }, storage.recovered);
     return { disk, storage, history, live: await recoverState(options, storage) };
   } catch (error) {
     await history?.close();

@@ -1,12 +1,8 @@
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 import type { RaftMessage, VoteRequest } from '../../node/messages.ts';
-import type { RaftRole } from '../../node/types.ts';
+import type { LeadershipState } from '../types.ts';
 
-export interface ElectionView {
-  readonly role: RaftRole;
-  readonly term: number;
-  readonly leader: NodeId | null;
-}
+type ElectionView = Pick<LeadershipState, 'role' | 'term' | 'leader'>;
 
 /** Logs each change of leader with its reason: one line per change, not per election attempt. */
 export class ElectionLogger {

@@ -1,6 +1,7 @@
 import { alignedDelay } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 import { StoppedError, Throttle } from '../compaction/throttle.ts';
+import type { ReplicatedLogSettings } from '../replicated-log-options.ts';
 import type { ReservedDisk } from './reserved-disk.ts';
 
 /** `soft`: producers are throttled. `hard`: SENDs are refused. Settlements and everything else always continue. */
@@ -21,14 +22,7 @@ export interface DiskUsage {
   readonly totalBytes: number;
 }
 
-export interface DiskLimitsOptions {
-  /**
-   * Limits on the size of the node's own files. Null: 80 % (soft) or 90 % (hard) of the file system, including other
-   * programs' files.
-   */
-  readonly softLimitBytes: number | null;
-  readonly hardLimitBytes: number | null;
-}
+export type DiskLimitsOptions = Pick<ReplicatedLogSettings, 'softLimitBytes' | 'hardLimitBytes'>;
 
 export interface DiskLimitsPorts {
   readonly clock: Clock;

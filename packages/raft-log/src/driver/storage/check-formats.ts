@@ -1,5 +1,6 @@
 import type { ConfigurationAt } from '../../node/index.ts';
 import { supportedLevels } from '../levels.ts';
+import type { StorageOptions } from '../storage-types.ts';
 import type { MachineFormats } from '../types.ts';
 import { asDamage, readFile, readPart, withFile } from './files.ts';
 import type { ReadableDisk } from './files.ts';
@@ -16,14 +17,7 @@ import type { SegmentName } from './segment-format.ts';
 import { readSnapshotEnds, readFirstStateChunk } from './snapshot-format.ts';
 import { snapshotDirectory, listSnapshots } from './snapshot-store.ts';
 
-export interface FormatCheckOptions {
-  /** When absent, the state machine's data is not checked. */
-  readonly machine?: MachineFormats | null;
-  /** The highest feature level that this program supports. */
-  readonly levelMax?: number;
-  /** Version of this program, which cannot have written a format that it does not know. */
-  readonly program?: string | null;
-}
+type FormatCheckOptions = Pick<StorageOptions, 'machine' | 'levelMax' | 'program'>;
 
 /**
  * Checks that this program knows all formats in a data directory, and changes nothing. Only data under an intact

@@ -1,11 +1,12 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
 import { isOutOfSpace } from '@lockstep/kernel';
-import type { Clock, Disk, DiskFile, Timer } from '@lockstep/kernel';
+import type { DiskFile, Timer } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
 import type { Entry, RaftNode, RecoveredLog } from '../../node/index.ts';
 import { decodeStarts, encodeStarts, limitToLog, termStartsMax } from '../history.ts';
 import type { History, HistoryPoint, TermStart } from '../history.ts';
+import type { StorageOptions } from '../storage-types.ts';
 import { readAll, unlessUnreadable } from './files.ts';
 import { writeU64 } from './record.ts';
 
@@ -49,12 +50,8 @@ function decodeBlock(bytes: Buffer): readonly number[] {
   return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
 }
 
-export interface HistoryFileOptions {
-  readonly disk: Disk;
-  readonly clock: Clock;
-  /** False: the file is never synced, like the journal. */
-  readonly syncs: boolean;
-}
+/** With `fsync: never`, this file is not synced either. */
+type HistoryFileOptions = Pick<StorageOptions, 'disk' | 'clock' | 'fsync'>;
 
 /** Keeps this member's `History` across restarts. No receipt waits for its writes. */
 export class HistoryFile implements History {
@@ -124,7 +121,7 @@ export class HistoryFile implements History {
     if (!this.#isStopped) {
       this.stop();
       this.#enqueue(() => this.#write());
-      if (this.#options.syncs) this.#enqueue(() => this.#sync());
+      if (this.#options.fsync !== 'never') this.#enqueue(() => this.#sync());
     }
     this.#enqueue(async () => this.#file?.close());
     await this.#work;
@@ -151,7 +148,7 @@ export class HistoryFile implements History {
   }
 
   async #write(): Promise<void> {
-    const { disk, clock, syncs } = this.#options;
+    const { disk, clock, fsync } = this.#options;
     const { last, starts } = this;
     const lastBlock = encodeBlock([last.index, last.term, this.#learnedInTerm]);
     this.#isWriteQueued = false;
@@ -162,7 +159,7 @@ export class HistoryFile implements History {
     const rest = starts === this.#writtenStarts ? [] : [Buffer.alloc(padding), encodeBlock(encodeStarts(starts))];
     await this.#file.write([lastBlock, ...rest], 0);
     [this.#writtenLast, this.#writtenStarts] = [last, starts];
-    if (!syncs || this.#isStopped) return;
+    if (fsync === 'never' || this.#isStopped) return;
     this.#syncTimer ??= clock.setTimer(syncEveryMs, () => {
       this.#syncTimer = null;
       this.#enqueue(() => this.#sync());

@@ -6,6 +6,7 @@ import { CorruptionError } from '../storage-types.ts';
 import { createAtomically, readPart, unlessUnreadable } from './files.ts';
 import type { LogIndex } from './log-index.ts';
 import { areRecordsIntact, decodeExpectedRecord, decodeIntactRecord, decodeRecord } from './record.ts';
+import type { RecordSpan } from './records/byte-source.ts';
 import type { RecordStore } from './records/record-store.ts';
 import {
   encodeSegmentHeader,
@@ -17,7 +18,6 @@ import {
 } from './segment-format.ts';
 import type { SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
-import type { RecordPlace } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
 
 /**
@@ -173,24 +173,22 @@ export class Journal {
    * damaged entry. Empty when the log does not hold `from`; the damage when entry `from` itself is damaged.
    */
   async read(from: number, to: number, bytesMax: number): Promise<Entry[] | CorruptionError> {
-    const start = this.index.locate(from);
-    if (start === null) return [];
-    const { segment, place } = start;
-    const places = [place];
-    let end = place.offset + place.length;
+    const first = this.index.locate(from);
+    if (first === null) return [];
+    const { source: segment, offset } = first;
+    const spans = [first];
     for (let index = from + 1; index <= to; index++) {
       const next = segment.locate(index);
-      if (next === null || next.offset + next.length - place.offset > bytesMax) break;
-      places.push(next);
-      end = next.offset + next.length;
+      if (next === null || next.limit - offset > bytesMax) break;
+      spans.push(next);
     }
-    const bytes = await unlessUnreadable(readPart(segment, place.offset, end - place.offset), null);
-    const entries = bytes === null ? [] : decodeEntries(bytes, places, from);
+    const bytes = await unlessUnreadable(readPart(segment, offset, spans.at(-1)!.limit - offset), null);
+    const entries = bytes === null ? [] : decodeEntries(bytes, spans, from);
     if (entries.length > 0) return entries;
     // An unreadable sector makes a larger read fail for its intact neighbours too.
-    const alone = await unlessUnreadable(readPart(segment, place.offset, place.length), null);
+    const alone = await unlessUnreadable(readPart(segment, offset, first.limit - offset), null);
     const entry = alone === null ? 'the disk cannot read it' : decodeExpectedRecord(from, alone, 0, alone.length);
-    return typeof entry === 'string' ? new CorruptionError(segment.path, place.offset, entry) : [entry];
+    return typeof entry === 'string' ? new CorruptionError(segment.path, offset, entry) : [entry];
   }
 
   /**
@@ -210,24 +208,25 @@ export class Journal {
 }
 
 /**
- * Decodes entries from `from` on, whose records are at `places` of a segment. `bytes` starts at the first one. Stops
+ * Decodes entries from `from` on, whose records are at `spans` of a segment. `bytes` starts at the first one. Stops
  * before the first damaged entry.
  */
-function decodeEntries(bytes: Buffer, places: readonly RecordPlace[], from: number): Entry[] {
-  const start = places[0]!.offset;
+function decodeEntries(bytes: Buffer, spans: readonly RecordSpan[], from: number): Entry[] {
+  const start = spans[0]!.offset;
   const entries: Entry[] = [];
-  for (let i = 0; i < places.length;) {
+  for (let i = 0; i < spans.length;) {
     // The records of one write are adjacent, so one checksum verifies all of them.
-    const first = places[i]!.offset - start;
+    const first = spans[i]!.offset - start;
     let end = first;
     let to = i;
-    while (to < places.length && places[to]!.offset - start === end) end += places[to++]!.length;
+    while (to < spans.length && spans[to]!.offset - start === end) end = spans[to++]!.limit - start;
     const isIntact = end <= bytes.length && areRecordsIntact(bytes, first, end);
     for (; i < to; i++) {
-      const { offset, length } = places[i]!;
+      const { offset, limit } = spans[i]!;
       const at = offset - start;
       const entry = isIntact ? decodeIntactRecord(bytes, at) : decodeRecord(bytes, at, bytes.length);
-      if (typeof entry === 'string' || entry.index !== from + i || entry.record.length !== length) return entries;
+      if (typeof entry === 'string' || entry.index !== from + i || entry.record.length !== limit - offset)
+        return entries;
       entries.push(entry);
     }
   }

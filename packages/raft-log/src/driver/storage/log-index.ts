@@ -1,7 +1,8 @@
 import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
+import type { RecordSpan } from './records/byte-source.ts';
 import { FilePool } from './records/file-pool.ts';
-import type { RecordPlace, Segment } from './segment.ts';
+import type { Segment } from './segment.ts';
 import type { RecordSourceFile } from './records/record-store.ts';
 
 /**
@@ -80,11 +81,10 @@ export class LogIndex {
     return this.firstIndex > this.#lastIndex ? [] : this.#terms.from(this.firstIndex);
   }
 
-  locate(index: number): { segment: Segment; place: RecordPlace } | null {
+  locate(index: number): RecordSpan<Segment> | null {
     for (let i = this.segments.length - 1; i >= 0; i--) {
-      const segment = this.segments[i]!;
-      const place = segment.locate(index);
-      if (place !== null) return { segment, place };
+      const span = this.segments[i]!.locate(index);
+      if (span !== null) return span;
     }
     return null;
   }

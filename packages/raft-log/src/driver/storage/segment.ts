@@ -1,16 +1,10 @@
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import { unlessUnreadable } from './files.ts';
 import { nextSourceId } from './records/byte-source.ts';
-import type { ByteSource } from './records/byte-source.ts';
+import type { ByteSource, RecordSpan } from './records/byte-source.ts';
+import { SharedFile } from './records/file-pool.ts';
 import type { FilePool } from './records/file-pool.ts';
 import { grown, SlotTable } from './records/slot-table.ts';
-import { SharedFile } from './records/file-pool.ts';
-
-/** Location of an entry's record in its segment. */
-export interface RecordPlace {
-  readonly offset: number;
-  readonly length: number;
-}
 
 /**
  * One file of the journal and the locations of its current entries: those that no later write replaced. Their indices
@@ -92,10 +86,11 @@ export class Segment implements ByteSource {
   }
 
   /** Null when the entry is not in this segment. */
-  locate(index: number): RecordPlace | null {
+  locate(index: number): RecordSpan<Segment> | null {
     const slot = index - this.#first;
     if (slot < 0 || slot >= this.#count) return null;
-    return { offset: this.#offsets[slot]!, length: this.#lengths[slot]! };
+    const offset = this.#offsets[slot]!;
+    return { source: this, offset, limit: offset + this.#lengths[slot]! };
   }
 
   /** Locations of all current entries. */

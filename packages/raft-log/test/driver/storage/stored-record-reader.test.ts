@@ -30,9 +30,9 @@ t.test('a record is read from its new file if the old one is closed during the r
     stableEnd: wanted.record.length,
     read: async (into) => Buffer.from(wanted.record).copy(into),
   };
-  const place = { offset: 0, length: wanted.record.length };
+  const span = { source: old, offset: 0, limit: wanted.record.length };
   const log: Pick<LogIndex, 'locate'> = {
-    locate: () => (isReplaced ? null : ({ segment: old, place } as ReturnType<LogIndex['locate']>)),
+    locate: () => (isReplaced ? null : (span as ReturnType<LogIndex['locate']>)),
   };
   const recordFiles: Pick<RecordFileIndex, 'locate' | 'damageOf' | 'files'> = {
     files: [],

@@ -12,8 +12,8 @@ export interface ByteSource {
 }
 
 /** Location of a record, which ends at or before `limit`. */
-export interface RecordSpan {
-  readonly source: ByteSource;
+export interface RecordSpan<Source extends ByteSource = ByteSource> {
+  readonly source: Source;
   readonly offset: number;
   readonly limit: number;
 }

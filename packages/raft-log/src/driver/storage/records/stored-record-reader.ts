@@ -50,9 +50,7 @@ export class StoredRecordReader {
   /** Location of a record; null when it is not on this disk or is known to be damaged. */
   #locate(position: number): RecordSpan | null {
     const found = this.#damagedInLog.has(position) ? null : this.#log.locate(position);
-    if (found === null) return this.#fileIndex.locate(position);
-    const { segment, place } = found;
-    return { source: segment, offset: place.offset, limit: place.offset + place.length };
+    return found ?? this.#fileIndex.locate(position);
   }
 
   /**
@@ -63,7 +61,7 @@ export class StoredRecordReader {
   heldThrough(position: number, committedIndex: number): number {
     if (position <= committedIndex) {
       if (this.#unwritten.get(position) !== null) return position;
-      const segment = this.#damagedInLog.has(position) ? undefined : this.#log.locate(position)?.segment;
+      const segment = this.#damagedInLog.has(position) ? undefined : this.#log.locate(position)?.source;
       if (segment !== undefined && this.#damagedInLog.size > 0) return position;
       if (segment !== undefined) return Math.min(committedIndex, segment.firstIndex + segment.count - 1);
     }
@@ -211,11 +209,8 @@ export class StoredRecordReader {
   async reread(position: number): Promise<boolean> {
     const inLog = this.#log.locate(position);
     if (inLog === null) this.#damagedInLog.delete(position);
-    if (inLog !== null && this.#damagedInLog.has(position)) {
-      const { segment, place } = inLog;
-      const span = { source: segment, offset: place.offset, limit: place.offset + place.length };
-      if (typeof (await this.#readAlone(span, position)) !== 'string') return this.#damagedInLog.delete(position);
-    }
+    else if (this.#damagedInLog.has(position) && typeof (await this.#readAlone(inLog, position)) !== 'string')
+      return this.#damagedInLog.delete(position);
     for (const file of this.#fileIndex.files) {
       const span = file.damaged.has(position) ? file.spanOf(position) : null;
       if (span === null) continue;
@@ -256,9 +251,9 @@ export class StoredRecordReader {
       const { record } = cursor;
       const place = this.#log.locate(position);
       // The segment has left the log meanwhile, or the entry was replaced.
-      if (place?.segment !== segment) return damages;
+      if (place?.source !== segment) return damages;
       if (typeof record === 'string') {
-        const damage = { position, file: path, offset: place.place.offset, detail: record };
+        const damage = { position, file: path, offset: place.offset, detail: record };
         this.#damagedInLog.set(position, damage);
         damages.push(damage);
       }
@@ -269,7 +264,7 @@ export class StoredRecordReader {
 
   #markDamaged({ source, offset }: RecordSpan, position: number, detail: RecordFault): void {
     for (const file of this.#fileIndex.files) if (file === source) file.markDamaged(position, detail);
-    if (this.#log.locate(position)?.segment !== source) return;
+    if (this.#log.locate(position)?.source !== source) return;
     this.#damagedInLog.set(position, { position, file: source.path, offset, detail });
   }
 }
