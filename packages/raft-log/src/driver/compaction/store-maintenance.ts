@@ -69,24 +69,12 @@ export class StoreMaintenance {
   }
 
   async #compact(): Promise<void> {
-    const { settings, clock, log, storage } = this.#context;
-    const { segmentBytes, compactionBytesPerSecond: bytesPerSecond } = settings;
-    if (bytesPerSecond <= 0) return;
-    const compaction = new Compaction(
-      { segmentBytes, bytesPerSecond },
-      {
-        clock,
-        log,
-        files: storage.records,
-        throttle: this.#compactionThrottle,
-        durableSnapshot: this.#durableSnapshot,
-        repair: this.#repair,
-      },
-    );
+    if (this.#context.settings.compactionBytesPerSecond <= 0) return;
+    const compaction = new Compaction(this.#context, this.#compactionThrottle, this.#repair);
     await this.#pauses.sleep(firstLookMs);
     for (;;) {
       this.#hasWork = false;
-      while (await compaction.step());
+      while (await compaction.step(this.#durableSnapshot()));
       if (!this.#hasWork) await this.#pauses.sleep(lookAgainMs);
     }
   }
@@ -101,14 +89,14 @@ export class StoreMaintenance {
     const pace: IoPace = (bytes) => this.#scrubThrottle.pace(bytes, settings.scrubBytesPerSecond);
     for (;;) {
       await this.#scrubThrottle.sleep(settings.scrubPauseMs);
-      const damage = await storage.checkSnapshot(pace);
+      const damage = await storage.snapshots.check(pace);
       if (damage !== null) {
         const { file, offset, detail } = damage;
         log.warn(
           `the scrubber found ${file} damaged at byte ${offset}: ${detail}; taking another snapshot to replace it`,
         );
       }
-      await this.#report(await storage.checkLog(pace));
+      await this.#report(await storage.reader.checkLog(pace));
       for (const { id } of storage.records.files) {
         const snapshot = this.#durableSnapshot();
         await this.#report(await storage.records.check(id, (position) => isRecordNeeded(snapshot, position), pace));

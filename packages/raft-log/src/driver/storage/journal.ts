@@ -1,12 +1,12 @@
 import type { Buffer } from 'node:buffer';
-import { DiskError } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { Entry } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
 import { CorruptionError } from '../storage-types.ts';
-import { createAtomically, readPart } from './files.ts';
+import { createAtomically, readPart, unlessUnreadable } from './files.ts';
 import type { LogIndex } from './log-index.ts';
 import { areRecordsIntact, decodeExpectedRecord, decodeIntactRecord, decodeRecord } from './record.ts';
+import type { RecordSpan } from './records/byte-source.ts';
 import type { RecordStore } from './records/record-store.ts';
 import {
   encodeSegmentHeader,
@@ -18,14 +18,7 @@ import {
 } from './segment-format.ts';
 import type { SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
-import type { RecordPlace } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
-
-/** A segment that cannot leave the log because some of its live records have no intact copy. */
-export interface BlockedSegment {
-  readonly path: string;
-  readonly damaged: readonly number[];
-}
 
 /**
  * The segment files; writes go to the last one. Calls that change the journal must not overlap; `read` may be called at
@@ -79,11 +72,7 @@ export class Journal {
     byteCount: number,
     isSynced = false,
   ): Promise<void> {
-    const pieces = this.#assembler.assemble(entries, from, to, byteCount, {
-      sequence: segment.sequence,
-      offset: segment.end,
-      syncedTo: segment.syncedTo,
-    });
+    const pieces = this.#assembler.assemble(entries, from, to, byteCount, segment);
     const { file, end } = segment;
     const syncsAll = isSynced && segment.syncedTo === end && file.writeSynced !== undefined;
     await (syncsAll ? file.writeSynced!(pieces, end) : file.write(pieces, end));
@@ -146,7 +135,7 @@ export class Journal {
     retainBytes: number,
     live: LivePositions,
     records: RecordStore,
-  ): Promise<BlockedSegment | null> {
+  ): Promise<{ readonly path: string; readonly damaged: readonly number[] } | null> {
     for (const segment of this.index.findRemovableSegments(index, retainBytes)) {
       if (this.#closed) return null;
       const { count, firstIndex } = segment;
@@ -181,32 +170,25 @@ export class Journal {
 
   /**
    * Reads entries `from` to `to` with one disk read of about `bytesMax`, at least one entry. Stops before the first
-   * damaged entry. Empty when the log does not hold `from`.
-   * @throws CorruptionError when entry `from` itself is damaged.
+   * damaged entry. Empty when the log does not hold `from`; the damage when entry `from` itself is damaged.
    */
-  async read(from: number, to: number, bytesMax: number): Promise<Entry[]> {
-    const start = this.index.locate(from);
-    if (start === null) return [];
-    const { segment, place } = start;
-    const places = [place];
-    let end = place.offset + place.length;
+  async read(from: number, to: number, bytesMax: number): Promise<Entry[] | CorruptionError> {
+    const first = this.index.locate(from);
+    if (first === null) return [];
+    const { source: segment, offset } = first;
+    const spans = [first];
     for (let index = from + 1; index <= to; index++) {
       const next = segment.locate(index);
-      if (next === null || next.offset + next.length - place.offset > bytesMax) break;
-      places.push(next);
-      end = next.offset + next.length;
+      if (next === null || next.limit - offset > bytesMax) break;
+      spans.push(next);
     }
-    const bytes = await readIfReadable(segment, place.offset, end - place.offset);
-    const entries = bytes === null ? [] : decodeEntries(bytes, places, from);
-    return entries.length > 0 ? entries : [await this.#readAlone(segment, place, from)];
-  }
-
-  /** Reads one record by itself: an unreadable sector makes a larger read fail for its intact neighbours too. */
-  async #readAlone(segment: Segment, { offset, length }: RecordPlace, index: number): Promise<Entry> {
-    const bytes = await readIfReadable(segment, offset, length);
-    const entry = bytes === null ? 'the disk cannot read it' : decodeExpectedRecord(index, bytes, 0, bytes.length);
-    if (typeof entry === 'string') throw new CorruptionError(segment.path, offset, entry);
-    return entry;
+    const bytes = await unlessUnreadable(readPart(segment, offset, spans.at(-1)!.limit - offset), null);
+    const entries = bytes === null ? [] : decodeEntries(bytes, spans, from);
+    if (entries.length > 0) return entries;
+    // An unreadable sector makes a larger read fail for its intact neighbours too.
+    const alone = await unlessUnreadable(readPart(segment, offset, first.limit - offset), null);
+    const entry = alone === null ? 'the disk cannot read it' : decodeExpectedRecord(from, alone, 0, alone.length);
+    return typeof entry === 'string' ? new CorruptionError(segment.path, offset, entry) : [entry];
   }
 
   /**
@@ -226,38 +208,29 @@ export class Journal {
 }
 
 /**
- * Decodes entries from `from` on, whose records are at `places` of a segment. `bytes` starts at the first one. Stops
+ * Decodes entries from `from` on, whose records are at `spans` of a segment. `bytes` starts at the first one. Stops
  * before the first damaged entry.
  */
-function decodeEntries(bytes: Buffer, places: readonly RecordPlace[], from: number): Entry[] {
-  const start = places[0]!.offset;
+function decodeEntries(bytes: Buffer, spans: readonly RecordSpan[], from: number): Entry[] {
+  const start = spans[0]!.offset;
   const entries: Entry[] = [];
-  for (let i = 0; i < places.length;) {
+  for (let i = 0; i < spans.length;) {
     // The records of one write are adjacent, so one checksum verifies all of them.
-    const first = places[i]!.offset - start;
+    const first = spans[i]!.offset - start;
     let end = first;
     let to = i;
-    while (to < places.length && places[to]!.offset - start === end) end += places[to++]!.length;
+    while (to < spans.length && spans[to]!.offset - start === end) end = spans[to++]!.limit - start;
     const isIntact = end <= bytes.length && areRecordsIntact(bytes, first, end);
     for (; i < to; i++) {
-      const { offset, length } = places[i]!;
+      const { offset, limit } = spans[i]!;
       const at = offset - start;
       const entry = isIntact ? decodeIntactRecord(bytes, at) : decodeRecord(bytes, at, bytes.length);
-      if (typeof entry === 'string' || entry.index !== from + i || entry.record.length !== length) return entries;
+      if (typeof entry === 'string' || entry.index !== from + i || entry.record.length !== limit - offset)
+        return entries;
       entries.push(entry);
     }
   }
   return entries;
-}
-
-/** Null when the disk cannot read it. */
-async function readIfReadable(segment: Segment, offset: number, length: number): Promise<Buffer | null> {
-  try {
-    return await readPart(segment, offset, length);
-  } catch (error) {
-    if (error instanceof DiskError && error.code === 'EIO') return null;
-    throw error;
-  }
 }
 
 /** The file appears under its name only after its header is on disk. */

@@ -1,9 +1,11 @@
-import { assert, DiskError } from '@lockstep/kernel';
+import { assert } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
-import type { SnapshotInfo, SnapshotFileReader, SnapshotReceiver } from '../storage-types.ts';
+import type { SnapshotInfo } from '../storage-types.ts';
 import type { MachineFormats } from '../types.ts';
+import { unlessUnreadable } from './files.ts';
 import { UnknownFormatError } from './newer-format-error.ts';
+import { SharedFile } from './records/file-pool.ts';
 import { readFirstStateChunk, scanSnapshot } from './snapshot-format.ts';
 
 /** A complete snapshot on disk that still has its temporary name. */
@@ -12,47 +14,38 @@ export interface ReadySnapshot {
   readonly temporary: string;
 }
 
-/** Reads a snapshot file to send it to a follower. */
-export class LocalSnapshotReader implements SnapshotFileReader {
+/** Reads a snapshot file to send it to a follower. It stays readable when a newer snapshot replaces it. */
+export class SnapshotFileReader {
   readonly info: SnapshotInfo;
-  readonly #file: DiskFile;
+  readonly #file: SharedFile;
   readonly #onUnreadable: () => void;
-  #readers = 0;
-  #closing = false;
 
   /** `onUnreadable` is called when the disk cannot read a part of the file. */
   constructor(info: SnapshotInfo, file: DiskFile, onUnreadable: () => void) {
     this.info = info;
-    this.#file = file;
+    this.#file = new SharedFile(file);
     this.#onUnreadable = onUnreadable;
   }
 
+  /**
+   * Empty at the end of the file, and where the disk cannot read it: the receiver then finds that the snapshot is
+   * incomplete, and requests it again.
+   */
   async read(offset: number, bytesMax: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(Math.max(0, Math.min(bytesMax, this.info.bytes - offset)));
-    this.#readers++;
-    try {
-      return bytes.subarray(0, await this.#file.read(bytes, offset));
-    } catch (error) {
-      if (!(error instanceof DiskError && error.code === 'EIO')) throw error;
-      // Return nothing, as if the file ended here: the receiver finds that the snapshot is incomplete and requests it
-      // again.
-      this.#onUnreadable();
-      return bytes.subarray(0, 0);
-    } finally {
-      this.#readers--;
-      if (this.#closing && this.#readers === 0) await this.#file.close();
-    }
+    const length = await unlessUnreadable(this.#file.read(bytes, offset), null);
+    if (length === null) this.#onUnreadable();
+    return bytes.subarray(0, length ?? 0);
   }
 
-  async close(): Promise<void> {
-    if (this.#closing) return;
-    this.#closing = true;
-    if (this.#readers === 0) await this.#file.close();
+  /** Waits for the reads in progress. */
+  close(): Promise<void> {
+    return this.#file.close();
   }
 }
 
 /** Writes a snapshot file that a leader sends. */
-export class LocalSnapshotReceiver implements SnapshotReceiver {
+export class SnapshotReceiver {
   readonly index: number;
   readonly term: number;
   readonly #disk: Disk;
@@ -71,10 +64,12 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     this.#offset = offset;
   }
 
+  /** Bytes received so far: an interrupted transfer resumes here. */
   get offset(): number {
     return this.#offset;
   }
 
+  /** The configuration in the file; known once the file is complete (`finish`). */
   get configuration(): ConfigurationAt | null {
     return this.#configuration;
   }
@@ -84,6 +79,10 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     this.#offset += chunk.length;
   }
 
+  /**
+   * Describes a format in the snapshot's beginning that this program cannot read; null: none, or the beginning has not
+   * arrived yet.
+   */
   async unknownFormat(machine: MachineFormats | null): Promise<string | null> {
     try {
       const state = await readFirstStateChunk(this.#file, this.#temporary);
@@ -94,6 +93,11 @@ export class LocalSnapshotReceiver implements SnapshotReceiver {
     }
   }
 
+  /**
+   * Verifies every checksum of the complete file, passes the state machine's chunks to `onChunk`, and syncs. Resolves
+   * with null, or with the problem when the bytes are not a complete snapshot; chunks already passed on are then
+   * invalid.
+   */
   async finish(onChunk: (chunk: Uint8Array) => void): Promise<string | null> {
     const found = await scanSnapshot(this.#file, this.#temporary, onChunk);
     if ('detail' in found) return `byte ${found.offset}: ${found.detail}`;

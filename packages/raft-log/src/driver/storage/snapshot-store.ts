@@ -2,12 +2,11 @@ import { assert, DiskError } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
-import type { SnapshotInfo, SnapshotFileReader } from '../storage-types.ts';
-import { removeTemporaries, temporaryEnding, asDamage } from './files.ts';
-import { LocalSnapshotReader, LocalSnapshotReceiver } from './snapshot-files.ts';
+import type { IoPace, SnapshotInfo } from '../storage-types.ts';
+import { removeTemporaries, temporaryEnding, asDamage, unlessUnreadable, withFile } from './files.ts';
+import { SnapshotFileReader, SnapshotReceiver } from './snapshot-files.ts';
 import type { ReadySnapshot } from './snapshot-files.ts';
 import { readSnapshotEnds, scanSnapshot, SnapshotWriter } from './snapshot-format.ts';
-import type { ChunkPace } from './snapshot-format.ts';
 
 export const snapshotDirectory = 'snapshot';
 /**
@@ -69,7 +68,10 @@ export class SnapshotStore {
     return this.#info;
   }
 
-  /** Whether the newest snapshot's file has been found damaged. */
+  /**
+   * The newest snapshot's file is damaged, so another snapshot is due. `Storage.saveSnapshot` then also accepts its
+   * index.
+   */
   get isDamaged(): boolean {
     return this.#isDamaged;
   }
@@ -77,29 +79,15 @@ export class SnapshotStore {
   /**
    * Reads the newest snapshot's file from the disk. Null when it is intact or another snapshot replaced it meanwhile.
    */
-  async check(pace: ChunkPace): Promise<CorruptionError | null> {
+  async check(pace: IoPace): Promise<CorruptionError | null> {
     const info = this.#info;
     if (info === null) return null;
-    const found = await this.#scan(info, pace);
-    if (found === null || this.#info !== info) return null;
-    this.#isDamaged = true;
-    return found;
-  }
-
-  async #scan(info: SnapshotInfo, pace: ChunkPace): Promise<CorruptionError | null> {
     const path = pathOf(info);
-    try {
-      const file = await this.#disk.open(path, 'read');
-      try {
-        const found = await scanSnapshot(file, path, () => {}, pace);
-        return 'detail' in found ? new CorruptionError(path, found.offset, found.detail) : null;
-      } finally {
-        await file.close();
-      }
-    } catch (error) {
-      if (!(error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT'))) throw error;
-      return new CorruptionError(path, 0, 'the disk cannot read it');
-    }
+    const scan = withFile(this.#disk, path, (file) => scanSnapshot(file, path, () => {}, pace));
+    const found = await unlessUnreadable(scan, { offset: 0, detail: 'the disk cannot read it' }, ['EIO', 'ENOENT']);
+    if (!('detail' in found) || this.#info !== info) return null;
+    this.#isDamaged = true;
+    return new CorruptionError(path, found.offset, found.detail);
   }
 
   /** Writes a snapshot under a temporary name. Takes the next chunk only when the disk has taken the previous one. */
@@ -109,7 +97,7 @@ export class SnapshotStore {
     configuration: ConfigurationAt | null,
     chunks: Iterable<Uint8Array>,
   ): Promise<ReadySnapshot> {
-    const temporary = this.#temporaryPath(index, term);
+    const temporary = `${pathOf({ index, term })}.${++this.#transfers}${temporaryEnding}`;
     const file = await this.#disk.open(temporary, 'create');
     try {
       const writer = new SnapshotWriter(file);
@@ -148,11 +136,12 @@ export class SnapshotStore {
     await this.#disk.remove(temporary);
   }
 
+  /** Opens the newest snapshot's file, to send it to a follower; null when there is none. */
   async openReader(): Promise<SnapshotFileReader | null> {
     for (let info = this.#info; info !== null; info = this.#info) {
       try {
         const file = await this.#disk.open(pathOf(info), 'read');
-        return new LocalSnapshotReader(info, file, () => {
+        return new SnapshotFileReader(info, file, () => {
           if (this.#info === info) this.#isDamaged = true;
         });
       } catch (error) {
@@ -171,51 +160,48 @@ export class SnapshotStore {
   async load(onChunk: (chunk: Uint8Array) => void): Promise<void> {
     assert(this.#info !== null, 'there is a snapshot to load');
     const path = pathOf(this.#info);
-    const file = await this.#disk.open(path, 'read');
-    try {
-      const found = await scanSnapshot(file, path, onChunk);
-      if ('detail' in found) throw new CorruptionError(path, found.offset, found.detail);
-    } finally {
-      await file.close();
-    }
+    const found = await withFile(this.#disk, path, (file) => scanSnapshot(file, path, onChunk));
+    if ('detail' in found) throw new CorruptionError(path, found.offset, found.detail);
   }
 
-  /** Resumes a partial transfer of the same snapshot, and removes partial transfers of others. */
-  async receive(index: number, term: number, bytes: number): Promise<LocalSnapshotReceiver> {
+  /**
+   * Begins to receive a snapshot file of `bytes` bytes from a leader, one at a time. Resumes an earlier transfer of the
+   * same snapshot, also across a restart; deletes what was received of another one.
+   */
+  async receive(index: number, term: number, bytes: number): Promise<SnapshotReceiver> {
     const name = `${snapshotName(index, term)}.${bytes}${partEnding}`;
     const parts = (await this.#disk.list(snapshotDirectory)).filter((other) => other.endsWith(partEnding));
     for (const other of parts) if (other !== name) await this.#disk.remove(`${snapshotDirectory}/${other}`);
     const path = `${snapshotDirectory}/${name}`;
     const file = await this.#disk.open(path, parts.includes(name) ? 'update' : 'create');
-    return new LocalSnapshotReceiver(this.#disk, index, term, path, file, Math.min(bytes, await file.size()));
+    return new SnapshotReceiver(this.#disk, index, term, path, file, Math.min(bytes, await file.size()));
   }
 
-  async createSnapshot(
+  /** Makes a complete snapshot, ready to install. Without `chunks` it has no state: all that a witness keeps. */
+  async create(
     index: number,
     term: number,
     configuration: ConfigurationAt | null,
-    chunks: Iterable<Uint8Array>,
-  ): Promise<LocalSnapshotReceiver> {
+    chunks: Iterable<Uint8Array> = [],
+  ): Promise<SnapshotReceiver> {
     const { info, temporary } = await this.prepare(index, term, configuration, chunks);
     const file = await this.#disk.open(temporary, 'update');
-    const shape = new LocalSnapshotReceiver(this.#disk, index, term, temporary, file, info.bytes);
+    const shape = new SnapshotReceiver(this.#disk, index, term, temporary, file, info.bytes);
     const fault = await shape.finish(() => {});
     assert(fault === null, `a snapshot that was just written is damaged: ${fault}`);
     return shape;
   }
-
-  #temporaryPath(index: number, term: number): string {
-    return `${pathOf({ index, term })}.${++this.#transfers}${temporaryEnding}`;
-  }
-}
-
-function isSnapshotName(name: string): boolean {
-  return /^\d{16}-\d+\.snap$/.test(name);
 }
 
 /** Oldest first. */
 export async function listSnapshots(disk: Pick<Disk, 'list'>): Promise<string[]> {
-  return (await disk.list(snapshotDirectory)).filter(isSnapshotName).sort();
+  return (await disk.list(snapshotDirectory)).filter((name) => /^\d{16}-\d+\.snap$/.test(name)).sort();
+}
+
+/** Returns its path; null when there is no snapshot. */
+export async function findNewestSnapshot(disk: Pick<Disk, 'list'>): Promise<string | null> {
+  const newest = (await listSnapshots(disk)).at(-1);
+  return newest === undefined ? null : `${snapshotDirectory}/${newest}`;
 }
 
 /**
@@ -227,9 +213,8 @@ export async function checkNewestSnapshot(
   disk: Disk,
   checkFully: boolean,
 ): Promise<SnapshotInfo | CorruptionError | null> {
-  const newest = (await listSnapshots(disk)).at(-1);
-  if (newest === undefined) return null;
-  const path = `${snapshotDirectory}/${newest}`;
+  const path = await findNewestSnapshot(disk);
+  if (path === null) return null;
   const file = await disk.open(path, 'read');
   try {
     const ends = await readSnapshotEnds(file, path);

@@ -1,4 +1,4 @@
-import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
+import { decodeText, encodeText } from '@lockstep/kernel';
 import type { Clock, Disk, DiskFile } from '@lockstep/kernel';
 import { SimDisk } from '@lockstep/testkit';
 import type { SimDevice, SimRandom } from '@lockstep/testkit';
@@ -8,8 +8,9 @@ import type { DurableSnapshot } from '../../../src/driver/compaction/compaction.
 import { Throttle } from '../../../src/driver/compaction/throttle.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { entryPayload } from '../../../src/driver/storage/index.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { entry, open, written } from '../storage/harness.ts';
+import { contextWith } from '../records/fakes.ts';
 
 /** The effect of an entry on the state. */
 export interface Step {
@@ -86,16 +87,11 @@ export class StoreBench {
     this.live = found.live;
     this.durableSnapshot = found.durableSnapshot;
     this.last = storage.recovered.lastIndex;
+    const settings = { segmentBytes: options.segmentBytes, compactionBytesPerSecond: 1 };
     this.compaction = new Compaction(
-      { segmentBytes: options.segmentBytes, bytesPerSecond: 1 },
-      {
-        clock: immediateClock,
-        log: silentLogger,
-        files: storage.records,
-        throttle: new Throttle(immediateClock),
-        durableSnapshot: () => this.durableSnapshot,
-        repair: (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
-      },
+      contextWith({ clock: immediateClock, storage, settings }),
+      new Throttle(immediateClock),
+      (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
     );
   }
 
@@ -113,7 +109,7 @@ export class StoreBench {
     const inSnapshot = new LiveSet();
     if (storage.snapshot !== null) {
       let text = '';
-      await storage.loadSnapshot((chunk) => (text += decodeText(chunk)));
+      await storage.snapshots.load((chunk) => (text += decodeText(chunk)));
       for (const position of JSON.parse(text) as number[]) {
         live.retain(position);
         inSnapshot.retain(position);
@@ -150,7 +146,7 @@ export class StoreBench {
   /** Compacts until nothing is left to do. Returns the number of steps. */
   async compact(): Promise<number> {
     let steps = 0;
-    while (await this.compaction.step()) steps += 1;
+    while (await this.compaction.step(this.durableSnapshot)) steps += 1;
     return steps;
   }
 
@@ -161,7 +157,7 @@ export class StoreBench {
     for (const position of positionsOf(this.durableSnapshot.live)) wanted.add(position);
     for (let position = index + 1; position <= this.last; position++) wanted.add(position);
     const positions = [...wanted];
-    const reads = await this.storage.readRecords(positions);
+    const reads = await this.storage.reader.read(positions);
     for (const [i, read] of reads.entries()) {
       const position = positions[i]!;
       if (typeof read === 'string' || !('record' in read)) return `record ${position} is missing`;

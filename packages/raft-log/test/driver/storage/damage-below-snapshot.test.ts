@@ -4,8 +4,8 @@ import type { SimDevice } from '@lockstep/testkit';
 import t from 'tap';
 
 import { LiveSet } from '../../../src/driver/live-set.ts';
-import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import { CorruptionError } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { encodeWriteHeader } from '../../../src/driver/storage/segment-format.ts';
 import {
   addRecords,
@@ -18,6 +18,7 @@ import {
   snapshotText,
   textOf,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 /*
@@ -48,7 +49,7 @@ const segmentOf = (index: number): number => Math.floor((index - 1) / perSegment
 
 async function recordTexts(storage: Storage, from: number, to: number): Promise<string[]> {
   const positions = Array.from({ length: to - from + 1 }, (_, i) => from + i);
-  const reads = await storage.readRecords(positions);
+  const reads = await storage.reader.read(positions);
   return reads.map((read) => (read !== 'missing' && 'record' in read ? textOf(read) : 'none'));
 }
 

@@ -5,8 +5,8 @@ import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
 import { makeConfigurationEntry, openStorage } from '../../../src/driver/storage/index.ts';
-import { CorruptionError, noLiveRecords } from '../../../src/driver/storage-types.ts';
-import type { Storage } from '../../../src/driver/storage-types.ts';
+import { CorruptionError } from '../../../src/driver/storage-types.ts';
+import type { Storage } from '../../../src/driver/storage/storage.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import {
   addRecords,
@@ -20,6 +20,7 @@ import {
   open,
   someIdentity,
   written,
+  noLiveRecords,
 } from './harness.ts';
 
 /*
@@ -363,7 +364,7 @@ t.test(
       try {
         const storage = await openStorage({ disk, log: silentLogger, clock: new ManualClock(), ...settings });
         // A start also loads the snapshot.
-        await storage.loadSnapshot(() => {});
+        await storage.snapshots.load(() => {});
         return storage.recovered.hardState.standing;
       } catch (error) {
         return (error as Error).name;

@@ -10,11 +10,20 @@ import { surveyData } from '../../../src/offline/index.ts';
 import { encodeConfiguration } from '../../../src/driver/membership/configuration-codec.ts';
 import { LiveSet } from '../../../src/driver/live-set.ts';
 import { makeConfigurationEntry, makeEntry } from '../../../src/driver/storage/index.ts';
-import { noLiveRecords } from '../../../src/driver/storage-types.ts';
 import type { MachineFormats } from '../../../src/driver/types.ts';
 import { configurationOf, entryKind } from '../../../src/node/index.ts';
 import type { Entry } from '../../../src/node/index.ts';
-import { addRecords, chunksOf, entries, entry, newDisk, open, someIdentity, written } from './harness.ts';
+import {
+  addRecords,
+  chunksOf,
+  entries,
+  entry,
+  newDisk,
+  open,
+  someIdentity,
+  written,
+  noLiveRecords,
+} from './harness.ts';
 
 /** In this test, commands and states are texts. Those that begin with "newer" have a newer format. */
 const machine: MachineFormats = {
@@ -326,7 +335,7 @@ t.test('a record of a newer format in the record store is kept, and not reported
   });
   const storage = await open(disk, options);
   const refusal = { name: 'NewerFormatError', file: path, found: /^record format version 2/ };
-  await t.rejects(storage.readRecords([90]), refusal);
+  await t.rejects(storage.reader.read([90]), refusal);
   const file = storage.records.files.find((one) => one.path === path)!;
   const noPace = (): Promise<void> => Promise.resolve();
   await t.rejects(

@@ -1,19 +1,13 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
-import { DiskError } from '@lockstep/kernel';
 import { releaseLargeBuffer, allocateLargeBuffer } from '../../large-memory.ts';
 import type { LivePositions } from '../../live-set.ts';
 import type { LiveRead } from '../../storage-types.ts';
+import { readOrTruncate } from './byte-source.ts';
 import type { RecordSpan } from './byte-source.ts';
 import type { StoredRecordReader } from './stored-record-reader.ts';
 import { checksumOfRegister, emptyRegister } from '../crc-register.ts';
 import { commandLengthAt, intactCommandLengthAt, registerAfterRecord } from '../record.ts';
-
-export interface LiveRange {
-  readonly from: number;
-  readonly to: number;
-  readonly bytesMax: number;
-}
 
 /** Limits the number of records in one call, whatever their size. */
 const positionsMax = 16_384;
@@ -34,8 +28,14 @@ interface Plan {
  * object for each; only those that fail are read one by one. The caller owns the returned bytes and may release them
  * (`releaseLargeBuffer`).
  */
-export async function readLive(reader: StoredRecordReader, live: LivePositions, range: LiveRange): Promise<LiveRead> {
-  const { runs, unlocated, next } = planReads(reader, live, range);
+export async function readLive(
+  reader: StoredRecordReader,
+  live: LivePositions,
+  from: number,
+  to: number,
+  bytesMax: number,
+): Promise<LiveRead> {
+  const { runs, unlocated, next } = planReads(reader, live, from, to, bytesMax);
   // Start all reads in the same turn, before any file can be replaced.
   const buffers = await Promise.all(runs.map(readRun));
   const doubtful = [...unlocated];
@@ -50,10 +50,10 @@ export async function readLive(reader: StoredRecordReader, live: LivePositions, 
   missing.sort((one, other) => one - other);
   const bytes = joinPieces(pieces);
   if (pieces.length !== 1) for (const memory of buffers) releaseLargeBuffer(memory);
-  return { bytes, next: next === null || next > range.to ? range.to + 1 : next, missing };
+  return { bytes, next: next === null || next > to ? to + 1 : next, missing };
 }
 
-function planReads(reader: StoredRecordReader, live: LivePositions, { from, to, bytesMax }: LiveRange): Plan {
+function planReads(reader: StoredRecordReader, live: LivePositions, from: number, to: number, bytesMax: number): Plan {
   const runs: RecordRun[] = [];
   const unlocated: number[] = [];
   let run: RecordRun | null = null;
@@ -87,12 +87,7 @@ function planReads(reader: StoredRecordReader, live: LivePositions, { from, to, 
 /** An unreadable run counts as truncated. */
 async function readRun({ source, offset, end }: RecordRun): Promise<Buffer> {
   const memory = allocateLargeBuffer(end - offset);
-  try {
-    return memory.subarray(0, await source.read(memory, offset));
-  } catch (error) {
-    if (error instanceof DiskError) return memory.subarray(0, 0);
-    throw error;
-  }
+  return memory.subarray(0, await readOrTruncate(source, memory, offset));
 }
 
 function joinPieces(pieces: RecordPiece[]): Uint8Array {

@@ -1,16 +1,21 @@
-import { DiskError } from '@lockstep/kernel';
-import type { RecordDamage, RecordFileInfo } from '../../storage-types.ts';
+import type { RecordDamage } from '../../storage-types.ts';
+import { unlessUnreadable } from '../files.ts';
 import type { RecordFault } from '../record.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import type { FilePool } from './file-pool.ts';
 import type { SlotTable } from './slot-table.ts';
 
 /** A file of the record store. Its content never changes. */
-export class RecordFile implements RecordFileInfo, ByteSource {
+export class RecordFile implements ByteSource {
   readonly id: number;
   readonly path: string;
+  /**
+   * `segment`: a retired segment with everything that was ever written to it. `store`: a file that was written for its
+   * records.
+   */
   readonly kind: 'segment' | 'store';
   readonly table: SlotTable;
+  /** Size of the file without its sidecar. */
   readonly bytes: number;
   /** Describes the damage of each record that was found damaged in this file, by position. */
   readonly damaged: Map<number, string> = new Map();
@@ -68,13 +73,8 @@ export class RecordFile implements RecordFileInfo, ByteSource {
   }
 
   /** An unreadable or missing file counts as truncated. */
-  async read(into: Uint8Array, position: number): Promise<number> {
-    try {
-      return await this.#pool.read(this.path, into, position);
-    } catch (error) {
-      if (error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT')) return 0;
-      throw error;
-    }
+  read(into: Uint8Array, position: number): Promise<number> {
+    return unlessUnreadable(this.#pool.read(this.path, into, position), 0, ['EIO', 'ENOENT']);
   }
 }
 

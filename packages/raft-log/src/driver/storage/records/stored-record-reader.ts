@@ -6,6 +6,7 @@ import type { RecordFault } from '../record.ts';
 import type { UnwrittenEntries } from '../unwritten-entries.ts';
 import type { Entry } from '../../../node/index.ts';
 import type { RecordDamage, RecordRead, IoPace } from '../../storage-types.ts';
+import { readOrTruncate } from './byte-source.ts';
 import type { ByteSource, RecordSpan } from './byte-source.ts';
 import { chunkBytes } from './chunk-cache.ts';
 import type { ChunkCache } from './chunk-cache.ts';
@@ -46,22 +47,21 @@ export class StoredRecordReader {
     this.#readAheadChunks = Math.min(readAheadChunks, Math.floor((cache.bytesMax * readAheadCacheShare) / chunkBytes));
   }
 
-  /**
-   * Location of a record; null when it is not on this disk or is known to be damaged. `inLog` false restricts the
-   * search to the record store.
-   */
-  locate(position: number, inLog = true): RecordSpan | null {
-    const found = !inLog || this.#damagedInLog.has(position) ? null : this.#log.locate(position);
-    if (found === null) return this.#fileIndex.locate(position);
-    const { segment, place } = found;
-    return { source: segment, offset: place.offset, limit: place.offset + place.length };
+  /** Location of a record; null when it is not on this disk or is known to be damaged. */
+  #locate(position: number): RecordSpan | null {
+    const found = this.#damagedInLog.has(position) ? null : this.#log.locate(position);
+    return found ?? this.#fileIndex.locate(position);
   }
 
-  /** See `Storage.heldThrough`. Skips whole files, because there may be millions of records. */
+  /**
+   * This disk has copies without known damage of all records from `position` to the returned one, in the record store,
+   * or in the log at or below `committedIndex`. More may follow. `position` − 1: it has none of `position`.
+   * Skips whole files, because there may be millions of records.
+   */
   heldThrough(position: number, committedIndex: number): number {
     if (position <= committedIndex) {
       if (this.#unwritten.get(position) !== null) return position;
-      const segment = this.#damagedInLog.has(position) ? undefined : this.#log.locate(position)?.segment;
+      const segment = this.#damagedInLog.has(position) ? undefined : this.#log.locate(position)?.source;
       if (segment !== undefined && this.#damagedInLog.size > 0) return position;
       if (segment !== undefined) return Math.min(committedIndex, segment.firstIndex + segment.count - 1);
     }
@@ -70,16 +70,22 @@ export class StoredRecordReader {
     return file.table.deltas === null && file.damaged.size === 0 ? file.lastPosition : position;
   }
 
-  /** Like `locate`, but also null while the current entry at this position is not on disk yet. */
+  /** Like `#locate`, but also null while the current entry at this position is not on disk yet. */
   locateOnDisk(position: number): RecordSpan | null {
-    return this.#unwritten.get(position) === null ? this.locate(position) : null;
+    return this.#unwritten.get(position) === null ? this.#locate(position) : null;
+  }
+
+  /** The record's size in the log or the record store; 0 when it is in neither. */
+  recordBytes(position: number): number {
+    const span = this.#locate(position);
+    return span === null ? 0 : span.limit - span.offset;
   }
 
   /** Returns the record if it is in memory. Triggers read-ahead when the caller reads a file sequentially. */
   cached(position: number): Entry | null {
     const queued = this.#unwritten.get(position);
     if (queued !== null) return queued;
-    const span = this.locate(position);
+    const span = this.#locate(position);
     if (span === null) return null;
     const chunk = Math.floor(span.offset / chunkBytes);
     const end = span.limit - chunk * chunkBytes;
@@ -92,9 +98,10 @@ export class StoredRecordReader {
 
   /**
    * Reads records and returns them in the order of `positions`. `keep` says whether the chunks stay in the cache. Marks
-   * damaged copies and uses another copy if there is one.
+   * damaged copies and uses another copy if there is one. Verifies every checksum. Rejects only when the storage is
+   * unusable.
    */
-  async read(positions: readonly number[], keep: boolean): Promise<RecordRead[]> {
+  async read(positions: readonly number[], keep = true): Promise<RecordRead[]> {
     const results: RecordRead[] = positions.map(() => 'missing');
     let remaining: number[] = [];
     for (let i = 0; i < positions.length; i++) {
@@ -113,7 +120,7 @@ export class StoredRecordReader {
     results: RecordRead[],
     keep: boolean,
   ): Promise<number[]> {
-    const spans = wanted.map((i) => this.locate(positions[i]!));
+    const spans = wanted.map((i) => this.#locate(positions[i]!));
     const chunksBySource: ChunksBySource = new Map();
     await this.#loadChunks(spans, chunksBySource, keep);
     const retries: number[] = [];
@@ -125,12 +132,12 @@ export class StoredRecordReader {
         continue;
       }
       let entry = entryOf(span, chunksBySource, position);
-      if (typeof entry === 'string' && this.locate(position)?.source === span.source) {
+      if (typeof entry === 'string' && this.#locate(position)?.source === span.source) {
         entry = await this.#readAlone(span, position);
       }
       if (typeof entry === 'string') {
         // If the file was replaced and closed during the read, the record is not damaged: retry with the new file.
-        if (this.locate(position)?.source === span.source) this.#markDamaged(span, position, entry);
+        if (this.#locate(position)?.source === span.source) this.#markDamaged(span, position, entry);
         retries.push(i);
       } else results[i] = entry;
     }
@@ -189,26 +196,21 @@ export class StoredRecordReader {
    */
   async #readAlone({ source, offset, limit }: RecordSpan, position: number): Promise<Entry | RecordFault> {
     const bytes = Buffer.allocUnsafeSlow(limit - offset);
-    let length = 0;
-    try {
-      length = await source.read(bytes, offset);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    const length = await readOrTruncate(source, bytes, offset);
     const entry = decodeExpectedRecord(position, bytes, 0, length);
     if (typeof entry === 'string') refuseUnknownRecord(source.path, bytes, 0, length);
     return entry;
   }
 
-  /** See `Storage.reread`. */
+  /**
+   * Reads the damaged copies of the record again. True: one of them is intact after all, and counts as intact from then
+   * on: a read may fail or return wrong bytes although the stored data is correct.
+   */
   async reread(position: number): Promise<boolean> {
     const inLog = this.#log.locate(position);
     if (inLog === null) this.#damagedInLog.delete(position);
-    if (inLog !== null && this.#damagedInLog.has(position)) {
-      const { segment, place } = inLog;
-      const span = { source: segment, offset: place.offset, limit: place.offset + place.length };
-      if (typeof (await this.#readAlone(span, position)) !== 'string') return this.#damagedInLog.delete(position);
-    }
+    else if (this.#damagedInLog.has(position) && typeof (await this.#readAlone(inLog, position)) !== 'string')
+      return this.#damagedInLog.delete(position);
     for (const file of this.#fileIndex.files) {
       const span = file.damaged.has(position) ? file.spanOf(position) : null;
       if (span === null) continue;
@@ -232,20 +234,16 @@ export class StoredRecordReader {
     }
   }
 
-  /**
-   * Reads all records of a log segment from the disk and bypasses the cache. Marks the damaged ones and returns them.
-   */
-  async check(segment: Segment, pace: IoPace): Promise<readonly RecordDamage[]> {
+  /** Reads the finished segments of the log from the disk, not from the cache. Marks and returns the damaged records. */
+  async checkLog(pace: IoPace): Promise<readonly RecordDamage[]> {
+    const damages: RecordDamage[] = [];
+    for (const segment of this.#log.segments.slice(0, -1)) damages.push(...(await this.#check(segment, pace)));
+    return damages;
+  }
+
+  async #check(segment: Segment, pace: IoPace): Promise<readonly RecordDamage[]> {
     const { id, path, stableEnd } = segment;
-    const read = async (into: Uint8Array, position: number): Promise<number> => {
-      try {
-        return await segment.read(into, position);
-      } catch (error) {
-        // Unreadable bytes count as truncated.
-        if (error instanceof DiskError) return 0;
-        throw error;
-      }
-    };
+    const read = (into: Uint8Array, position: number): Promise<number> => readOrTruncate(segment, into, position);
     const cursor = new RecordCursor({ id, path, stableEnd, read }, segment.table(), () => true);
     const damages: RecordDamage[] = [];
     for (let { position } = cursor; position !== null; { position } = cursor) {
@@ -253,9 +251,9 @@ export class StoredRecordReader {
       const { record } = cursor;
       const place = this.#log.locate(position);
       // The segment has left the log meanwhile, or the entry was replaced.
-      if (place?.segment !== segment) return damages;
+      if (place?.source !== segment) return damages;
       if (typeof record === 'string') {
-        const damage = { position, file: path, offset: place.place.offset, detail: record };
+        const damage = { position, file: path, offset: place.offset, detail: record };
         this.#damagedInLog.set(position, damage);
         damages.push(damage);
       }
@@ -266,7 +264,7 @@ export class StoredRecordReader {
 
   #markDamaged({ source, offset }: RecordSpan, position: number, detail: RecordFault): void {
     for (const file of this.#fileIndex.files) if (file === source) file.markDamaged(position, detail);
-    if (this.#log.locate(position)?.segment !== source) return;
+    if (this.#log.locate(position)?.source !== source) return;
     this.#damagedInLog.set(position, { position, file: source.path, offset, detail });
   }
 }
