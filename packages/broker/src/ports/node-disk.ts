@@ -21,6 +21,12 @@ export const CHUNKS_PER_WRITE = 1024;
 /** Maximum size of a single read: Node.js aborts the process for a read of 2 GiB. */
 const READ_BYTES_MAX = 1024 ** 3;
 
+/**
+ * Closes the handles of files that their users have dropped after an error. If the garbage collector closed them,
+ * Node.js would end the process from version 25 on.
+ */
+const droppedFiles = new FinalizationRegistry<FileHandle>((handle) => void handle.close().catch(() => {}));
+
 function codeOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException | null)?.code;
   return typeof code === 'string' ? code : 'EIO';
@@ -189,6 +195,12 @@ class NodeFile implements DiskFile {
     this.#path = path;
     this.#reopen = reopen;
     this.#hooks = hooks;
+    this.#watch(handle);
+  }
+
+  #watch(handle: FileHandle): FileHandle {
+    droppedFiles.register(this, handle, this);
+    return handle;
   }
 
   /** A closed file has no descriptor; the call on its handle then reports the error. */
@@ -228,7 +240,7 @@ class NodeFile implements DiskFile {
     }
     try {
       this.#hooks.requireAccess();
-      const synced = (this.#synced ??= await this.#reopen());
+      const synced = (this.#synced ??= this.#watch(await this.#reopen()));
       const fromMs = performance.now();
       await writeFully(synced, chunks, position);
       this.#reportSync(bytes, performance.now() - fromMs);
@@ -268,6 +280,7 @@ class NodeFile implements DiskFile {
       this.#synced = null;
       await synced?.close();
       await this.#handle.close();
+      droppedFiles.unregister(this);
     });
   }
 }

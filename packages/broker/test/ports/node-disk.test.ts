@@ -1,6 +1,9 @@
 /** Other systems and file systems, imitated by the answers and errors that they give. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 import t from 'tap';
 import type { Test } from 'tap';
@@ -73,4 +76,24 @@ t.test('a large size of transfers is not the size of blocks, also if Node.js rep
   const { bsize } = await fs.promises.statfs(directory);
   imitate(t, { statfs: async () => ({ ...blocks, bsize: 256 * bsize }) });
   t.same(await new NodeDisk(directory).space(), { totalBytes: 100 * bsize, freeBytes: 50 * bsize });
+});
+
+t.test('a file that its user has dropped is closed, and not by the garbage collector', async (t) => {
+  const { open } = fs.promises;
+  let state = 'open';
+  const collected = new FinalizationRegistry(() => (state = state === 'open' ? 'collected' : state));
+  const openWatched: typeof open = async (...args) => {
+    const handle = await open(...args);
+    const close = handle.close.bind(handle);
+    handle.close = () => close().then(() => void (state = 'closed'));
+    collected.register(handle, null);
+    return handle;
+  };
+  imitate(t, { open: openWatched });
+  await new NodeDisk(t.testdir()).open('dropped', 'create').then(() => {});
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc');
+  const isOpen = (): boolean => state === 'open';
+  while (isOpen()) await setImmediate(collect());
+  t.equal(state, 'closed');
 });

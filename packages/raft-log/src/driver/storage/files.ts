@@ -80,9 +80,12 @@ export async function createAtomically(disk: Disk, path: string, chunks: readonl
   const temporary = `${path}${temporaryEnding}`;
   await disk.remove(temporary);
   const file = await disk.open(temporary, 'create');
-  await file.write(chunks, 0);
-  await file.sync();
-  await file.close();
+  try {
+    await file.write(chunks, 0);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
   await disk.rename(temporary, path);
   await disk.syncDirectory(directoryOf(path));
 }

@@ -157,12 +157,17 @@ export class HardStateFile {
   static async open(disk: Disk): Promise<HardStateFile | null> {
     if (!(await disk.list('.')).includes(hardStatePath)) return null;
     const file = await disk.open(hardStatePath, 'update');
-    const newest = await readNewestSlot(file);
-    // A killed process may have left the newest slot only in the page cache. After a failed sync the system marks the
-    // page as clean, so another sync alone would not write it. Write it again.
-    await file.write([encodeSlot(newest)], (newest.sequence % 2) * slotDistance);
-    await file.sync();
-    return new HardStateFile(file, newest);
+    try {
+      const newest = await readNewestSlot(file);
+      // A killed process may have left the newest slot only in the page cache. After a failed sync the system marks the
+      // page as clean, so another sync alone would not write it. Write it again.
+      await file.write([encodeSlot(newest)], (newest.sequence % 2) * slotDistance);
+      await file.sync();
+      return new HardStateFile(file, newest);
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
   }
 
   get state(): HardState {

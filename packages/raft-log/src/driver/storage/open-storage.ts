@@ -29,7 +29,7 @@ const costBelowSnapshot =
  */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
   const { disk, machine = null } = options;
-  let replayed: ReplayedJournal | null = null;
+  const opened: FoundData['opened'] = [];
   try {
     const inSnapshot = await checkFormatsOutsideJournal(disk, options);
     const identity = await readIdentity(disk);
@@ -38,14 +38,15 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     const checkFully = !(options.alone ?? (isAlone(identity, null) && isAlone(identity, inSnapshot)));
     const snapshot = await checkNewestSnapshot(disk, checkFully);
     const base = snapshot === null || snapshot instanceof CorruptionError ? { index: 0, term: 0 } : snapshot;
-    replayed = new ReplayedJournal(base, machine);
+    const replayed = new ReplayedJournal(base, machine);
+    opened.push(replayed);
     await replayed.read(disk);
     const inJournal = replayed.newestReadableConfiguration;
     checkLevel(inJournal, inSnapshot, options);
     const isOnlyMember = isAlone(identity, newerConfiguration(inJournal, inSnapshot));
-    return await recoverStorage(options, { identity, snapshot, base, replayed, isOnlyMember });
+    return await recoverStorage(options, { identity, snapshot, base, replayed, isOnlyMember, opened });
   } catch (error) {
-    await replayed?.close();
+    await Promise.allSettled(opened.map((part) => part.close()));
     throw await nameWriter(error, disk, options);
   }
 }
@@ -57,10 +58,12 @@ interface FoundData {
   readonly base: LogBase;
   readonly replayed: ReplayedJournal;
   readonly isOnlyMember: boolean;
+  /** Closed if the start fails. */
+  readonly opened: { close(): Promise<void> }[];
 }
 
 async function recoverStorage(options: StorageOptions, found: FoundData): Promise<Storage> {
-  const { identity, snapshot, base, replayed, isOnlyMember } = found;
+  const { identity, snapshot, base, replayed, isOnlyMember, opened } = found;
   const { disk, log, machine = null, program = null, alone = isOnlyMember } = options;
   if (program !== null) await writeStoredFormats(disk, program, machine);
   await removeTemporaries(disk, '.');
@@ -75,6 +78,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   };
   const reportLoss = (damage: CorruptionError): void => reportDamage(damage, costAboveSnapshot);
   const hardState = await openHardState(options, hasData, reportLoss);
+  opened.push(hardState);
   const beforeLoss = async (damage: CorruptionError): Promise<void> => {
     reportLoss(damage);
     // Persisted before anything is truncated: like a node whose disk was lost, this one may have acknowledged what it
@@ -97,6 +101,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     await beforeLoss(new CorruptionError(journalDirectory, 0, detail));
   }
   const records = await RecordStore.open(disk, log, options.segmentBytes);
+  opened.push(records);
   const beforeSkip = (damage: CorruptionError): void => reportDamage(damage, costBelowSnapshot);
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
     // `options.alone` does not count: `becomeSoleMember` also opens the data of members that were installing a

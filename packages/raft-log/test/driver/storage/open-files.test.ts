@@ -62,3 +62,21 @@ t.test('a segment whose file has been deleted counts as damaged', async (t) => {
   await t.rejects(storage.read(1, 1, Infinity), { name: 'CorruptionError' });
   await storage.close();
 });
+
+t.test('a start that fails leaves no file open', async (t) => {
+  const disk = newDisk();
+  const storage = await open(disk, options);
+  await fill(storage);
+  await storage.close();
+  const withoutSegment = disk.crashClone(1);
+  await withoutSegment.remove(`journal/${(await disk.list('journal')).toSorted()[1]}`);
+  const withoutVote = disk.crashClone(1);
+  const hardState = await withoutVote.open('hard-state', 'update');
+  await hardState.write([new Uint8Array(await hardState.size()).fill(7)], 0);
+  await hardState.close();
+  for (const damaged of [withoutSegment, withoutVote]) {
+    const count = countOpenFiles(damaged);
+    await t.rejects(open(damaged, options), { name: 'CorruptionError' });
+    t.equal(count.now, 0);
+  }
+});
