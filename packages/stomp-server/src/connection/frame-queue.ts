@@ -85,7 +85,7 @@ export class FrameQueue {
       break;
     }
     this.#isProcessing = false;
-    session.submitPendingAcks();
+    session.settlements.submitAcks();
     if (step === EXHAUSTED && this.#waitingFrames.size === 0) session.waitReason = null;
     return step === EXHAUSTED;
   }
@@ -103,9 +103,10 @@ export class FrameQueue {
     const { session, port } = this.#parts;
     while (session.isConnected && (port.isAccepting || this.#waitingFrames.size > 0)) {
       const frame = this.#waitingFrames.shift() ?? this.#parseNext();
-      if (frame === null) return;
+      if (frame === null) break;
       session.handleFrame(frame);
     }
+    session.settlements.submitAcks();
   }
 
   /** Stops processing and discards the waiting frames. */
@@ -132,15 +133,15 @@ export class FrameQueue {
       if (frame === null) return EXHAUSTED;
       if (first === null && port.hasQueueLimits && !this.#hasCapacity(frame)) return this.#addWaiting(frame);
       if (this.#blockedTimer.isActive) this.#endWait();
-      session.handleFrame(frame, true);
+      session.handleFrame(frame);
       parser.version = session.version;
       return PROCESSED;
     }
     if (!this.#canReadOn()) return BLOCKED;
     const frame = this.#parseNext();
     if (frame === null) return EXHAUSTED;
-    if (this.#waitingFrames.hasSettlements || !session.mayOvertake(frame)) return this.#addWaiting(frame);
-    session.handleFrame(frame, true);
+    if (this.#waitingFrames.hasSettlements || !session.settlements.mayOvertake(frame)) return this.#addWaiting(frame);
+    session.handleFrame(frame);
     return PROCESSED;
   }
 

@@ -329,13 +329,13 @@ export class StompConnection implements SessionEndpoint {
       return connection.destroy();
     }
     this.#isCongested = !hasCapacity;
-    if (hasCapacity) this.#session.settleWritten();
+    if (hasCapacity) this.#session.settlements.settleWritten();
   }
 
   #handleDrain(): void {
     if (this.#successor !== null) return this.#successor.transportHandlers.drain();
     this.#isCongested = false;
-    this.#session.settleWritten();
+    this.#session.settlements.settleWritten();
     this.#port.notifyOutputDrained(this.#session.id);
     if (!this.#isReading) this.#processInput();
   }

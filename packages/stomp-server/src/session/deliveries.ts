@@ -98,7 +98,7 @@ export class Deliveries {
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
-      if (subscription.writtenTags.push(delivery.tag) === 1) this.withWritten.add(subscription);
+      if (subscription.unsubmittedTags.push(delivery.tag) === 1) this.withWritten.add(subscription);
     } else ackId = subscription.hold(messageId, delivery.tag, ++this.#order).ackId;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const destination = this.#temporary.toClientName(delivery.message.destination);

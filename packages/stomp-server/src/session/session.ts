@@ -47,13 +47,13 @@ interface Ending {
  */
 export class Session {
   readonly id: SessionId;
+  readonly settlements: SettleHandler;
   readonly #writer: FrameWriter;
   readonly #sink: SessionSink;
   readonly #context: SessionContext;
   readonly #connecting: ConnectHandler;
   readonly #sending: SendHandler;
   readonly #subscribing: SubscribeHandler;
-  readonly #settling: SettleHandler;
   readonly #transacting: TransactionHandler;
   #phase = CONNECTING;
   #isAttached = false;
@@ -86,7 +86,7 @@ export class Session {
     });
     this.#subscribing = new SubscribeHandler(context);
     this.#sending = new SendHandler(context, new ReplySubscriptions(context, this.#subscribing));
-    this.#settling = new SettleHandler(context);
+    this.settlements = new SettleHandler(context);
     this.#transacting = new TransactionHandler(context);
   }
 
@@ -175,26 +175,15 @@ export class Session {
     return frame.command === 'COMMIT' ? this.#transacting.destinationsOf(frame) : [];
   }
 
-  /** See `SettleHandler.mayOvertake`. */
-  mayOvertake(frame: Frame): boolean {
-    return this.#settling.mayOvertake(frame);
-  }
-
   /**
    * Processes the client's next frame. Ignored once the session is finishing; must not be called while `isAdmitting`.
-   * `isFollowed`: more frames may follow immediately, and the caller calls `submitPendingAcks` afterwards, so requests
-   * may be deferred until then.
+   * The caller calls `settlements.submitAcks` when no more frames follow.
    */
-  handleFrame(frame: Frame, isFollowed = false): void {
+  handleFrame(frame: Frame): void {
     if (this.isFinishing || this.isAdmitting) return;
-    if (frame.command !== 'ACK') this.submitPendingAcks();
+    if (frame.command !== 'ACK') this.settlements.submitAcks();
     const fault = this.#phase === CONNECTING ? this.#connect(frame) : this.#handleConnected(frame);
     if (fault !== null) this.#finish({ fault, receipt: frame.header('receipt'), how: 'clean' });
-    else if (!isFollowed) this.submitPendingAcks();
-  }
-
-  submitPendingAcks(): void {
-    this.#settling.submitPendingAcks();
   }
 
   /** Receives the result of the credentials check. */
@@ -250,14 +239,6 @@ export class Session {
     if (this.isFinishing) return;
     const fault = insideFrame ? { message: 'The stream ended inside a frame: no NUL' } : null;
     this.#finish({ fault, receipt: undefined, how: 'lost' });
-  }
-
-  /**
-   * The written frames have been passed to the network without congestion, so `ack:auto` messages count as settled
-   * (STOMP 1.2, SUBSCRIBE ack Header).
-   */
-  settleWritten(): void {
-    if (this.#phase !== OVER) this.#settling.settleWritten();
   }
 
   /** Handles an effect of the broker for this session. */
@@ -318,6 +299,7 @@ export class Session {
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
     this.#context.transactions.endAll();
+    if (phase === OVER) this.#context.deliveries.withWritten.clear();
   }
 
   #submitEnd(how: 'clean' | 'lost'): void {
@@ -326,7 +308,7 @@ export class Session {
 
   #finish(ending: Ending): void {
     const { isAdmitting } = this;
-    this.submitPendingAcks();
+    this.settlements.submitAcks();
     this.#close(FINISHING);
     this.#ending = ending;
     // A client that is being admitted can only have requested its client-id, which it no longer needs.
@@ -372,9 +354,9 @@ export class Session {
       case 'SEND':
         return this.#sending.send(frame);
       case 'ACK':
-        return this.#settling.ack(frame);
+        return this.settlements.ack(frame);
       case 'NACK':
-        return this.#settling.nack(frame);
+        return this.settlements.nack(frame);
       case 'SUBSCRIBE':
         return this.#subscribing.subscribe(frame);
       case 'UNSUBSCRIBE':

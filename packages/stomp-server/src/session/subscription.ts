@@ -36,8 +36,8 @@ export class Subscription {
   readonly mode: AckMode;
   readonly prefetchBytes: number;
   readonly isBrowser: boolean;
-  /** For `ack:auto`: tags of messages that have been written and not settled. */
-  writtenTags: number[] = [];
+  /** The tags for the next settlement: of acknowledged messages, or with `ack:auto` of written ones. */
+  unsubmittedTags: number[] = [];
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: Map<string, UnacknowledgedMessage>;
   /** Its messages whose `ack` id has a suffix, by message id. */

@@ -36,6 +36,7 @@ function run(pieces: readonly Uint8Array[]): { asked: string[]; frames: string[]
     try {
       for (let frame = parser.next(); frame !== null; frame = parser.next()) {
         session.handleFrame(frame);
+        session.settlements.submitAcks();
         parser.version = session.version;
       }
     } catch (error) {

@@ -63,7 +63,7 @@ t.test('consecutive ACKs are joined in one request, which is sent before that of
 
 t.test('the last ACKs of a client are submitted before its session ends or fails', async () => {
   const endings: ((bench: SessionBench) => void)[] = [
-    ({ session }) => session.submitPendingAcks(),
+    ({ session }) => session.settlements.submitAcks(),
     (bench) => void bench.client('DISCONNECT'),
     (bench) => void bench.client('ACK', { id: '99' }),
     (bench) => void bench.bytes(Buffer.from('NONSENSE\n\n\0')),

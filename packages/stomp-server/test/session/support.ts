@@ -90,7 +90,7 @@ export class SessionBench {
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
   onRequest: () => void = () => {};
-  /** More frames follow in the same chunk. The test calls `session.submitPendingAcks` after the last one. */
+  /** More frames follow in the same chunk. The test calls `session.settlements.submitAcks` after the last one. */
   isFollowed = false;
   readonly #requests: Request[] = [];
 
@@ -134,7 +134,8 @@ export class SessionBench {
     this.#parser.feed(bytes);
     try {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) {
-        this.session.handleFrame(frame, this.isFollowed);
+        this.session.handleFrame(frame);
+        if (!this.isFollowed) this.session.settlements.submitAcks();
         this.#parser.version = this.session.version;
       }
     } catch (error) {
@@ -147,7 +148,7 @@ export class SessionBench {
   /** Frames written since the last call. */
   written(): string[] {
     const bytes = Buffer.concat(this.#writer.take());
-    this.session.settleWritten();
+    this.session.settlements.settleWritten();
     return readFrames(bytes, this.session.version);
   }
 
