@@ -1,3 +1,4 @@
+import { quoteForError, describeUser } from './session/frame-error.ts';
 import type { Address } from '@lockstep/kernel';
 
 /** `create` is required in addition to the other permission if the queue does not exist yet. */
@@ -114,3 +115,24 @@ export const openAccess: AccessControl = {
     return () => {};
   },
 };
+
+/** Describes the missing permission, to follow the name of the action. `asked`: the requested destination. */
+export function explainDenial({ user }: Pick<Access, 'user'>, asked: string | null, denial: Denial): string {
+  const who = describeUser(user);
+  const { permission, destination, isOwned } = denial;
+  if (destination === null) return `${who} has no ${permission} permission for the whole broker (match: '>')`;
+  const lacking = `${who} has no ${permission} permission`;
+  // For a composite destination, name the part without permission.
+  if (asked === null || asked.split(',').includes(destination)) return `${quoteForError(destination)}: ${lacking}`;
+  const owned = isOwned === true ? 'it belongs to another user, and ' : '';
+  return `${quoteForError(asked)}: ${owned}${lacking} for ${quoteForError(destination)}`;
+}
+
+/**
+ * Whether the client may read an existing queue. `create` is not required, although the log may not contain the queue
+ * yet.
+ */
+export function mayRead(access: Access, queue: string): boolean {
+  const denial = access.denies('read', queue);
+  return denial === null || denial.permission === 'create';
+}

@@ -6,7 +6,7 @@
  * RECEIPT is written only after the broker has confirmed the frame; and memory is bounded, both per client
  * and for the unfinished frames and transactions of all clients together.
  */
-export { fullAccess, openAccess } from './access.ts';
+export { explainDenial, fullAccess, openAccess } from './access.ts';
 export type {
   Access,
   AccessControl,
@@ -33,8 +33,7 @@ export { clientFrames, headerReference } from './headers/reference.ts';
 export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';
 export { BudgetShare, InputBudget } from './input-budget.ts';
-export type { BrokerIdentity } from './session/connected-frame.ts';
-export { explainDenial } from './session/permission.ts';
+export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/advisory-message.ts';
 export { messageHeaders } from './session/message-headers.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/relayed-message.ts';

@@ -1,54 +1,51 @@
 import { openAccess } from '../access.ts';
-import type { Clock, Connection, Timer } from '@lockstep/kernel';
-import type { AccessControl, Admission, ConnectCredentials } from '../access.ts';
+import type { Timer } from '@lockstep/kernel';
+import type { ConnectCredentials, ConnectionOrigin } from '../access.ts';
 import type { BrokerPort } from '../broker-port.ts';
 import type { Session } from '../session/session.ts';
-import type { FlowOptions } from './flow-options.ts';
+import type { ClientLog, StompConnectionOptions } from './stomp-connection-options.ts';
 
-export interface ClientAdmissionParts {
-  readonly session: Session;
-  readonly connection: Connection;
-  readonly port: BrokerPort;
-  readonly clock: Clock;
-  readonly flow: FlowOptions;
-  readonly access?: AccessControl;
-  /** Whether the client has closed its side of the connection. */
-  readonly isLeaving: () => boolean;
-  /** The login has been checked, and the session has processed the result. */
-  readonly onLoginChecked: () => void;
-  /**
-   * The client can't be accepted in time. Closes the connection without an ERROR, so that the client tries another
-   * node.
-   */
-  readonly giveUp: (level: 'info' | 'warn', message: string, reason: string) => void;
-  readonly logOverload: (reason: string) => void;
-}
-
-/** Checks a new client's login, and limits the time until it is connected. */
+/**
+ * Checks a new client's login, and limits the time until it is connected. If the node is the obstacle, the connection
+ * is closed without an ERROR, so that the client tries another node.
+ */
 export class ClientAdmission {
-  readonly #parts: ClientAdmissionParts;
-  #cancelLoginCheck: (() => void) | null = null;
+  readonly #session: Session;
+  readonly #port: BrokerPort;
+  readonly #options: StompConnectionOptions;
+  readonly #log: ClientLog;
+  readonly #connectTimer: Timer;
   #waitTimer: Timer | null = null;
+  #cancelLoginCheck: (() => void) | null = null;
 
-  constructor(parts: ClientAdmissionParts) {
-    this.#parts = parts;
+  constructor(session: Session, port: BrokerPort, options: StompConnectionOptions, log: ClientLog) {
+    this.#session = session;
+    this.#port = port;
+    this.#options = options;
+    this.#log = log;
+    const { connectMs } = options.limits;
+    this.#connectTimer = options.clock.setTimer(connectMs, () => {
+      if (!session.isAdmitting) return session.fail({ message: `No CONNECT frame within ${connectMs} ms` });
+      log('warn', 'client rejected: node overloaded', { reason: `login not checked within ${connectMs} ms` });
+      session.leave();
+    });
   }
 
-  /** See `SessionSink.admit`. */
-  checkLogin(claim: ConnectCredentials): Admission | null {
-    const { connection, access = openAccess, isLeaving } = this.#parts;
-    const { remote, certifiedNames } = connection;
-    let immediate: Admission | null = null;
-    let isCalling = true;
-    const cancel = access.admit(claim, { remote, certifiedNames, isLeaving }, (admission) => {
+  /** Calls `onChecked` after the session has processed the result, before or after this method returns. */
+  checkLogin(claim: ConnectCredentials, from: ConnectionOrigin, onChecked: () => void): void {
+    const session = this.#session;
+    let isAnswered = false;
+    const cancel = (this.#options.access ?? openAccess).admit(claim, from, (admission) => {
+      isAnswered = true;
       this.#cancelLoginCheck = null;
-      if (isCalling) immediate = admission;
-      else this.#complete(admission);
+      if (!session.isAdmitting) return;
+      if (admission.outcome === 'overloaded')
+        this.#log('warn', 'client rejected: node overloaded', { reason: admission.message });
+      session.completeLogin(admission);
+      if (session.isAdmitting) this.limitWait('its client-id is in use by a client that is silent');
+      onChecked();
     });
-    isCalling = false;
-    if (immediate === null) this.#cancelLoginCheck = cancel;
-    else this.#logOverload(immediate);
-    return immediate;
+    if (!isAnswered) this.#cancelLoginCheck = cancel;
   }
 
   cancelLoginCheck(): void {
@@ -60,33 +57,21 @@ export class ClientAdmission {
    * client-id is not available yet, which takes longer to determine.
    */
   limitWait(contested?: string): void {
-    const { session, port, clock, flow, giveUp } = this.#parts;
-    const leave = (reason = port.blockedReason): void =>
-      giveUp('info', 'CONNECT not accepted in time: connection closed', reason);
+    const { clock, flow } = this.#options;
+    const leave = (reason: string): void => {
+      this.#log('info', 'CONNECT not accepted in time: connection closed', { reason });
+      this.#session.leave();
+    };
     this.#waitTimer ??= clock.setTimer(flow.connectWaitMs, () => {
-      if (session.isConnected) return;
-      if (contested === undefined || !port.isAccepting) return leave();
+      if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);
       // Another node would have to wait for the same probe.
-      this.#waitTimer = clock.setTimer(flow.contestedWaitMs - flow.connectWaitMs, () => {
-        if (!session.isConnected) leave(contested);
-      });
+      this.#waitTimer = clock.setTimer(flow.contestedWaitMs - flow.connectWaitMs, () => leave(contested));
     });
   }
 
-  /** Cancels the timer of `limitWait`. */
-  endWait(): void {
+  /** The client is connected, or its connection ends. */
+  cancelTimers(): void {
+    this.#connectTimer.cancel();
     this.#waitTimer?.cancel();
-  }
-
-  #complete(admission: Admission): void {
-    const { session, onLoginChecked } = this.#parts;
-    if (!session.isAdmitting) return;
-    this.#logOverload(admission);
-    session.completeLogin(admission);
-    onLoginChecked();
-  }
-
-  #logOverload(admission: Admission): void {
-    if (admission.outcome === 'overloaded') this.#parts.logOverload(admission.message);
   }
 }

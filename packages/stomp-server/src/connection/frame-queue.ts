@@ -1,33 +1,26 @@
 import { StompError } from '../codec/index.ts';
-import { BufferedFrames } from './buffered-frames.ts';
+import { blockedTooLong } from '../session/request-errors.ts';
 import { BlockedTimer } from './blocked-timer.ts';
-import type { Clock, TurnQueue } from '@lockstep/kernel';
+import { BufferedFrames } from './buffered-frames.ts';
+import type { TurnQueue } from '@lockstep/kernel';
+import type { BlockedProducer } from '../blocked-producers.ts';
 import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
 import type { Frame, FrameParser } from '../codec/index.ts';
-import type { BlockedProducer, BlockedProducers } from '../blocked-producers.ts';
-import type { InputBudget } from '../input-budget.ts';
-import type { StompLimits } from '../session/limits.ts';
+import type { PendingBrokerRequests } from '../session/pending-broker-request.ts';
 import type { Session } from '../session/session.ts';
-import type { FlowOptions } from './flow-options.ts';
 import type { InputScheduler } from './input-scheduler.ts';
+import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
-export interface FrameQueueParts {
+interface FrameQueueParts extends Pick<StompConnectionOptions, 'clock' | 'limits' | 'flow' | 'budget' | 'producers'> {
   readonly session: Session;
   readonly parser: FrameParser;
   readonly port: BrokerPort;
   readonly endpoint: SessionEndpoint;
-  readonly clock: Clock;
   readonly turns: InputScheduler;
-  readonly limits: StompLimits;
-  readonly flow: FlowOptions;
-  readonly budget: InputBudget;
-  readonly producers: BlockedProducers;
   /** A new client must wait, because the broker does not accept requests. */
   readonly onConnectBlocked: () => void;
   /** The client has no pending frame, so it may be read although the broker does not accept requests. */
   readonly onIdle: () => void;
-  /** Called when the session may have ended. */
-  readonly onProgress: () => void;
 }
 
 /** The result of a step: continue; more input is needed; or the next frame has to wait. */
@@ -43,6 +36,7 @@ const BLOCKED = 2;
  */
 export class FrameQueue {
   readonly #parts: FrameQueueParts;
+  readonly #unanswered: PendingBrokerRequests;
   readonly #waitingFrames: BufferedFrames;
   readonly #blockedTimer: BlockedTimer;
   #isProcessing = false;
@@ -51,6 +45,7 @@ export class FrameQueue {
 
   constructor(parts: FrameQueueParts) {
     this.#parts = parts;
+    this.#unanswered = parts.session.context.unanswered;
     this.#waitingFrames = new BufferedFrames(parts.limits.parkedBytes, parts.budget, parts.producers);
     this.#blockedTimer = new BlockedTimer(parts.clock, () => this.#checkWait());
   }
@@ -62,11 +57,11 @@ export class FrameQueue {
 
   /**
    * Passes as many frames to the session as possible. Returns true if all received input has been processed and more
-   * can be read.
+   * can be read. Must not be called while `isProcessing`.
    */
   processFrames(): boolean {
     const { session, clock, flow, turns } = this.#parts;
-    if (this.#isProcessing || this.#awaitsTurn) return false;
+    if (this.#awaitsTurn) return false;
     const clients = session.isConnected ? turns.senders : turns.connections;
     if (clients.isSpent) {
       this.#awaitTurn(clients);
@@ -86,7 +81,7 @@ export class FrameQueue {
     }
     this.#isProcessing = false;
     session.settlements.submitAcks();
-    if (step === EXHAUSTED && this.#waitingFrames.size === 0) session.waitReason = null;
+    if (step === EXHAUSTED && this.#waitingFrames.size === 0) this.#unanswered.waitReason = null;
     return step === EXHAUSTED;
   }
 
@@ -125,17 +120,18 @@ export class FrameQueue {
   }
 
   #processNext(): number {
-    const { session, port, parser } = this.#parts;
-    const mayTake = this.#isAccepted();
-    const first = this.#waitingFrames.first;
-    if (mayTake && (first === null || this.#hasCapacity(first))) {
-      const frame = first === null ? this.#parseNext() : this.#waitingFrames.shift();
+    const { session, port } = this.#parts;
+    if (this.#isAccepted()) {
+      const { first } = this.#waitingFrames;
+      const frame = first ?? this.#parseNext();
       if (frame === null) return EXHAUSTED;
-      if (first === null && port.hasQueueLimits && !this.#hasCapacity(frame)) return this.#addWaiting(frame);
-      if (this.#blockedTimer.isActive) this.#endWait();
-      session.handleFrame(frame);
-      parser.version = session.version;
-      return PROCESSED;
+      if (!port.hasQueueLimits || this.#hasCapacity(frame)) {
+        if (first !== null) this.#waitingFrames.shift();
+        if (this.#blockedTimer.isActive) this.#endWait();
+        session.handleFrame(frame);
+        return PROCESSED;
+      }
+      if (first === null) return this.#addWaiting(frame);
     }
     if (!this.#canReadOn()) return BLOCKED;
     const frame = this.#parseNext();
@@ -173,8 +169,8 @@ export class FrameQueue {
   }
 
   get #hasTooManyInFlight(): boolean {
-    const { session, flow } = this.#parts;
-    return session.unansweredCount >= flow.unansweredRequests || session.unansweredBytes >= flow.unansweredBytes;
+    const { flow } = this.#parts;
+    return this.#unanswered.count >= flow.unansweredRequests || this.#unanswered.bytes >= flow.unansweredBytes;
   }
 
   /**
@@ -185,7 +181,7 @@ export class FrameQueue {
     const { session, endpoint, flow } = this.#parts;
     if (!session.isConnected || this.#waitingFrames.isFull || endpoint.unsentBytes > flow.outputPauseBytes)
       return false;
-    return session.hasUnacknowledged && session.unansweredCount < 2 * flow.unansweredRequests;
+    return session.context.deliveries.hasUnacknowledged && this.#unanswered.count < 2 * flow.unansweredRequests;
   }
 
   /**
@@ -193,7 +189,7 @@ export class FrameQueue {
    */
   #hasCapacity(frame: Frame): boolean {
     const { port, endpoint } = this.#parts;
-    const full = port.hasQueueLimits ? this.#findFullQueue(frame) : null;
+    const full = this.#findFullQueue(frame);
     if (full === null) return true;
     this.#blockedTimer.start();
     port.callWhenNotFull(endpoint, full.destination);
@@ -219,11 +215,10 @@ export class FrameQueue {
 
   /** Ends the wait of the next frame. */
   #endWait(): void {
-    const { session, producers } = this.#parts;
     const { reason } = this.#blockedTimer;
     if (reason !== null) {
-      producers.removeBlocked();
-      session.waitReason = reason;
+      this.#parts.producers.removeBlocked();
+      this.#unanswered.waitReason = reason;
     }
     this.#blockedTimer.stop();
   }
@@ -238,13 +233,12 @@ export class FrameQueue {
     }
     const { first } = this.#waitingFrames;
     const blocked = this.#findReason(first);
-    if (first === null && !parser.isMidFrame && session.unansweredCount === 0) {
+    if (first === null && !parser.isMidFrame && this.#unanswered.count === 0) {
       // Only heart-beats have arrived, which need no broker.
       this.#endWait();
       this.#parts.onIdle();
     } else if (blocked === null) endpoint.resume();
     else this.#continueWait(first, blocked);
-    this.#parts.onProgress();
   }
 
   #findReason(first: Frame | null): BlockedProducer | null {
@@ -264,6 +258,9 @@ export class FrameQueue {
     if (end === null) return;
     producers.countRefusal(end);
     const parked = `more than ${limits.parkedBytes} bytes wait (limits.parkedBytes): ${reason}`;
-    session.failBlocked(first, end === 'held-up' ? reason : parked);
+    // The client always learns which of its frames was not processed.
+    const { oldest } = this.#unanswered;
+    const receipt = first === null ? oldest?.receipts?.[0] : first.header('receipt');
+    session.fail(blockedTooLong(first, oldest, limits.sendWaitMs, end === 'held-up' ? reason : parked), receipt);
   }
 }

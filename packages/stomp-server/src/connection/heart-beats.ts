@@ -1,10 +1,17 @@
 import type { Clock, Timer } from '@lockstep/kernel';
-import type { HeartBeat } from '../session/negotiation.ts';
 
 /** The longest timer that is set; longer intervals use several. Hosts support up to 2³¹ ms. */
 const TIMER_MS_MAX = 3_600_000;
 /** A heart-beat is sent this long before it is due, or after half of the interval if that is later. */
 const SEND_MARGIN_MS = 2500;
+
+/** The negotiated intervals in milliseconds; 0: none. */
+export interface HeartBeat {
+  /** The interval that CONNECTED promises to the client. */
+  readonly sendMs: number;
+  /** The interval that the client has promised. The connection is closed after twice that time without input. */
+  readonly receiveMs: number;
+}
 
 type HeartBeatClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 

@@ -1,9 +1,7 @@
-import type { Clock, Connection, Logger, SessionId } from '@lockstep/kernel';
+import type { Clock, Connection, Logger, LogFields } from '@lockstep/kernel';
 import type { Access, AccessControl } from '../access.ts';
 import type { BlockedProducers } from '../blocked-producers.ts';
-import type { InputBudget } from '../input-budget.ts';
-import type { BrokerIdentity } from '../session/connected-frame.ts';
-import type { StompLimits } from '../session/limits.ts';
+import type { SessionOptions } from '../session/session-context.ts';
 import type { FlowOptions } from './flow-options.ts';
 import type { InputScheduler } from './input-scheduler.ts';
 
@@ -22,13 +20,7 @@ export interface IncomingLink {
   onClosed: () => void;
 }
 
-export interface StompConnectionOptions {
-  /** Never reused in the logical broker (`SessionIds`). */
-  readonly session: SessionId;
-  readonly self: BrokerIdentity;
-  readonly limits: StompLimits;
-  /** Shared by all connections of the node. */
-  readonly budget: InputBudget;
+export interface StompConnectionOptions extends SessionOptions {
   readonly flow: FlowOptions;
   /** Shared by all connections of the node. */
   readonly producers: BlockedProducers;
@@ -45,3 +37,6 @@ export interface StompConnectionOptions {
   /** Called once, when the connection has closed. */
   readonly onClosed: () => void;
 }
+
+/** Writes a log entry with the identity of the client. */
+export type ClientLog = (level: 'debug' | 'info' | 'warn', message: string, fields: LogFields) => void;

@@ -1,21 +1,28 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
+import { mayRead } from '../access.ts';
 import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
-import { mayRead } from '../session/permission.ts';
+import { idleTransaction } from '../session/request-errors.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
-import { ClientProbe } from './client-probe.ts';
 import { FrameQueue } from './frame-queue.ts';
 import { HeartBeats } from './heart-beats.ts';
 import { InputScheduler } from './input-scheduler.ts';
-import { IdleTransactionTimer } from './idle-transaction-timer.ts';
 import { Lingering } from './lingering.ts';
-import type { Effect, Request } from '@lockstep/core';
-import type { Connection, LogFields, NetworkError, SessionId, Timer } from '@lockstep/kernel';
+import type { Effect } from '@lockstep/core';
+import type { Connection, LogFields, NetworkError, Timer } from '@lockstep/kernel';
 import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
-import type { IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
+import type { HeartBeat } from './heart-beats.ts';
+import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
 
 /** Input after a CONNECT that is buffered while the login is checked, bytes. */
 const READ_AHEAD_BYTES = 64 * 1024;
+/**
+ * How long the client's machine has to reset a connection that it no longer knows, where the transport can't probe it,
+ * milliseconds.
+ */
+const PROBE_MS = 200;
+/** Checks per maximum idle time of a transaction, which therefore ends late by at most this fraction. */
+const CHECKS_PER_AGE = 4;
 
 /**
  * Serves one client: converts received bytes into frames for the session and the session's frames into bytes, and runs
@@ -34,14 +41,16 @@ export class StompConnection implements SessionEndpoint {
   readonly #writer: FrameWriter;
   readonly #session: Session;
   readonly #frameQueue: FrameQueue;
-  readonly #idleTransactionTimer: IdleTransactionTimer;
   readonly #admission: ClientAdmission;
-  readonly #probe: ClientProbe;
   readonly #lingering: Lingering;
+  /** `finishing`: the session waits for replies before its last frame. `lingering`: that frame has been written. */
+  #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
+  /** Null until the client is connected, and if it uses none. */
   #heartBeats: HeartBeats | null = null;
-  /** The time limit for CONNECT, and then for finishing. */
+  /** The time limit for a probe, or for finishing. */
   #deadline: Timer | null = null;
-  #isAttached = false;
+  /** Runs only while transactions are open. */
+  #transactionTimer: Timer | null = null;
   /** Whether the client's frames are processed as they arrive. */
   #isReading = true;
   /** Whether the connection is paused. */
@@ -49,14 +58,9 @@ export class StompConnection implements SessionEndpoint {
   #hasInputEnded = false;
   #isCongested = false;
   #isFlushScheduled = false;
-  /** The session waits for replies before it writes its last frame. */
-  #isFinishing = false;
-  /** The last frame has been written. */
-  #isEnding = false;
-  #isClosed = false;
+  #isProbing = false;
   /** Receives all connection events after the connection has become a link. */
-  #successor: ResumedConnection | null = null;
-  #incomingLink: IncomingLink | null = null;
+  #link: (IncomingLink & { readonly connection: ResumedConnection }) | null = null;
 
   constructor(connection: Connection, port: BrokerPort, options: StompConnectionOptions) {
     this.#connection = connection;
@@ -66,33 +70,25 @@ export class StompConnection implements SessionEndpoint {
     const { limits, budget, turns = new InputScheduler(options.clock) } = options;
     const { headerBytes: headerBytesMax, headers: headersMax, bodyBytes: bodyBytesMax } = limits;
     this.#parser = new FrameParser({ headerBytesMax, headersMax, bodyBytesMax }, budget);
-    this.#session = new Session(options.session, options.self, limits, budget, this.#writer, {
-      onConnected: () => this.#handleOpened(),
-      onClientIdRequested: () => this.#handleClientIdRequest(),
-      admit: (claim) => this.#admission.checkLogin(claim),
+    this.#session = new Session(options, this.#writer, port, {
+      checkLogin: (claim) => {
+        const { remote, certifiedNames } = connection;
+        const from = { remote, certifiedNames, isLeaving: () => this.#hasInputEnded };
+        this.#admission.checkLogin(claim, from, () => this.resume());
+      },
+      onAttached: () => port.attach(options.session, this),
+      onConnected: (heartBeat) => this.#handleConnected(heartBeat),
+      onLink: options.onLink && ((link) => this.#becomeLink(link)),
+      onTransactionBegun: () => this.#watchTransactions(),
       onRenewalChecked: (request, refusal) => {
-        if (this.#isClosed) return;
         this.#session.completeRenewal(request, refusal);
         this.recheckAccess();
         this.flush();
       },
-      submit: (request: Request) => port.submit(request),
-      appliedPosition: () => port.appliedPosition,
-      durableChange: (request, clientId) => port.durableChange(request, clientId),
-      policyOf: (destination) => port.policyOf(destination),
-      blockedReasonOf: (destination) => port.sendStatusOf(destination)?.reason ?? null,
       onRefused: (code) => options.producers.countRefusal(code),
-      ...(options.onLink === undefined ? {} : { onLink: (link) => this.#becomeLink(link) }),
+      onEnding: () => this.#flushAtTurnEnd(),
     });
-    const logOverload = (reason: string): void => this.#log('warn', 'client rejected: node overloaded', { reason });
-    this.#admission = new ClientAdmission({
-      ...options,
-      ...{ session: this.#session, connection, port, logOverload },
-      isLeaving: () => this.#hasInputEnded,
-      onLoginChecked: () => this.#handleLoginChecked(),
-      giveUp: (level, message, reason) => this.#closeSilently(level, message, reason),
-    });
-    this.#probe = new ClientProbe(options.clock, connection);
+    this.#admission = new ClientAdmission(this.#session, port, options, this.#log);
     this.#lingering = new Lingering(connection, options.clock, options.flow);
     this.#frameQueue = new FrameQueue({
       ...options,
@@ -103,22 +99,6 @@ export class StompConnection implements SessionEndpoint {
       turns,
       onConnectBlocked: () => this.#admission.limitWait(),
       onIdle: () => this.#setReading(true),
-      onProgress: () => this.#advanceClose(),
-    });
-    this.#idleTransactionTimer = new IdleTransactionTimer(
-      this.#session,
-      options.clock,
-      limits.transactionAgeMs,
-      () => this.#advanceClose(),
-      () => this.#isReading,
-    );
-    this.#setDeadline(limits.connectMs, () => {
-      if (this.#session.isAdmitting) {
-        const reason = `login not checked within ${limits.connectMs} ms`;
-        return this.#closeSilently('warn', 'client rejected: node overloaded', reason);
-      }
-      this.#session.fail({ message: `No CONNECT frame within ${limits.connectMs} ms` });
-      this.#advanceClose();
     });
     connection.start({
       data: (chunk) => this.#handleData(chunk),
@@ -127,10 +107,6 @@ export class StompConnection implements SessionEndpoint {
       tooLong: () => this.#handleTooLong(),
       close: (error) => turns.runClose(() => this.#handleClose(error)),
     });
-  }
-
-  get session(): SessionId {
-    return this.#session.id;
   }
 
   handleEffect(effect: Effect): void {
@@ -143,7 +119,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   get user(): string | null {
-    return this.#session.user;
+    return this.#session.context.access.user;
   }
 
   get unsentBytes(): number {
@@ -152,76 +128,62 @@ export class StompConnection implements SessionEndpoint {
 
   flush(): void {
     this.#flushOutput();
-    this.#advanceClose();
     // Replies may have made capacity for more requests.
-    if (!this.#isReading || this.#frameQueue.hasWaitingFrames) this.#processInput();
+    if (!this.#isReading || this.#frameQueue.hasWaitingFrames) this.resume();
   }
 
+  /** Processes as much of the received input as possible. */
   resume(): void {
-    this.#processInput();
+    const session = this.#session;
+    if (session.isFinishing || this.#state === 'closed' || this.#frameQueue.isProcessing) return;
+    const isExhausted = this.#frameQueue.processFrames();
+    const isReading = isExhausted || session.isFinishing;
+    if (!isReading || !this.#isReading) this.#setReading(isReading);
+    if (isExhausted && this.#hasInputEnded && !this.#frameQueue.hasWaitingFrames)
+      session.handleInputEnd(this.#parser.isMidFrame);
+    if (this.#writer.pendingBytes > 0) this.#flushAtTurnEnd();
   }
 
   abandon(): void {
-    if (this.#isClosed) return;
     this.#session.abandon();
-    this.#flushOutput();
     this.#advanceClose();
   }
 
-  /** Closes the connection without an ERROR. */
-  #closeSilently(level: 'info' | 'warn', message: string, reason: string): void {
-    this.#log(level, message, { reason });
-    if (this.#isClosed) return;
-    this.#session.leave();
-    this.#advanceClose();
-  }
-
-  /** See `Session.recheckAccess`. */
   recheckAccess(): void {
     this.#session.recheckAccess();
-    this.#flushAtTurnEnd();
-    this.#advanceClose();
   }
 
-  readonly mayRead = (queue: string): boolean => mayRead(this.#session.access, queue);
+  readonly mayRead = (queue: string): boolean => mayRead(this.#session.context.access, queue);
 
-  #handleLoginChecked(): void {
-    this.#parser.version = this.#session.version;
-    if (this.#session.isFinishing) this.#advanceClose();
-    else this.#processInput();
-  }
-
-  #handleOpened(): void {
-    this.#deadline?.cancel();
-    this.#admission.endWait();
-    this.#session.access.token?.watch(() => this.recheckAccess());
+  #handleConnected(heartBeat: HeartBeat): void {
+    this.#admission.cancelTimers();
+    this.#parser.version = this.#writer.version;
+    this.#session.context.access.token?.watch(() => this.recheckAccess());
+    if (heartBeat.sendMs === 0 && heartBeat.receiveMs === 0) return;
     const timers = this.#options.heartBeatTimers ?? this.#options.clock;
-    this.#heartBeats = new HeartBeats(this.#session.heartBeat, timers, {
+    this.#heartBeats = new HeartBeats(heartBeat, timers, {
       sendHeartBeat: () => {
         // While output is waiting to be read, a heart-beat would only queue behind it.
-        if (this.#isEnding || this.#isCongested) return;
+        if (this.#session.isOver || this.#isCongested) return;
         this.#writer.heartBeat();
         this.#flushOutput();
       },
-      onSilent: (silentMs) => {
-        this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
-        this.#connection.destroy();
-      },
+      onSilent: (silentMs) => this.#dropSilent({ silentMs: Math.round(silentMs) }),
     });
-    this.#parser.version = this.#session.version;
-    this.#attach();
   }
 
-  /** The client is accepted if no other connection uses its client-id, which may take time to determine. */
-  #handleClientIdRequest(): void {
-    this.#attach();
-    this.#admission.limitWait('its client-id is in use by a client that is silent');
-  }
-
-  #attach(): void {
-    if (this.#isAttached) return;
-    this.#isAttached = true;
-    this.#port.attach(this.#session.id, this);
+  /** Ends the session if a transaction stays idle, because the messages acknowledged in it would stay locked forever. */
+  #watchTransactions(): void {
+    const { transactions, limits } = this.#session.context;
+    const ageMs = limits.transactionAgeMs;
+    if (this.#transactionTimer !== null || ageMs === 0 || transactions.size === 0) return;
+    this.#transactionTimer = this.#options.clock.setTimer(ageMs / CHECKS_PER_AGE, () => {
+      this.#transactionTimer = null;
+      // While the client's frames are not read, idleness is not its fault.
+      const idle = this.#isReading ? transactions.findIdle(CHECKS_PER_AGE) : null;
+      if (idle === null) this.#watchTransactions();
+      else this.#session.fail(idleTransaction(idle.id, ageMs));
+    });
   }
 
   /**
@@ -230,51 +192,45 @@ export class StompConnection implements SessionEndpoint {
    * heart-beats are overdue: then they decide.
    */
   #probeClient(): void {
-    if (!this.#session.isConnected || this.#probe.isRunning) return;
-    if (this.#session.version !== '1.0') {
+    if (!this.#session.isConnected || this.#isProbing) return;
+    if (this.#writer.version !== '1.0') {
       this.#writer.heartBeat();
       this.#flushOutput();
     }
-    this.#probe.begin((isAnswering) => {
-      if (this.#isClosed || !this.#session.isConnected) return;
-      if (!isAnswering) {
-        const reason = 'another connection takes over its client-id';
-        this.#log('warn', 'client silent: connection closed', { reason });
-        this.#connection.destroy();
-      } else if (this.#heartBeats?.isOverdue !== true) {
-        this.#port.submit({ type: 'confirmClient', session: this.#session.id });
-      }
-    });
+    this.#isProbing = true;
+    const answer = this.#connection.isAnswering?.();
+    if (answer === undefined) this.#setDeadline(PROBE_MS, () => this.#endProbe(true));
+    else void answer.then((isAnswering) => this.#endProbe(isAnswering));
+  }
+
+  #endProbe(isAnswering: boolean): void {
+    this.#isProbing = false;
+    if (!this.#session.isConnected) return;
+    if (!isAnswering) this.#dropSilent({ reason: 'another connection takes over its client-id' });
+    else if (this.#heartBeats?.isOverdue !== true)
+      this.#port.submit({ type: 'confirmClient', session: this.#options.session });
+  }
+
+  #dropSilent(fields: LogFields): void {
+    this.#log('warn', 'client silent: connection closed', fields);
+    this.#connection.destroy();
   }
 
   /** Hands the connection over to the links. Only the connection count stays with this object. */
   #becomeLink(link: string): void {
     this.#stopServing();
     this.#flushOutput();
-    const successor = new ResumedConnection(this.#connection, this.#options.clock);
-    this.#successor = successor;
-    this.#incomingLink = { link, access: this.#session.access, connection: successor, onClosed() {} };
-    this.#options.onLink?.(this.#incomingLink);
+    const connection = new ResumedConnection(this.#connection, this.#options.clock);
+    this.#link = { link, access: this.#session.context.access, connection, onClosed() {} };
+    this.#options.onLink?.(this.#link);
   }
 
   #handleData(chunk: Uint8Array): void {
-    if (this.#successor !== null) return this.#successor.transportHandlers.data(chunk);
+    if (this.#link !== null) return this.#link.connection.transportHandlers.data(chunk);
     this.#heartBeats?.recordReceived();
-    if (this.#session.isFinishing) return this.#lingering.discard(chunk);
-    const isIdle = this.#session.isConnected && this.#session.unansweredCount === 0;
-    if (this.#parser.feed(chunk) || !isIdle) this.#processInput();
-  }
-
-  #processInput(): void {
-    if (this.#successor !== null || this.#frameQueue.isProcessing || this.#isClosed || this.#session.isFinishing)
-      return;
-    const isExhausted = this.#frameQueue.processFrames();
-    this.#setReading(isExhausted || this.#session.isFinishing);
-    if (isExhausted && this.#hasInputEnded && !this.#frameQueue.hasWaitingFrames)
-      this.#session.handleInputEnd(this.#parser.isMidFrame);
-    this.#idleTransactionTimer.ensureRunning();
-    this.#flushAtTurnEnd();
-    this.#advanceClose();
+    const session = this.#session;
+    if (session.isFinishing) this.#lingering.discard(chunk);
+    else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();
   }
 
   #setReading(reading: boolean): void {
@@ -290,32 +246,33 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #handleInputEnd(): void {
-    if (this.#successor !== null) return this.#successor.transportHandlers.end();
+    if (this.#link !== null) return this.#link.connection.transportHandlers.end();
     this.#hasInputEnded = true;
-    this.#processInput();
+    this.resume();
   }
 
   /** Called after all earlier input has been read. */
   #handleTooLong(): void {
-    if (this.#successor !== null) return this.#connection.destroy();
+    if (this.#link !== null) return this.#connection.destroy();
     const { bodyBytes } = this.#options.limits;
     const message = `The message is too long: a body may have ${bodyBytes} bytes`;
     this.#session.failParsing(new StompError('body-too-large', message));
+    // The transport may close before the end of the turn.
     this.#advanceClose();
   }
 
   #flushAtTurnEnd(): void {
-    if (this.#isFlushScheduled || this.#writer.pendingBytes === 0) return;
+    if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
     this.#options.clock.atTurnEnd(() => {
       this.#isFlushScheduled = false;
       this.#flushOutput();
-      this.#advanceClose();
+      if (this.#session.isFinishing) this.#advanceClose();
     });
   }
 
   #flushOutput(): void {
-    if (this.#isClosed || this.#writer.pendingBytes === 0) return;
+    if (this.#state === 'closed' || this.#writer.pendingBytes === 0) return;
     const connection = this.#connection;
     let hasCapacity = true;
     connection.cork();
@@ -333,28 +290,24 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #handleDrain(): void {
-    if (this.#successor !== null) return this.#successor.transportHandlers.drain();
+    if (this.#link !== null) return this.#link.connection.transportHandlers.drain();
     this.#isCongested = false;
     this.#session.settlements.settleWritten();
-    this.#port.notifyOutputDrained(this.#session.id);
-    if (!this.#isReading) this.#processInput();
+    this.#port.notifyOutputDrained(this.#options.session);
+    if (!this.#isReading) this.resume();
   }
 
-  /** Ends the connection step by step. Called after every event that may have brought the session closer to its end. */
+  /** Ends the connection step by step, as far as its session has ended. */
   #advanceClose(): void {
-    if (this.#isClosed || this.#isEnding || this.#successor !== null || !this.#session.isFinishing) return;
+    if (this.#state === 'lingering' || this.#state === 'closed' || this.#link !== null) return;
     this.#parser.close();
     if (!this.#session.isOver) {
-      if (this.#isFinishing) return;
-      this.#isFinishing = true;
+      if (this.#state === 'finishing') return;
+      this.#state = 'finishing';
       this.#setReading(true);
-      this.#setDeadline(this.#options.flow.finishMs, () => {
-        this.#session.finishNow();
-        this.#advanceClose();
-      });
-      return;
+      return this.#setDeadline(this.#options.flow.finishMs, () => this.#session.finishNow());
     }
-    this.#isEnding = true;
+    this.#state = 'lingering';
     const { refusal } = this.#session;
     if (refusal !== null) this.#log('info', 'client refused, connection closed', { refusal });
     this.#stopServing();
@@ -374,19 +327,18 @@ export class StompConnection implements SessionEndpoint {
     this.#heartBeats?.stop();
     this.#deadline?.cancel();
     this.#lingering.cancel();
-    this.#admission.endWait();
-    this.#session.access.token?.watch(null);
-    this.#probe.cancel();
+    this.#transactionTimer?.cancel();
+    this.#admission.cancelTimers();
+    this.#session.context.access.token?.watch(null);
     this.#frameQueue.close();
-    this.#idleTransactionTimer.close();
   }
 
   #handleClose(error: NetworkError | null): void {
-    this.#isClosed = true;
-    if (this.#successor !== null) {
+    this.#state = 'closed';
+    if (this.#link !== null) {
       this.#parser.close();
-      this.#successor.transportHandlers.close(error);
-      this.#incomingLink?.onClosed();
+      this.#link.connection.transportHandlers.close(error);
+      this.#link.onClosed();
       return this.#options.onClosed();
     }
     this.#admission.cancelLoginCheck();
@@ -399,9 +351,8 @@ export class StompConnection implements SessionEndpoint {
     this.#options.onClosed();
   }
 
-  #log(level: 'debug' | 'info' | 'warn', message: string, fields: LogFields): void {
+  readonly #log: ClientLog = (level, message, fields) => {
     const { log, session } = this.#options;
-    const user = this.#session.user ?? undefined;
-    log[level](message, { session, user, client: formatAddress(this.#connection.remote), ...fields });
-  }
+    log[level](message, { session, user: this.user ?? undefined, client: this.client, ...fields });
+  };
 }

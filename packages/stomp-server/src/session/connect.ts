@@ -1,9 +1,8 @@
-import { quoteForError } from './frame-error.ts';
-import { negotiateHeartBeat, negotiateVersion } from './negotiation.ts';
-import type { ConnectCredentials } from '../access.ts';
-import type { Frame, StompVersion } from '../codec/index.ts';
+import { quoteForError, describeUser } from './frame-error.ts';
+import type { ConnectCredentials, Access } from '../access.ts';
+import type { Frame, StompVersion, FrameWriter } from '../codec/index.ts';
+import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { FrameError } from './frame-error.ts';
-import type { HeartBeat } from './negotiation.ts';
 
 const CLIENT_ID_BYTES_MAX = 255;
 
@@ -16,6 +15,7 @@ export interface ConnectRequest {
   readonly clientId: string | null;
   /** The name of the link if the client is another logical broker; otherwise null. */
   readonly link: string | null;
+  readonly receipt: string | undefined;
 }
 
 /** STOMP 1.2, CONNECT or STOMP Frame: the first frame of a connection. */
@@ -37,5 +37,101 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const passcode = login === undefined && frame.header('passcode') === '' ? undefined : frame.header('passcode');
   const claim: ConnectCredentials = { login, passcode, host: frame.header('host') };
   const link = frame.header('lockstep-link') ?? null;
-  return { version, heartBeat, claim, clientId: clientId === '' ? null : clientId, link };
+  return {
+    version,
+    heartBeat,
+    claim,
+    clientId: clientId === '' ? null : clientId,
+    link,
+    receipt: frame.header('receipt'),
+  };
+}
+
+/** Why the client may not open a link; null if it may. */
+export function refuseLink({ version }: ConnectRequest, access: Access, takesLinks: boolean): FrameError | null {
+  if (!takesLinks) return { message: 'CONNECT: lockstep-link: this broker takes no links' };
+  if (version !== '1.2') return { message: 'CONNECT: lockstep-link: links speak STOMP 1.2' };
+  if (access.mayLink) return null;
+  return {
+    message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link`,
+    hint: 'Its user needs `link: true` in `users` of the configuration.',
+  };
+}
+
+const VERSIONS: readonly StompVersion[] = ['1.2', '1.1', '1.0'];
+
+/**
+ * STOMP 1.1 and 1.2, Protocol Negotiation: selects the highest common version. A CONNECT without the header is of 1.0.
+ */
+function negotiateVersion(accepted: string | undefined): StompVersion | FrameError {
+  if (accepted === undefined) return '1.0';
+  const theirs = accepted.split(',').map((version) => version.trim());
+  const version = VERSIONS.find((ours) => theirs.includes(ours));
+  if (version !== undefined) return version;
+  return {
+    message: `CONNECT: no common version: the client accepts ${quoteForError(accepted)}`,
+    hint: 'Supported protocol versions are 1.0, 1.1 and 1.2.',
+    headers: [['version', '1.0,1.1,1.2']],
+  };
+}
+
+const NO_HEART_BEAT: HeartBeat = { sendMs: 0, receiveMs: 0 };
+
+const HEART_BEAT_MS_MIN = 100;
+
+/**
+ * STOMP 1.2, Heart-beating. The broker adopts the client's intervals, with a minimum of 100 ms. 1.0 has no heart-beats.
+ */
+function negotiateHeartBeat(requested: string | undefined, version: StompVersion): HeartBeat | FrameError {
+  if (requested === undefined || version === '1.0') return NO_HEART_BEAT;
+  const match = /^ *(\d{1,15}) *, *(\d{1,15}) *$/.exec(requested);
+  if (match === null) {
+    return {
+      message: `CONNECT: bad heart-beat: ${quoteForError(requested)}`,
+      hint: 'heart-beat is two numbers of milliseconds, 0 for none: 10000,10000.',
+    };
+  }
+  const [clientSends, clientWants] = [Number(match[1]), Number(match[2])];
+  return {
+    sendMs: clientWants === 0 ? 0 : Math.max(clientWants, HEART_BEAT_MS_MIN),
+    receiveMs: clientSends === 0 ? 0 : Math.max(clientSends, HEART_BEAT_MS_MIN),
+  };
+}
+
+/** The broker's identity in CONNECTED. */
+export interface BrokerIdentity {
+  /** Id of the logical broker. */
+  readonly broker: string;
+  /** `lockstep/<version>` */
+  readonly server: string;
+  /**
+   * The `failover:(…)` URI for this type of listener, determined for each client. Omitted from CONNECTED if empty or
+   * longer than 1,000 bytes.
+   */
+  readonly failover: () => string;
+}
+
+/** stompit rejects longer header lines. */
+const FAILOVER_BYTES_MAX = 1000;
+
+/**
+ * Switches the writer to the negotiated version, and writes CONNECTED. It has `heart-beat` in every version, including
+ * 1.0: `0,0` states explicitly that there is none.
+ */
+export function writeConnected(
+  writer: FrameWriter,
+  request: ConnectRequest,
+  session: string,
+  self: BrokerIdentity,
+): void {
+  const { version, heartBeat } = request;
+  writer.version = version;
+  writer.begin('CONNECTED');
+  writer.header('version', version);
+  writer.header('session', session);
+  writer.header('server', self.server);
+  writer.header('heart-beat', `${heartBeat.sendMs},${heartBeat.receiveMs}`);
+  const failover = self.failover();
+  if (Buffer.byteLength(failover) <= FAILOVER_BYTES_MAX) writer.header('failover', failover);
+  writer.end();
 }

@@ -2,6 +2,7 @@ import { EndedSubscriptionIds, DeliveredIds } from './delivered-ids.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
+import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
@@ -21,15 +22,14 @@ export class Deliveries {
   /** The unacknowledged messages. The subscriptions maintain it. */
   readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
   readonly #deliveredIds = new DeliveredIds();
-  readonly #appliedPosition: () => number;
+  readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have written, unsettled messages. */
   readonly withWritten: Set<Subscription> = new Set();
   #order = 0;
 
-  /** `appliedPosition`: see `BrokerPort`. */
-  constructor(writer: FrameWriter, temporary: TemporaryDestinations, appliedPosition: () => number) {
-    this.#appliedPosition = appliedPosition;
+  constructor(writer: FrameWriter, temporary: TemporaryDestinations, broker: Pick<BrokerPort, 'appliedPosition'>) {
+    this.#broker = broker;
     this.#writer = writer;
     this.#temporary = temporary;
   }
@@ -163,7 +163,7 @@ export class Deliveries {
    */
   #isFromEarlierConnection(messageId: string): boolean {
     const [, position] = /^v?(\d{1,16})(?:-\d{1,16})?$/.exec(messageId) ?? [];
-    return position !== undefined && Number(position) > 0 && Number(position) <= this.#appliedPosition();
+    return position !== undefined && Number(position) > 0 && Number(position) <= this.#broker.appliedPosition;
   }
 
   /**

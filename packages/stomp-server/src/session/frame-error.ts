@@ -17,6 +17,10 @@ export function quoteForError(text: string): string {
   return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
 }
 
+export function describeUser(user: string | null): string {
+  return user === null ? 'a client without a login' : `user ${quoteForError(user)}`;
+}
+
 export function missingHeader(command: string, name: string, version: string): FrameError {
   return { message: `${command}: missing header ${name}`, hint: `STOMP ${version} requires it.` };
 }

@@ -6,6 +6,8 @@ export interface PendingBrokerRequest {
   readonly bytes: number;
   /** The broker may delay the answer, because the client has not asked for one. */
   readonly canWait: boolean;
+  /** Why the frame had to wait, which its RECEIPT reports; null: it did not, or has none. */
+  readonly waitReason: string | null;
   /**
    * Written when the request is answered. Later frames that need no request add theirs here, so that receipts stay in
    * order.
@@ -21,6 +23,8 @@ const DROPPED_BATCH_MIN = 256;
  * in order, so an array with a moving start replaces a map at a fraction of its cost (bench `one-to-one`).
  */
 export class PendingBrokerRequests {
+  /** Why the current frames had to wait; null: they did not. */
+  waitReason: string | null = null;
   /** Begins with the request whose token is `#dropped + 1`. Undefined: answered. */
   #requests: (PendingBrokerRequest | undefined)[] = [];
   #dropped = 0;
@@ -50,10 +54,11 @@ export class PendingBrokerRequests {
 
   /** Records a request and returns its token. */
   add(command: string, destination: string, receipt: string | undefined, bytes: number, canWait = false): number {
-    const request = { command, destination, bytes, canWait, receipts: receipt === undefined ? null : [receipt] };
+    const receipts = receipt === undefined ? null : [receipt];
+    const waitReason = receipt === undefined ? null : this.waitReason;
     this.#bytes += bytes;
     this.#count++;
-    this.#requests.push(request);
+    this.#requests.push({ command, destination, bytes, canWait, waitReason, receipts });
     return this.#dropped + this.#requests.length;
   }
 

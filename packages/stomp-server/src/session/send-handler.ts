@@ -1,25 +1,28 @@
 import { jobCommandTopic, splitComposite } from '@lockstep/core';
 import { TOKEN_DESTINATION } from '../access.ts';
+import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { resolveDestinations, toSendDestination } from './composite.ts';
-import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
+import { resolveDestination } from './destination.ts';
+import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { refuseJobCommand } from './job-command.ts';
-import { findForbidden } from './permission.ts';
-import { Transaction } from './transaction.ts';
-import type { Frame } from '../codec/index.ts';
-import type { FrameError } from './frame-error.ts';
-import type { ReplySubscriptions } from './reply-subscriptions.ts';
-import type { SessionContext } from './session-context.ts';
-import { stripHeaders } from '../codec/index.ts';
 import { envelopeOfSend } from './message-frame.ts';
 import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './special-headers.ts';
+import { isOwnTemporary } from './temporary-destinations.ts';
+import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
+import type { Frame } from '../codec/index.ts';
+import type { FrameError } from './frame-error.ts';
+import type { SessionContext } from './session-context.ts';
+import type { SubscribeHandler } from './subscribe-handler.ts';
+
+const REPLY_TO = new HeaderSearch('reply-to');
 
 /** Handles SEND (STOMP 1.2, SEND). */
 export class SendHandler {
   readonly #context: SessionContext;
-  readonly #replies: ReplySubscriptions;
+  readonly #subscribing: SubscribeHandler;
   /** Cache of the last resolved destination, because producers usually repeat it. */
   #lastWritten: string | undefined;
   #lastRouting: string | undefined;
@@ -28,9 +31,9 @@ export class SendHandler {
   #lastGeneration = 0;
   #isJobCommand = false;
 
-  constructor(context: SessionContext, replies: ReplySubscriptions) {
+  constructor(context: SessionContext, subscribing: SubscribeHandler) {
     this.#context = context;
-    this.#replies = replies;
+    this.#subscribing = subscribing;
   }
 
   /** The destinations of a SEND outside a transaction; empty if they can't be determined. */
@@ -48,14 +51,14 @@ export class SendHandler {
 
   send(frame: Frame): FrameError | null {
     const written = frame.header('destination', this.#lastWritten);
-    if (written === undefined) return missingHeader('SEND', 'destination', this.#context.version);
+    if (written === undefined) return missingHeader('SEND', 'destination', frame.version);
     const { access } = this.#context;
     const routing = routingOf(frame, written);
     if (written !== this.#lastWritten || routing !== this.#lastRouting || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
       const parts = this.#resolveDestinations(frame, written);
       if ('message' in parts) return parts;
-      const fault = findForbidden(this.#context, 'SEND', 'write', toSendDestination(parts));
+      const fault = this.#context.findForbidden('SEND', 'write', toSendDestination(parts));
       if (fault !== null) return fault;
       this.#lastWritten = written;
       this.#lastRouting = routing;
@@ -68,7 +71,7 @@ export class SendHandler {
     if (refused !== null) return refused;
     const sender = frame.header('user-id');
     if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
-    const message = readNewMessage(frame, this.#replies, this.#declareQueue);
+    const message = this.#readMessage(frame);
     if ('message' in message) return message;
     if (
       message.attributes !== null &&
@@ -90,23 +93,49 @@ export class SendHandler {
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
-    const token = this.#context.addSendRequest('SEND', destination, receipt, bytes);
     const canWait = receipt === undefined;
-    this.#context.sink.submit({ type: 'send', session: this.#context.id, token, destination, message, canWait });
+    const token = this.#context.unanswered.add('SEND', destination, receipt, bytes, canWait);
+    this.#context.broker.submit({ type: 'send', session: this.#context.id, token, destination, message, canWait });
     // The broker has copied what it keeps.
     frame.releaseBody();
     return null;
   }
 
+  /** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
+  #readMessage(frame: Frame): NewMessage | FrameError {
+    const attributes = readSendHeaders(frame, this.#declareQueue);
+    if (attributes !== null && 'message' in attributes) return attributes;
+    let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
+    const replyTo = frame.header('reply-to')?.trim();
+    if (replyTo !== undefined && isOwnTemporary(replyTo)) {
+      const name = this.#resolveReplyTo(replyTo);
+      if (typeof name !== 'string') return name;
+      headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
+    }
+    return { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes };
+  }
+
+  /**
+   * The canonical name of the client's temporary destination, to which receivers can reply. If the queue is new, this
+   * also subscribes to it, as RabbitMQ's clients expect; other clients subscribe before they send the request
+   * (docs/clients/request-reply.md).
+   */
+  #resolveReplyTo(written: string): string | FrameError {
+    const { temporary } = this.#context;
+    const isNew = !temporary.has(written);
+    const name = resolveDestination('SEND', written, temporary);
+    return typeof name === 'string' && isNew ? (this.#subscribing.awaitReplies(written, name) ?? name) : name;
+  }
+
   #renewToken(frame: Frame): FrameError | null {
-    const { access, unanswered, sink, limits } = this.#context;
+    const { access, unanswered, events, limits } = this.#context;
     const refuse = (why: string): FrameError => ({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
     if (access.token === undefined) return refuse('this connection has not logged in with a token');
     if (frame.bodyLength > limits.headerBytes) return refuse('the body is too long for a token');
     this.#context.hurry();
     const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
     const token = Buffer.from(frame.body).toString().trim();
-    void access.token.renew(token).then((refusal) => sink.onRenewalChecked?.(request, refusal));
+    void access.token.renew(token).then((refusal) => events.onRenewalChecked?.(request, refusal));
     return null;
   }
 
@@ -135,22 +164,8 @@ function routingOf(frame: Frame, written: string): string | undefined {
 }
 
 function forgedSender(sender: string, user: string | null): FrameError {
-  const who = user === null ? 'a client without a login' : `user ${quoteForError(user)}`;
   return {
-    message: `SEND: user-id ${quoteForError(sender)}, but the sender is ${who}`,
+    message: `SEND: user-id ${quoteForError(sender)}, but the sender is ${describeUser(user)}`,
     hint: 'user-id identifies the sender, so it must be the login of CONNECT. Leave it out, or use another header.',
   };
-}
-
-/** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
-function readNewMessage(
-  frame: Frame,
-  replies: ReplySubscriptions,
-  declare: (frame: Frame) => FrameError | null,
-): NewMessage | FrameError {
-  const attributes = readSendHeaders(frame, declare);
-  if (attributes !== null && 'message' in attributes) return attributes;
-  const notStored = attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES;
-  const headerBlock = stripHeaders(frame, notStored);
-  return replies.resolveReplyTo(frame, { envelope: envelopeOfSend(frame), headerBlock, body: frame.body, attributes });
 }

@@ -1,25 +1,18 @@
 import { writeError } from '../codec/index.ts';
-import { readConnect } from './connect.ts';
-import { ConnectHandler } from './connect-handler.ts';
-import { ReplySubscriptions } from './reply-subscriptions.ts';
+import { readConnect, refuseLink, writeConnected } from './connect.ts';
+import { invalidFrame, refusedByBroker } from './request-errors.ts';
 import { SendHandler } from './send-handler.ts';
+import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
 import { TransactionHandler } from './transaction-handler.ts';
-import { blockedTooLong, idleTransaction, invalidFrame, refusedByBroker } from './request-errors.ts';
-import { findForbidden } from './permission.ts';
-import { SessionContext } from './session-context.ts';
-import type { Effect } from '@lockstep/core';
-import type { SessionId } from '@lockstep/kernel';
-import type { Access, Admission } from '../access.ts';
-import type { InputBudget } from '../input-budget.ts';
-import type { Frame, FrameWriter, StompError, StompVersion } from '../codec/index.ts';
-import type { BrokerIdentity } from './connected-frame.ts';
+import type { Effect, Refusal } from '@lockstep/core';
+import type { Admission } from '../access.ts';
+import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
+import type { ConnectRequest, BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
-import type { StompLimits } from './limits.ts';
-import type { HeartBeat } from './negotiation.ts';
-import type { SessionSink } from './session-context.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
+import type { SessionBroker, SessionEvents, SessionOptions } from './session-context.ts';
 
 const CONNECTING = 0;
 /** The login or the client-id check has not finished yet. */
@@ -38,7 +31,7 @@ interface Ending {
 
 /**
  * The protocol state of one client connection. It consumes frames and effects, and produces frames (in the writer) and
- * requests (to the sink). It has no socket, timer or clock, never throws because of a client's input, and uses bounded
+ * requests (to the broker). It has no socket, timer or clock, never throws because of a client's input, and uses bounded
  * memory: open transactions are charged to the node's budget.
  *
  * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. After an ERROR, a DISCONNECT or the
@@ -46,75 +39,36 @@ interface Ending {
  * answered; the connection must then be closed after the writer's bytes have been sent.
  */
 export class Session {
-  readonly id: SessionId;
+  readonly context: SessionContext;
   readonly settlements: SettleHandler;
-  readonly #writer: FrameWriter;
-  readonly #sink: SessionSink;
-  readonly #context: SessionContext;
-  readonly #connecting: ConnectHandler;
+  readonly #self: BrokerIdentity;
   readonly #sending: SendHandler;
   readonly #subscribing: SubscribeHandler;
   readonly #transacting: TransactionHandler;
   #phase = CONNECTING;
+  /** The CONNECT, until the client is accepted. */
+  #connecting: ConnectRequest | null = null;
+  /** The broker knows the session, and must be told of its end. */
   #isAttached = false;
   #ending: Ending | null = null;
   /** The session ends because the broker refused a request. */
   #isRefusedByBroker = false;
 
-  constructor(
-    id: SessionId,
-    self: BrokerIdentity,
-    limits: StompLimits,
-    budget: InputBudget,
-    writer: FrameWriter,
-    sink: SessionSink,
-  ) {
-    this.id = id;
-    this.#writer = writer;
-    this.#sink = sink;
-    const context = new SessionContext(id, self.broker, limits, budget, writer, sink);
-    this.#context = context;
-    this.#connecting = new ConnectHandler(context, self, {
-      onAttached: () => (this.#isAttached = true),
-      onAccepted: () => {
-        this.#phase = OPEN;
-        this.#isAttached = true;
-      },
-      onLinked: () => this.#close(OVER),
-      onRefused: (fault, receipt) => this.#finish({ fault, receipt, how: 'clean' }),
-      onUnavailable: () => this.leave(),
-    });
-    this.#subscribing = new SubscribeHandler(context);
-    this.#sending = new SendHandler(context, new ReplySubscriptions(context, this.#subscribing));
+  constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
+    const context = new SessionContext(options, writer, broker, events);
+    this.context = context;
     this.settlements = new SettleHandler(context);
+    this.#self = options.self;
+    this.#subscribing = new SubscribeHandler(context);
+    this.#sending = new SendHandler(context, this.#subscribing);
     this.#transacting = new TransactionHandler(context);
-  }
-
-  /** The version for parsing the next frames. */
-  get version(): StompVersion {
-    return this.#writer.version;
-  }
-
-  /** Milliseconds; negotiated by CONNECT. */
-  get heartBeat(): HeartBeat {
-    return this.#connecting.heartBeat;
   }
 
   get isConnected(): boolean {
     return this.#phase === OPEN;
   }
 
-  /** The client's permissions, once it is connected. */
-  get access(): Access {
-    return this.#context.access;
-  }
-
-  /** The client's login, once it is connected; null for an anonymous client. */
-  get user(): string | null {
-    return this.#context.access.user;
-  }
-
-  /** Whether the login is being checked. No frames are accepted until then. */
+  /** Whether the login or the client-id is being checked. No frames are accepted until then. */
   get isAdmitting(): boolean {
     return this.#phase === ADMITTING;
   }
@@ -134,41 +88,6 @@ export class Session {
     return this.#ending?.fault?.message ?? null;
   }
 
-  get unansweredCount(): number {
-    return this.#context.unanswered.count;
-  }
-
-  /** Message bytes in requests that the broker has not answered. */
-  get unansweredBytes(): number {
-    return this.#context.unanswered.bytes;
-  }
-
-  /** Whether the client has unacknowledged messages. */
-  get hasUnacknowledged(): boolean {
-    return this.#context.deliveries.hasUnacknowledged;
-  }
-
-  /** Why the current frames had to wait, which their RECEIPTs report. Null: they did not. */
-  set waitReason(reason: string | null) {
-    this.#context.waitReason = reason;
-  }
-
-  get hasTransactions(): boolean {
-    return this.#context.transactions.size > 0;
-  }
-
-  /**
-   * Ends the session with an ERROR if a transaction is idle, and returns whether it did. See
-   * `OpenTransactions.findIdle`.
-   */
-  endIdleTransaction(looksMax: number, ageMs: number): boolean {
-    if (this.#phase !== OPEN) return false;
-    const idle = this.#context.transactions.findIdle(looksMax);
-    if (idle === null) return false;
-    this.fail(idleTransaction(idle.id, ageMs));
-    return true;
-  }
-
   /** The destinations of the messages that the frame sends; empty if the frame is invalid. */
   destinationsOf(frame: Frame): readonly string[] {
     if (frame.command === 'SEND') return this.#sending.destinationsOf(frame);
@@ -186,15 +105,28 @@ export class Session {
     if (fault !== null) this.#finish({ fault, receipt: frame.header('receipt'), how: 'clean' });
   }
 
-  /** Receives the result of the credentials check. */
+  /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
   completeLogin(admission: Admission): void {
-    if (this.#phase === ADMITTING) this.#connecting.completeLogin(admission);
+    if (this.#phase !== ADMITTING) return;
+    const request = this.#connecting!;
+    if (admission.outcome === 'overloaded') return this.leave();
+    if (admission.outcome === 'refused') return this.fail(admission, request.receipt);
+    const { context } = this;
+    context.access = admission.access;
+    if (request.link !== null) return this.#acceptLink(request, request.link);
+    this.#isAttached = true;
+    context.events.onAttached?.();
+    if (request.clientId === null) return this.#accept(request);
+    const token = context.unanswered.add('CONNECT', '', request.receipt, 0);
+    const { user, owner } = admission.access;
+    const who = { ...(user === null ? {} : { login: user }), ...(owner === '' ? { isGuest: true } : {}) };
+    context.broker.submit({ type: 'claim', session: context.id, token, clientId: request.clientId, ...who });
   }
 
-  /** See `SessionSink.onRenewalChecked`. */
+  /** See `SessionEvents.onRenewalChecked`. */
   completeRenewal(token: number, refusal: string | null): void {
-    if (refusal === null) return this.handleEffect({ type: 'reply', session: this.id, token, refusal });
-    const request = this.#context.unanswered.takeAnswered(token);
+    if (refusal === null) return this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
+    const request = this.context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === OVER) return;
     const fault = refusedByBroker(request, refusal);
     this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
@@ -206,10 +138,10 @@ export class Session {
    */
   recheckAccess(): void {
     if (this.#phase !== OPEN) return;
-    const { access, deliveries } = this.#context;
+    const { access, deliveries } = this.context;
     if (access.revoked !== null) return this.fail({ message: access.revoked });
     for (const { destination } of deliveries.all()) {
-      const fault = findForbidden(this.#context, 'SUBSCRIBE', 'read', destination);
+      const fault = this.context.findForbidden('SUBSCRIBE', 'read', destination);
       if (fault !== null) return this.fail(fault);
     }
   }
@@ -224,16 +156,6 @@ export class Session {
     if (!this.isFinishing) this.#finish({ fault, receipt, how: 'clean' });
   }
 
-  /**
-   * Ends the session with an ERROR because the broker has not accepted requests for too long. `frame`: the waiting
-   * frame, or null if none is complete. The client thus always learns that its frame was not processed.
-   */
-  failBlocked(frame: Frame | null, reason: string): void {
-    const { oldest } = this.#context.unanswered;
-    const receipt = frame === null ? oldest?.receipts?.[0] : frame.header('receipt');
-    this.fail(blockedTooLong(frame, oldest, this.#context.limits.sendWaitMs, reason), receipt);
-  }
-
   /** The client has closed its side of the connection. */
   handleInputEnd(insideFrame: boolean): void {
     if (this.isFinishing) return;
@@ -246,7 +168,7 @@ export class Session {
     if (this.#phase === OVER) return;
     switch (effect.type) {
       case 'deliver':
-        if (this.#phase === OPEN) this.#context.deliveries.deliver(effect);
+        if (this.#phase === OPEN) this.context.deliveries.deliver(effect);
         return;
       case 'reply':
         return this.#handleReply(effect);
@@ -254,7 +176,7 @@ export class Session {
       case 'contested':
         return;
       case 'browsed':
-        if (this.#phase === OPEN) this.#context.deliveries.endBrowse(effect.subscription);
+        if (this.#phase === OPEN) this.context.deliveries.endBrowse(effect.subscription);
         return;
       case 'closeSession':
         this.#isAttached = false;
@@ -270,11 +192,11 @@ export class Session {
     this.#close(OVER);
     if (ending.fault !== null) {
       const { hint, headers } = ending.fault;
-      const message = this.#context.temporary.toClientText(ending.fault.message);
+      const message = this.context.temporary.toClientText(ending.fault.message);
       const body = hint === undefined ? message : `${message}\n${hint}`;
-      writeError(this.#writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
-    } else if (ending.receipt !== undefined && this.#context.unanswered.count === 0)
-      this.#writer.receipt(ending.receipt);
+      writeError(this.context.writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
+    } else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
+      this.context.writer.receipt(ending.receipt);
     this.#submitEnd(ending.how);
   }
 
@@ -298,12 +220,13 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
-    this.#context.transactions.endAll();
-    if (phase === OVER) this.#context.deliveries.withWritten.clear();
+    this.context.transactions.endAll();
+    if (phase === OVER) this.context.deliveries.withWritten.clear();
+    this.context.events.onEnding?.();
   }
 
   #submitEnd(how: 'clean' | 'lost'): void {
-    if (this.#isAttached) this.#sink.submit({ type: 'endSession', session: this.id, how });
+    if (this.#isAttached) this.context.broker.submit({ type: 'endSession', session: this.context.id, how });
   }
 
   #finish(ending: Ending): void {
@@ -312,16 +235,16 @@ export class Session {
     this.#close(FINISHING);
     this.#ending = ending;
     // A client that is being admitted can only have requested its client-id, which it no longer needs.
-    if (isAdmitting || this.#context.unanswered.count === 0) this.finishNow();
-    else this.#context.hurry();
+    if (isAdmitting || this.context.unanswered.count === 0) this.finishNow();
+    else this.context.hurry();
   }
 
   #handleReply(reply: Extract<Effect, { type: 'reply' }>): void {
-    if (this.#connecting.awaitsClientId) return this.#connecting.handleClientIdReply(reply);
-    const request = this.#context.unanswered.takeAnswered(reply.token);
+    const request = this.context.unanswered.takeAnswered(reply.token);
     if (request === undefined) return;
+    if (this.#connecting !== null) return this.#completeClaim(this.#connecting, reply.refusal);
     if (reply.refusal !== null) {
-      if (!this.#isRefusedByBroker) this.#sink.onRefused?.(reply.refusal.code);
+      if (!this.#isRefusedByBroker) this.context.events.onRefused?.(reply.refusal.code);
       const fault = refusedByBroker(request, reply.refusal.message);
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
       // well; the ERROR reports the first refusal.
@@ -331,22 +254,52 @@ export class Session {
       this.#isRefusedByBroker = true;
       return this.#finish(ending);
     }
-    if (request.receipts !== null) this.#writeReceipts(request, request.receipts, reply.token);
-    if (this.#phase === FINISHING && this.#context.unanswered.count === 0) this.finishNow();
+    if (request.receipts !== null) this.#writeReceipts(request, request.receipts);
+    if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.finishNow();
   }
 
-  #writeReceipts({ command, destination }: PendingBrokerRequest, receipts: readonly string[], token: number): void {
+  /** The RECEIPT of a request that sends messages says why its sender was or is blocked. */
+  #writeReceipts({ command, destination, waitReason }: PendingBrokerRequest, receipts: readonly string[]): void {
+    const { broker, temporary, writer } = this.context;
     const sends = command === 'SEND' || command === 'COMMIT';
-    const throttled = sends ? this.#context.takeThrottledHeader(token, destination) : null;
-    for (const receipt of receipts) this.#writer.receipt(receipt, throttled);
+    const reason = sends ? (waitReason ?? broker.sendStatusOf(destination)?.reason) : undefined;
+    const throttled = reason === undefined ? null : `${temporary.toClientName(destination)} ${reason}`;
+    for (const receipt of receipts) writer.receipt(receipt, throttled);
   }
 
   #connect(frame: Frame): FrameError | null {
     const request = readConnect(frame);
     if ('message' in request) return request;
     this.#phase = ADMITTING;
-    this.#connecting.begin(request, frame.header('receipt'));
+    this.#connecting = request;
+    this.context.events.checkLogin(request.claim);
     return null;
+  }
+
+  #completeClaim(request: ConnectRequest, refusal: Refusal | null): void {
+    if (refusal === null) this.#accept(request);
+    else if (refusal.code === 'client-id-in-use')
+      this.fail({ message: `CONNECT: ${refusal.message}` }, request.receipt);
+    else this.leave();
+  }
+
+  #accept(request: ConnectRequest): void {
+    const { context } = this;
+    this.#phase = OPEN;
+    this.#connecting = null;
+    context.clientId = request.clientId;
+    writeConnected(context.writer, request, context.id, this.#self);
+    context.events.onConnected?.(request.heartBeat);
+  }
+
+  /** Writes CONNECTED and ends the session. The broker is never informed of it. */
+  #acceptLink(request: ConnectRequest, link: string): void {
+    const { id, access, events, writer } = this.context;
+    const fault = refuseLink(request, access, events.onLink !== undefined);
+    if (fault !== null) return this.fail(fault, request.receipt);
+    writeConnected(writer, request, id, this.#self);
+    this.#close(OVER);
+    events.onLink?.(link);
   }
 
   #handleConnected(frame: Frame): FrameError | null {

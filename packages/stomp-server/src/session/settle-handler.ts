@@ -102,6 +102,6 @@ export class SettleHandler {
     subscription.unsubmittedTags = [];
     const canWait = receipt === undefined;
     const token = this.#context.unanswered.add(command, subscription.destination, receipt, 0, canWait);
-    this.#context.sink.submit({ type: 'settle', session: this.#context.id, token, settlement, canWait });
+    this.#context.broker.submit({ type: 'settle', session: this.#context.id, token, settlement, canWait });
   }
 }

@@ -3,7 +3,6 @@ import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
-import { findForbidden } from './permission.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { Subscription } from './subscription.ts';
 import type { SubscriptionOptions } from '@lockstep/core';
@@ -93,7 +92,7 @@ export class SubscribeHandler {
     if (options?.declares?.isExclusive === true) this.#context.temporary.ensureRegistered('SUBSCRIBE', destination);
     const token = this.#context.unanswered.add('SUBSCRIBE', destination, receipt, 0);
     this.#context.temporary.setSubscribed(destination, true);
-    this.#context.sink.submit({ ...request, token });
+    this.#context.broker.submit({ ...request, token });
     return null;
   }
 
@@ -104,18 +103,18 @@ export class SubscribeHandler {
   }
 
   #findForbidden(request: Omit<SubscribeRequest, 'token'>): FrameError | null {
-    const { sink, clientId } = this.#context;
-    const fault = findForbidden(this.#context, 'SUBSCRIBE', 'read', request.destination);
+    const { broker, clientId } = this.#context;
+    const fault = this.#context.findForbidden('SUBSCRIBE', 'read', request.destination);
     const name = request.options?.durableName ?? null;
     if (fault !== null || name === null) return fault;
-    const change = sink.durableChange?.({ ...request, token: 0 }, clientId ?? '') ?? 'new';
+    const change = broker.durableChange({ ...request, token: 0 }, clientId ?? '');
     if (change === 'new') return null;
-    return findForbidden(this.#context, 'SUBSCRIBE', change === 'none' ? 'share' : 'end', `/dsub/${name}`);
+    return this.#context.findForbidden('SUBSCRIBE', change === 'none' ? 'share' : 'end', `/dsub/${name}`);
   }
 
   unsubscribe(frame: Frame): FrameError | null {
     const destination = frame.header('destination');
-    const id = frame.header('id') ?? (this.#context.version === '1.0' ? destination : undefined);
+    const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
     const subscription = this.#findSubscription(id);
     const topic = subscription?.destination ?? this.#topicOf(destination);
     const asked = readHeaders(frame, durableHeaders);
@@ -125,11 +124,11 @@ export class SubscribeHandler {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);
       const ended = known ?? durableName;
-      const fault = findForbidden(this.#context, 'UNSUBSCRIBE', 'end', `/dsub/${ended}`);
+      const fault = this.#context.findForbidden('UNSUBSCRIBE', 'end', `/dsub/${ended}`);
       return fault ?? this.#endDurable(ended, subscription, frame.header('receipt'));
     }
     if (durableName !== null) return durableName;
-    if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', this.#context.version);
+    if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
     // Spring's relay passes on the UNSUBSCRIBE frames of destinations that it serves itself.
     if (subscription === undefined) return this.#context.writeReceiptInOrder(frame);
     this.#endSubscription(subscription, frame.header('receipt'));
@@ -139,9 +138,9 @@ export class SubscribeHandler {
   /** STOMP 1.0, UNSUBSCRIBE: a destination can identify a subscription, too. */
   #findSubscription(id: string | undefined): Subscription | undefined {
     if (id === undefined) return undefined;
-    const { deliveries, version, temporary } = this.#context;
+    const { deliveries, writer, temporary } = this.#context;
     const subscription = deliveries.findById(id);
-    if (subscription !== undefined || version !== '1.0') return subscription;
+    if (subscription !== undefined || writer.version !== '1.0') return subscription;
     const resolved = resolveDestination('SUBSCRIBE', id, temporary);
     return typeof resolved === 'string' ? deliveries.findByDestination(resolved) : undefined;
   }
@@ -158,7 +157,7 @@ export class SubscribeHandler {
     for (const [subscription, name] of this.#durableNames)
       if (name === durableName) this.#endSubscription(subscription, undefined);
     const token = this.#context.unanswered.add('UNSUBSCRIBE', `/dsub/${durableName}`, receipt, 0);
-    this.#context.sink.submit({ type: 'endDurable', session: this.#context.id, token, durableName });
+    this.#context.broker.submit({ type: 'endDurable', session: this.#context.id, token, durableName });
     return null;
   }
 
@@ -171,6 +170,6 @@ export class SubscribeHandler {
     this.#replySubscriptions.delete(destination);
     this.#durableNames.delete(subscription);
     const token = this.#context.unanswered.add('UNSUBSCRIBE', destination, receipt, 0);
-    this.#context.sink.submit({ type: 'unsubscribe', session: this.#context.id, token, subscription: number });
+    this.#context.broker.submit({ type: 'unsubscribe', session: this.#context.id, token, subscription: number });
   }
 }

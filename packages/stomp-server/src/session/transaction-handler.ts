@@ -1,6 +1,5 @@
 import { splitComposite } from '@lockstep/core';
 import { missingHeader, quoteForError } from './frame-error.ts';
-import { findForbidden } from './permission.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
@@ -16,8 +15,11 @@ export class TransactionHandler {
 
   begin(frame: Frame): FrameError | null {
     const id = frame.header('transaction');
-    if (id === undefined) return missingHeader('BEGIN', 'transaction', this.#context.version);
-    return this.#context.transactions.begin(id, this.#context.access.generation) ?? this.#context.writeReceipt(frame);
+    if (id === undefined) return missingHeader('BEGIN', 'transaction', frame.version);
+    const fault = this.#context.transactions.begin(id, this.#context.access.generation);
+    if (fault !== null) return fault;
+    this.#context.events.onTransactionBegun?.();
+    return this.#context.writeReceipt(frame);
   }
 
   /** The destinations of the messages that a COMMIT sends. */
@@ -45,8 +47,9 @@ export class TransactionHandler {
     const settlements = transaction.settlements();
     transaction.endSettlements(true);
     const where = `transaction ${transaction.id}`;
-    const token = this.#context.addSendRequest('COMMIT', where, frame.header('receipt'), transaction.bytes);
-    this.#context.sink.submit({ type: 'commit', session: this.#context.id, token, sends, settlements });
+    const receipt = frame.header('receipt');
+    const token = this.#context.unanswered.add('COMMIT', where, receipt, transaction.bytes, receipt === undefined);
+    this.#context.broker.submit({ type: 'commit', session: this.#context.id, token, sends, settlements });
     this.#context.transactions.end(transaction);
     return null;
   }
@@ -64,7 +67,7 @@ export class TransactionHandler {
     const { access } = this.#context;
     if (generation === access.generation) return null;
     for (const destination of new Set(sends.map((one) => one.destination))) {
-      const fault = findForbidden(this.#context, 'COMMIT: SEND', 'write', destination);
+      const fault = this.#context.findForbidden('COMMIT: SEND', 'write', destination);
       if (fault !== null) return { ...fault, hint: 'The transaction had no effect.' };
     }
     return null;
@@ -74,7 +77,7 @@ export class TransactionHandler {
   #findNamed(frame: Frame): Transaction | FrameError {
     const { command } = frame;
     const id = frame.header('transaction');
-    if (id === undefined) return missingHeader(command, 'transaction', this.#context.version);
+    if (id === undefined) return missingHeader(command, 'transaction', frame.version);
     return this.#context.transactions.find(command, id);
   }
 }

@@ -14,7 +14,7 @@ t.test('CONNECTED contains version, session, server, heart-beat and failover in 
     t.same(bench.written(), [
       `CONNECTED\nversion:${version}\nsession:a-1-1\nserver:lockstep/test\nheart-beat:0,0\nfailover:failover:(tcp://h:1)`,
     ]);
-    t.equal(bench.session.version, version);
+    t.equal(bench.session.context.writer.version, version);
     t.equal(bench.opened, 1);
   }
 });

@@ -60,8 +60,8 @@ t.test('the receipt of a SEND is sent after the reply of the broker', async () =
   t.same(bench.written(), []);
   bench.answer();
   t.same(bench.written(), ['RECEIPT\nreceipt-id:one']);
-  t.equal(bench.session.unansweredCount, 0);
-  t.equal(bench.session.unansweredBytes, 0);
+  t.equal(bench.session.context.unanswered.count, 0);
+  t.equal(bench.session.context.unanswered.bytes, 0);
 });
 
 t.test('the ERROR for a refused SEND contains its destination and receipt id', async () => {

@@ -5,6 +5,7 @@ import t from 'tap';
 import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/codec/index.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { Session } from '../../src/session/session.ts';
+import { fullAccess } from '../../src/access.ts';
 import { InputBudget } from '../../src/input-budget.ts';
 import { delivery, readFrames, SessionBench, summary } from './support.ts';
 import type { Request } from '@lockstep/core';
@@ -29,7 +30,10 @@ function run(pieces: readonly Uint8Array[]): { asked: string[]; frames: string[]
   };
   const self = { broker: 'paris', server: 'lockstep/test', failover: () => '' };
   const budget = new InputBudget(Infinity);
-  const session = new Session(id, self, defaultStompLimits, budget, writer, { onConnected() {}, submit });
+  const broker = Object.assign(new SessionBench(), { submit });
+  const session: Session = new Session({ session: id, self, limits: defaultStompLimits, budget }, writer, broker, {
+    checkLogin: () => session.completeLogin({ outcome: 'admitted', access: fullAccess }),
+  });
   const parser = new FrameParser({ headerBytesMax: 4096, headersMax: 50, bodyBytesMax: 4096 });
   for (const piece of pieces) {
     parser.feed(piece);
@@ -37,14 +41,14 @@ function run(pieces: readonly Uint8Array[]): { asked: string[]; frames: string[]
       for (let frame = parser.next(); frame !== null; frame = parser.next()) {
         session.handleFrame(frame);
         session.settlements.submitAcks();
-        parser.version = session.version;
+        parser.version = writer.version;
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
       session.failParsing(error);
     }
   }
-  const frames = readFrames(Buffer.concat(writer.take()), session.version);
+  const frames = readFrames(Buffer.concat(writer.take()), writer.version);
   return { asked, frames };
 }
 

@@ -102,20 +102,24 @@ export class SessionBench {
   ) {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
-    this.session = new Session(this.id, self, { ...defaultStompLimits, ...limits }, budget, this.#writer, {
+    const options = { session: this.id, self, limits: { ...defaultStompLimits, ...limits }, budget };
+    this.session = new Session(options, this.#writer, this, {
       onConnected: () => this.opened++,
-      appliedPosition: () => this.appliedPosition,
-      policyOf: () => ({ ...defaultPolicy, ...this.policy }),
-      admit: (claim) => {
+      checkLogin: (claim) => {
         this.onClaim(claim);
-        return { outcome: 'admitted', access: this.access };
-      },
-      submit: (request) => {
-        this.onRequest();
-        this.#requests.push(request);
+        this.session.completeLogin({ outcome: 'admitted', access: this.access });
       },
     });
   }
+
+  submit(request: Request): void {
+    this.onRequest();
+    this.#requests.push(request);
+  }
+
+  readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
+  readonly durableChange = (): 'new' => 'new';
+  readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */
   static connected(version: StompVersion, limits: Partial<StompLimits> = {}, budget?: InputBudget): SessionBench {
@@ -126,7 +130,7 @@ export class SessionBench {
   }
 
   client(command: Command, headers: Headers = {}, body = ''): this {
-    const { version } = this.session;
+    const { version } = this.#writer;
     return this.bytes(encodeFrame({ command, headers: Object.entries(headers), body: encodeText(body), version }));
   }
 
@@ -136,7 +140,7 @@ export class SessionBench {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) {
         this.session.handleFrame(frame);
         if (!this.isFollowed) this.session.settlements.submitAcks();
-        this.#parser.version = this.session.version;
+        this.#parser.version = this.#writer.version;
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
@@ -149,7 +153,7 @@ export class SessionBench {
   written(): string[] {
     const bytes = Buffer.concat(this.#writer.take());
     this.session.settlements.settleWritten();
-    return readFrames(bytes, this.session.version);
+    return readFrames(bytes, this.#writer.version);
   }
 
   /** Requests made since the last call. */
