@@ -1,4 +1,4 @@
-import { releaseBodyMemory } from './body-memory.ts';
+import { releaseBodyMemory } from './body-buffer.ts';
 import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
 import { unescapeText } from './escaping.ts';
 import type { Command } from './command.ts';

@@ -9,10 +9,8 @@
 export { FrameParser } from './frame-parser.ts';
 export type { CodecLimits } from './frame-parser.ts';
 export type { Frame } from './frame.ts';
-export { FrameWriter, writeError } from './frame-writer.ts';
-export type { ErrorFrame, FrameWriterOptions } from './frame-writer.ts';
-export { encodeFrame } from './encode-frame.ts';
-export type { FrameToEncode } from './encode-frame.ts';
+export { FrameWriter, writeError, encodeFrame } from './frame-writer.ts';
+export type { ErrorFrame, FrameWriterOptions, FrameToEncode } from './frame-writer.ts';
 export { HeaderNameSet, stripHeaders, transcodeHeaderBlock } from './header-block.ts';
 export { HeaderSearch } from './header-search.ts';
 export { StompError } from './stomp-error.ts';

@@ -1,5 +1,5 @@
 import { StompError } from '../codec/index.ts';
-import { blockedTooLong } from '../session/request-errors.ts';
+import { blockedTooLong } from '../session/frame-error.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import type { TurnQueue } from '@lockstep/kernel';

@@ -1,5 +1,5 @@
 import type { Clock, Connection, Timer } from '@lockstep/kernel';
-import type { FlowOptions } from './flow-options.ts';
+import type { FlowOptions } from './stomp-connection-options.ts';
 
 /**
  * Closes a connection after its last frame (STOMP 1.2, Connection Lingering). A reset could overtake the frame, so the

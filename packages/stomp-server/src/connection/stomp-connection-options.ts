@@ -2,7 +2,6 @@ import type { Clock, Connection, Logger, LogFields } from '@lockstep/kernel';
 import type { Access, AccessControl } from '../access.ts';
 import type { BlockedProducers } from '../blocked-producers.ts';
 import type { SessionOptions } from '../session/session-context.ts';
-import type { FlowOptions } from './flow-options.ts';
 import type { InputScheduler } from './input-scheduler.ts';
 
 /**
@@ -40,3 +39,61 @@ export interface StompConnectionOptions extends SessionOptions {
 
 /** Writes a log entry with the identity of the client. */
 export type ClientLog = (level: 'debug' | 'info' | 'warn', message: string, fields: LogFields) => void;
+
+/** Flow control and timeouts of one connection. */
+export interface FlowOptions {
+  /** In-flight requests above which reading stops. */
+  readonly unansweredRequests: number;
+  /** Message bytes in in-flight requests above which reading stops. */
+  readonly unansweredBytes: number;
+  /**
+   * The longest time for which one client's frames are processed before other clients get their turn, milliseconds.
+   * Short frames can be expensive.
+   */
+  readonly sliceMs: number;
+  /**
+   * Bytes of output that the client has not accepted, above which reading stops. Larger than the prefetch windows, so
+   * that a client may send before it reads.
+   */
+  readonly outputPauseBytes: number;
+  /** Bytes of output that the client has not accepted, above which the connection is closed. */
+  readonly outputBytesMax: number;
+  /**
+   * How long a CONNECT waits for a broker that does not accept requests, milliseconds. Then the connection is closed
+   * without an ERROR frame. php-stomp gives up after 2 s.
+   */
+  readonly connectWaitMs: number;
+  /** How long a CONNECT waits in total while the current holder of its client-id is probed, milliseconds. */
+  readonly contestedWaitMs: number;
+  /**
+   * How long a client may be blocked with `limits.parkedBytes` of frames waiting, milliseconds, limited by
+   * `limits.sendWait`. Longer than a fail-over takes.
+   */
+  readonly parkedFullMs: number;
+  /** How long a session that ends waits for replies to earlier requests, milliseconds. */
+  readonly finishMs: number;
+  /** How long the client has to read the last frames and to close, milliseconds, counted from its last input. */
+  readonly lingerMs: number;
+  /**
+   * The longest time for which a client that keeps sending can delay the close, milliseconds. It may be sending a large
+   * frame over a slow line and read only afterwards.
+   */
+  readonly lingerMsMax: number;
+  /** Bytes of input that are discarded during this time before reading stops. */
+  readonly lingerBytes: number;
+}
+
+export const defaultFlowOptions: FlowOptions = {
+  unansweredRequests: 10_000,
+  unansweredBytes: 8 * 1024 * 1024,
+  sliceMs: 10,
+  outputPauseBytes: 32 * 1024 * 1024,
+  outputBytesMax: 256 * 1024 * 1024,
+  connectWaitMs: 1_500,
+  contestedWaitMs: 5_000,
+  parkedFullMs: 5_000,
+  finishMs: 5_000,
+  lingerMs: 3_000,
+  lingerMsMax: 30_000,
+  lingerBytes: 64 * 1024 * 1024,
+};

@@ -1,7 +1,7 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../access.ts';
 import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
-import { idleTransaction } from '../session/request-errors.ts';
+import { idleTransaction } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { FrameQueue } from './frame-queue.ts';

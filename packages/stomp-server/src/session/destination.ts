@@ -1,7 +1,13 @@
-import { advisoryPrefix, hasInnerMultiLevelWildcard, hasWildcard } from '@lockstep/core';
-import { withoutOptions } from './destination-options.ts';
+import {
+  advisoryPrefix,
+  hasInnerMultiLevelWildcard,
+  hasWildcard,
+  isTemporaryTopic,
+  joinComposite,
+} from '@lockstep/core';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
 import { isOwnTemporary } from './temporary-destinations.ts';
+import type { HeaderSource } from '../headers/header-rule.ts';
 import type { FrameError } from './frame-error.ts';
 import type { TemporaryDestinations } from './temporary-destinations.ts';
 
@@ -114,4 +120,80 @@ function checkMeaning(command: string, canonical: string): FrameError | null {
     return { message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint };
   }
   return null;
+}
+
+export function isTopicSubscription(destination: string): boolean {
+  return isNamedTopic(destination) || isTemporaryTopic(destination);
+}
+
+export function isNamedTopic(destination: string): boolean {
+  return destination.startsWith('/topic/');
+}
+
+/** Each part costs almost as much as a frame of its own. */
+const PARTS_MAX = 100;
+
+/**
+ * Resolves a comma-separated list of destinations to their canonical names, without duplicates and with at least one
+ * element, or returns the reason to refuse it. Later names without a prefix have the type of the first: `/topic/A,B`.
+ * `unprefixed`: the type of a first name without a prefix.
+ */
+export function resolveDestinations(
+  command: 'SEND' | 'SUBSCRIBE',
+  written: string,
+  temporary: TemporaryDestinations,
+  unprefixed: 'queue' | 'topic' = 'queue',
+): readonly string[] | FrameError {
+  const texts = written.split(',');
+  if (texts.length === 1) {
+    const resolved = resolveDestination(command, written, temporary, unprefixed);
+    return typeof resolved === 'string' ? [resolved] : resolved;
+  }
+  if (texts.length > PARTS_MAX) {
+    return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
+  }
+  const parts = new Set<string>();
+  let kind = unprefixed === 'topic' ? '/topic/' : '';
+  for (const text of texts) {
+    const part = text.trim();
+    const resolved = resolveDestination(command, part.startsWith('/') ? part : kind + part, temporary);
+    if (typeof resolved !== 'string') return resolved;
+    // The canonical name of a temporary destination does not show its type, but the client's name does.
+    const named = isOwnTemporary(part) ? part : resolved;
+    if (kind === '') kind = named.slice(0, named.indexOf('/', 1) + 1);
+    parts.add(resolved);
+  }
+  return [...parts];
+}
+
+/** The single name under which the broker knows the destination or destinations of a SEND. */
+export function toSendDestination(parts: readonly string[]): string {
+  return parts.length === 1 ? parts[0]! : joinComposite(parts);
+}
+
+/**
+ * ActiveMQ's destination options after a name: `?consumer.prefetchSize=1&consumer.priority=3`. Any other `?` is part of
+ * the name.
+ */
+const OPTIONS = /\?((?:consumer|producer|jms)\.[^=&?]+=[^&?]*(?:&(?:consumer|producer|jms)\.[^=&?]+=[^&?]*)*)$/;
+
+/** The destination without its options. */
+function withoutOptions(written: string): string {
+  return written.includes('?') ? written.replace(OPTIONS, '') : written;
+}
+
+/**
+ * The frame with the `consumer.` options of its destinations as additional headers. ActiveMQ uses the same names with
+ * the prefix `activemq.`. The frame's own headers take precedence. Other options concern ActiveMQ's clients only.
+ */
+export function withConsumerOptions(frame: HeaderSource, written: string): HeaderSource {
+  if (!written.includes('?')) return frame;
+  const options = new Map<string, string>();
+  for (const part of written.split(',')) {
+    const [, query = ''] = OPTIONS.exec(part.trim()) ?? [];
+    for (const [name, value] of new URLSearchParams(query)) {
+      if (name.startsWith('consumer.')) options.set(`activemq.${name.slice('consumer.'.length)}`, value);
+    }
+  }
+  return { command: frame.command, header: (name) => frame.header(name) ?? options.get(name) };
 }

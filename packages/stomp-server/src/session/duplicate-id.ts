@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 
 import { HeaderSearch } from '../codec/index.ts';
-import { isTopicSubscription } from './subscription-options.ts';
+import { isTopicSubscription } from './destination.ts';
 import type { Effect, Message } from '@lockstep/core';
 import type { StompVersion } from '../codec/index.ts';
 import type { SendHeaders } from '../headers/send-headers.ts';

@@ -1,4 +1,6 @@
 import { escapeControls } from '@lockstep/kernel';
+import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
+import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
 /** Why a client's frame is refused: the content of its ERROR frame, which ends the session. */
 export interface FrameError {
@@ -32,4 +34,52 @@ export function missingHeader(command: string, name: string, version: string): F
 export function unsupportedFeature(command: string, what: string, hint?: string): FrameError {
   const message = `${command}: ${what} is not supported in this version`;
   return hint === undefined ? { message } : { message, hint };
+}
+
+/**
+ * The ERROR for a client that has waited too long: for the frame that was not accepted, or otherwise for the oldest
+ * request without an answer.
+ */
+export function blockedTooLong(
+  frame: Frame | null,
+  oldest: PendingBrokerRequest | undefined,
+  waitMs: number,
+  reason: string,
+): FrameError {
+  const command = frame?.command ?? oldest?.command ?? 'The frame';
+  const destination = frame === null ? (oldest?.destination ?? '') : (frame.header('destination') ?? '');
+  const where = destination === '' ? '' : ` ${quoteForError(destination)}`;
+  const what = frame === null && oldest !== undefined ? 'no answer' : 'not taken';
+  return { message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}` };
+}
+
+/** The ERROR for a request that the broker has refused. `message`: the broker's reason. */
+export function refusedByBroker({ command, destination }: PendingBrokerRequest, message: string): FrameError {
+  const where = quoteForError(destination);
+  if (where === '') return { message: `${command}: ${message}` };
+  // Some messages already begin with the destination.
+  return { message: `${command} ${message.startsWith(`${where}: `) ? '' : `${where}: `}${message}` };
+}
+
+/** The configuration key of each limit that a frame can exceed. */
+const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
+  'headers-too-large': 'limits.headerBytes',
+  'too-many-headers': 'limits.headers',
+  'body-too-large': 'limits.bodyBytes',
+};
+
+/** The ERROR for input that is not a valid frame, or exceeds a limit. */
+export function invalidFrame({ code, message }: StompError): FrameError {
+  const limit = limitConfigKeys[code];
+  return limit === undefined
+    ? { message }
+    : { message, hint: `The limit is ${limit} in the configuration of this node.` };
+}
+
+/** The ERROR for a client that has left a transaction open. */
+export function idleTransaction(id: string, ageMs: number): FrameError {
+  return {
+    message: `Transaction ${quoteForError(id)}: open for ${ageMs} ms without a further frame (limits.transactionAge)`,
+    hint: 'The transaction had no effect. Messages acknowledged in it return to their queues.',
+  };
 }

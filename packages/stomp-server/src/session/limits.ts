@@ -1,5 +1,3 @@
-import type { StompErrorCode } from '../codec/index.ts';
-
 /** Limits for one client, in bytes unless stated otherwise. */
 export interface StompLimits {
   /** The command line and headers of one frame. */
@@ -37,11 +35,4 @@ export const defaultStompLimits: StompLimits = {
   sendWaitMs: 30_000,
   parkedBytes: 1024 * 1024,
   transactionAgeMs: 0,
-};
-
-/** The configuration key of each limit that a frame can exceed. */
-export const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
-  'headers-too-large': 'limits.headerBytes',
-  'too-many-headers': 'limits.headers',
-  'body-too-large': 'limits.bodyBytes',
 };

@@ -1,7 +1,8 @@
-import { defaultPriority } from '@lockstep/core';
+import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
-import type { Message, PropertySource } from '@lockstep/core';
+import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
 
 type Property = string | number | boolean | null;
 
@@ -50,7 +51,7 @@ const JMS_HEADERS = new Map([
 ]);
 
 /** Whether the name refers to one of the sender's headers, whose value never changes. */
-export function isPlainHeader(name: string): boolean {
+function isPlainHeader(name: string): boolean {
   return !BROKER_PROPERTIES.has(name) && !JMS_HEADERS.has(name);
 }
 
@@ -146,4 +147,27 @@ function expiresAtMs({ message }: Delivery): number {
 function toActiveMqName(destination: string): string {
   const [written, temporary = '', kind] = /^\/(?:remote-)?(temp-)?(queue|topic)\//.exec(destination) ?? [];
   return written === undefined ? destination : `${temporary}${kind}://${destination.slice(written.length)}`;
+}
+
+/** Compiles a selector for stored messages. The selector must be valid: a SUBSCRIBE with an invalid one is refused. */
+export function messageFilter(text: string): MessageFilter {
+  const selector = parseSelector(text);
+  assert(selector instanceof Selector, `a subscription has the invalid selector ${text}`);
+  const properties = new MessageProperties(selector.names);
+  const key = filterKeyOf(selector);
+  return {
+    ...(key === null ? {} : { key }),
+    matches: (message, redelivered, deliveryCount) => {
+      properties.use(message, redelivered, deliveryCount);
+      const isSelected = selector.matches(properties);
+      properties.clear();
+      return isSelected;
+    },
+  };
+}
+
+function filterKeyOf({ equality }: Selector): FilterKey | null {
+  if (equality === null || !isPlainHeader(equality.name)) return null;
+  const search = new HeaderSearch(equality.name);
+  return { ...equality, valueIn: ({ headerBlock, envelope }) => search.valueIn(headerBlock, versionOf(envelope)) };
 }

@@ -1,8 +1,7 @@
 import { defaultPriority, noAttributes, withTimestamp } from '@lockstep/core';
 import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
+import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
-import { readSendAttributes } from './attributes.ts';
-import { NOT_RELAYED } from './special-headers.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
 import type { Frame, StompVersion } from '../codec/index.ts';
 

@@ -2,9 +2,9 @@ import { hasWildcard, isVirtualTopicQueue, splitComposite } from '@lockstep/core
 import { fullAccess, explainDenial } from '../access.ts';
 import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
 import { Deliveries } from './deliveries.ts';
-import { OpenTransactions } from './open-transactions.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
+import { OpenTransactions } from './transaction.ts';
 import type { SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { BrokerPort } from '../broker-port.ts';

@@ -1,6 +1,6 @@
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
-import { invalidFrame, refusedByBroker } from './request-errors.ts';
+import { invalidFrame, refusedByBroker } from './frame-error.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';

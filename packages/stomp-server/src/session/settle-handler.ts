@@ -1,11 +1,12 @@
+import { readHeaders } from '../headers/header-rule.ts';
+import { nackHeaders } from '../headers/settle-headers.ts';
 import { quoteForError } from './frame-error.ts';
-import { readNackAction } from './nack-action.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
-import type { SettlementAction } from './nack-action.ts';
 import type { SessionContext } from './session-context.ts';
 import type { Subscription } from './subscription.ts';
+import type { SettlementAction } from './transaction.ts';
 
 const ACK: SettlementAction = { outcome: 'ack' };
 
@@ -104,4 +105,16 @@ export class SettleHandler {
     const token = this.#context.unanswered.add(command, subscription.destination, receipt, 0, canWait);
     this.#context.broker.submit({ type: 'settle', session: this.#context.id, token, settlement, canWait });
   }
+}
+
+/** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
+function readNackAction(frame: Frame): SettlementAction | FrameError {
+  const asked = readHeaders(frame, nackHeaders);
+  if ('message' in asked) return asked;
+  const { action, delayMs, isRequeued } = asked;
+  if (action === null) return { outcome: isRequeued ? 'requeue' : 'dead-letter' };
+  if (action !== 'delay') return { outcome: action };
+  if (delayMs !== null) return { outcome: 'delay', delayMs };
+  const hint = 'delay is the time in milliseconds before the message can be delivered again.';
+  return { message: 'NACK: action delay without a header delay', hint };
 }

@@ -1,16 +1,3 @@
-import { readHeaders } from '../headers/header-rule.ts';
-import { routingHeaders } from '../headers/send-headers.ts';
-import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
-import { resolveDestinations, toSendDestination } from './composite.ts';
-import { withConsumerOptions } from './destination-options.ts';
-import { toDurableName } from './durable-name.ts';
-import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
-import { isTopicSubscription, toSubscriptionOptions } from './subscription-options.ts';
-import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
-import type { Frame } from '../codec/index.ts';
-import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
-import type { FrameError } from './frame-error.ts';
-import type { TemporaryDestinations } from './temporary-destinations.ts';
 import {
   explainSelectorError,
   noConsumerAttributes,
@@ -19,7 +6,27 @@ import {
   isVirtualTopicQueue,
   splitComposite,
   hasWildcard,
+  advisoryPrefix,
+  hasInnerMultiLevelWildcard,
+  isTemporaryTopic,
 } from '@lockstep/core';
+import { readHeaders } from '../headers/header-rule.ts';
+import { routingHeaders } from '../headers/send-headers.ts';
+import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
+import {
+  withConsumerOptions,
+  resolveDestinations,
+  toSendDestination,
+  isNamedTopic,
+  isTopicSubscription,
+} from './destination.ts';
+import { toDurableName } from './durable-name.ts';
+import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
+import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
+import type { Frame } from '../codec/index.ts';
+import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
+import type { FrameError } from './frame-error.ts';
+import type { TemporaryDestinations } from './temporary-destinations.ts';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -139,4 +146,60 @@ function refuseStream(): FrameError {
     'Use /topic/NAME, also for SEND: every subscriber receives every message. A durable subscription stores messages while its client is disconnected. ' +
     'To receive earlier messages, set retain for the topic in the configuration, and subscribe with activemq.retroactive:true.';
   return unsupportedFeature('SUBSCRIBE', 'a stream (x-queue-type:stream)', hint);
+}
+
+type OptionHeaders = Pick<SubscribeHeaders, 'isBrowser' | 'isNoLocal' | 'isRetroactive' | 'pendingMessagesMax'>;
+
+/** Options beyond a plain subscription to the canonical destination; null if there are none. */
+function toSubscriptionOptions(
+  { isBrowser: browser, isNoLocal: noLocal, isRetroactive, pendingMessagesMax }: OptionHeaders,
+  durableName: string | null,
+  declares: QueueDeclaration | null,
+  destination: string,
+): SubscriptionOptions | null | FrameError {
+  const parts = splitComposite(destination);
+  const topic = parts.find(isTopicSubscription);
+  const retroactive = isRetroactive && parts.some(isNamedTopic);
+  const isLimited = pendingMessagesMax > 0 && topic !== undefined && durableName === null;
+  if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;
+  if (browser && topic !== undefined) {
+    return {
+      message: `SUBSCRIBE: browser:true, but ${quoteForError(topic)} is a topic`,
+      hint: 'Only queues can be browsed.',
+    };
+  }
+  const queue = parts.find((part) => !isTopicSubscription(part));
+  if (noLocal && queue !== undefined) {
+    const message = `SUBSCRIBE: no-local:true, but ${quoteForError(queue)} is a queue`;
+    return { message, hint: 'no-local applies to topics only.' };
+  }
+  const asked = { browser, noLocal, retroactive, durableName, ...(isLimited && { pendingMessagesMax }) };
+  return refuseDurable(durableName, destination) ?? (declares === null ? asked : { ...asked, declares });
+}
+
+function refuseDurable(durableName: string | null, destination: string): FrameError | null {
+  if (durableName === null) return null;
+  if (isTemporaryTopic(destination)) {
+    const message = 'SUBSCRIBE: a durable subscription to a temporary topic';
+    return {
+      message,
+      hint: 'A temporary topic is deleted with its connection. Use /topic/NAME for durable subscriptions.',
+    };
+  }
+  if (!splitComposite(destination).every((part) => part.startsWith('/topic/'))) {
+    const message = `SUBSCRIBE: a durable subscription, but ${quoteForError(destination)} is no topic`;
+    return {
+      message,
+      hint: 'A queue stores its messages anyway: subscribe without the headers for a durable subscription.',
+    };
+  }
+  if (splitComposite(destination).some(hasInnerMultiLevelWildcard)) {
+    const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
+    return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
+  }
+  if (!destination.startsWith(advisoryPrefix)) return null;
+  return {
+    message: `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}`,
+    hint: 'Advisories are not stored.',
+  };
 }

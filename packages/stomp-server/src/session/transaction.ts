@@ -1,6 +1,13 @@
+import { BudgetShare } from '../input-budget.ts';
+import { quoteForError } from './frame-error.ts';
 import type { NewMessage, Settlement } from '@lockstep/core';
-import type { SettlementAction } from './nack-action.ts';
-import type { UnacknowledgedMessage } from './subscription.ts';
+import type { InputBudget } from '../input-budget.ts';
+import type { FrameError } from './frame-error.ts';
+import type { StompLimits } from './limits.ts';
+import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
+
+/** How an ACK or a NACK settles messages. */
+export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs'>;
 
 /** An open transaction: the messages that COMMIT sends, and the acknowledgements that ABORT reverts. */
 export class Transaction {
@@ -61,4 +68,111 @@ export class Transaction {
     }
     return [...groups.values()];
   }
+}
+
+/** Approximate memory per frame or transaction in addition to its bytes, so that many small ones count. */
+const OVERHEAD_BYTES = 512;
+
+/** The open transactions of a session, within its limits and the node's budget. */
+export class OpenTransactions {
+  readonly #limits: StompLimits;
+  readonly #byId = new Map<string, Transaction>();
+  readonly #share: BudgetShare;
+  #bytes = 0;
+
+  constructor(limits: StompLimits, budget: InputBudget) {
+    this.#limits = limits;
+    this.#share = new BudgetShare(budget);
+  }
+
+  /** `generation`: of the client's permissions. */
+  begin(id: string, generation: number): FrameError | null {
+    if (this.#byId.has(id)) return { message: `BEGIN: transaction ${quoteForError(id)} is already open` };
+    if (this.#byId.size >= this.#limits.transactions) {
+      const message = `BEGIN: more than ${this.#limits.transactions} open transactions on one connection`;
+      return { message, hint: hintOf('transactions') };
+    }
+    const transaction = new Transaction(id, generation);
+    this.#byId.set(id, transaction);
+    // A string takes up to two bytes per character.
+    return this.#reserve('BEGIN', transaction, OVERHEAD_BYTES + 2 * id.length);
+  }
+
+  get size(): number {
+    return this.#byId.size;
+  }
+
+  /**
+   * Must be called at regular intervals. Returns a transaction without a new frame since at least `looksMax` calls;
+   * otherwise null.
+   */
+  findIdle(looksMax: number): Transaction | null {
+    for (const transaction of this.#byId.values()) if (transaction.idleChecks++ >= looksMax) return transaction;
+    return null;
+  }
+
+  find(command: string, id: string): Transaction | FrameError {
+    return this.#byId.get(id) ?? unknownTransaction(command, id);
+  }
+
+  /** Finds the open transaction and adds a frame of `bytes` bytes to its count. */
+  addFrame(command: string, id: string, bytes: number): Transaction | FrameError {
+    const transaction = this.find(command, id);
+    if (!(transaction instanceof Transaction)) return transaction;
+    const { transactionFrames, transactionBytes } = this.#limits;
+    if (transaction.frameCount >= transactionFrames) {
+      const message = `${command}: more than ${transactionFrames} frames in transaction ${quoteForError(id)}`;
+      return { message, hint: hintOf('transactionFrames') };
+    }
+    if (this.#bytes + bytes > transactionBytes) {
+      const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
+      return { message, hint: hintOf('transactionBytes') };
+    }
+    const refused = this.#reserve(command, transaction, OVERHEAD_BYTES + bytes);
+    if (refused !== null) return refused;
+    transaction.frameCount++;
+    transaction.idleChecks = 0;
+    this.#bytes += bytes;
+    return transaction;
+  }
+
+  /** Closes the transaction. Does nothing if it is not open. */
+  end(transaction: Transaction): void {
+    if (this.#byId.get(transaction.id) !== transaction) return;
+    this.#byId.delete(transaction.id);
+    this.#bytes -= transaction.bytes;
+    this.#share.resize(this.#share.bytes - transaction.chargedBytes);
+  }
+
+  /** Closes all transactions when the session ends. */
+  endAll(): void {
+    this.#byId.clear();
+    this.#bytes = 0;
+    this.#share.release();
+  }
+
+  #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
+    if (!this.#share.resize(this.#share.bytes + bytes)) return { message: `${command}: ${this.#share.refusal}` };
+    transaction.chargedBytes += bytes;
+    return null;
+  }
+
+  /**
+   * When a subscription ends, its unacknowledged messages return to the queue. Transactions that acknowledged some of
+   * them can no longer be committed.
+   */
+  invalidateBy(subscription: Subscription): void {
+    for (const held of subscription.all()) {
+      const transaction = held.transaction === null ? undefined : this.#byId.get(held.transaction);
+      if (transaction !== undefined) transaction.invalidatedBy = subscription.id;
+    }
+  }
+}
+
+function unknownTransaction(command: string, id: string): FrameError {
+  return { message: `${command}: unknown transaction ${quoteForError(id)}`, hint: 'A transaction is opened by BEGIN.' };
+}
+
+function hintOf(limit: keyof StompLimits): string {
+  return `The limit is limits.${limit} in the configuration of this node.`;
 }

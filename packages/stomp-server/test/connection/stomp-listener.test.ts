@@ -1,6 +1,6 @@
 import t from 'tap';
 import { SimRandom } from '@lockstep/testkit';
-import { SessionIds } from '../../src/connection/session-ids.ts';
+import { SessionIds } from '../../src/connection/stomp-listener.ts';
 import { ConnectionBench } from './support.ts';
 import type { NodeId } from '@lockstep/kernel';
 

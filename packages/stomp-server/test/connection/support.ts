@@ -1,20 +1,19 @@
 import { defaultPolicy } from '@lockstep/core';
 import { encodeText, silentLogger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
-import { ConnectionCount, StompListener } from '../../src/connection/stomp-listener.ts';
-import { defaultFlowOptions } from '../../src/connection/flow-options.ts';
-import { defaultStompLimits } from '../../src/session/limits.ts';
 import { BlockedProducers } from '../../src/blocked-producers.ts';
 import { InputScheduler } from '../../src/connection/input-scheduler.ts';
-import { InputBudget } from '../../src/input-budget.ts';
-import { readFrames, summary } from '../session/support.ts';
-import { SessionIds } from '../../src/connection/session-ids.ts';
+import { defaultFlowOptions } from '../../src/connection/stomp-connection-options.ts';
 import { StompConnection } from '../../src/connection/stomp-connection.ts';
+import { ConnectionCount, StompListener, SessionIds } from '../../src/connection/stomp-listener.ts';
+import { InputBudget } from '../../src/input-budget.ts';
+import { defaultStompLimits } from '../../src/session/limits.ts';
+import { readFrames, summary } from '../session/support.ts';
 import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
 import type { Address, Connection, NetworkError, NodeId, SessionId } from '@lockstep/kernel';
 import type { AccessControl } from '../../src/access.ts';
 import type { BrokerPort, DurableChange, SessionEndpoint } from '../../src/broker-port.ts';
-import type { FlowOptions } from '../../src/connection/flow-options.ts';
+import type { FlowOptions } from '../../src/connection/stomp-connection-options.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 
 /** A broker that does what the test says. */
