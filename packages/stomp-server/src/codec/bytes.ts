@@ -6,6 +6,11 @@ export const BLANK = 0x20;
 export const COLON = 0x3a;
 export const BACKSLASH = 0x5c;
 
+/** 1 for the ASCII octets that have no meaning in a header line and that no version escapes. */
+export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) =>
+  octet > 0x7f || [NUL, LF, CR, COLON, BACKSLASH].includes(octet) ? 0 : 1,
+);
+
 export const EMPTY: Buffer = Buffer.alloc(0);
 
 /** A Buffer over the same memory, for its native search and decoding. */
@@ -19,12 +24,18 @@ export function matchesAscii(bytes: Uint8Array, start: number, text: string): bo
   return true;
 }
 
-/** Decodes UTF-8. Invalid bytes become U+FFFD. */
-export function decodeRange(bytes: Buffer, start: number, end: number): string {
-  return bytes.toString('utf8', start, end);
+/** Like `matchesAscii`, and faster, for text that has been encoded before. */
+export function matchesBytes(bytes: Uint8Array, start: number, expected: Uint8Array): boolean {
+  for (let i = 0; i < expected.length; i++) if (bytes[start + i] !== expected[i]) return false;
+  return true;
 }
 
-/** Up to this length a loop is faster than the native call (bench/codec.ts, "as a session reads it"). */
+/** Decodes UTF-8. Invalid bytes become U+FFFD. */
+export function decodeRange(bytes: Buffer, start: number, end: number): string {
+  return bytes.toString(undefined, start, end);
+}
+
+/** Up to this length a loop is faster than the native call. */
 const LOOPED_COPY_MAX = 64;
 
 /** Copies `[from, to)` to `target` at `at`. Returns the offset after the copy. */

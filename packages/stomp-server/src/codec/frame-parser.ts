@@ -285,7 +285,7 @@ export class FrameParser {
   }
 
   #createFrame(headBytes: Buffer, base: number, bodyBytes: Buffer, bodyStart: number, bodyLength: number): Frame {
-    const { lines, end, hasBackslash, hasCarriageReturn, hasColonInValue } = this.#scanner;
+    const { lines, end, hasBackslash, hasCarriageReturn, hasColonInValue, isAscii } = this.#scanner;
     const start = lines.length === 0 ? end : lines[0]!;
     const head: FrameHead = {
       bytes: headBytes,
@@ -296,6 +296,7 @@ export class FrameParser {
       hasBackslash,
       hasCarriageReturn,
       hasColonInValue,
+      isAscii,
     };
     const counted = this.#bodyLength >= 0;
     return new Frame(this.#command, this.version, this.#rule, head, bodyBytes, bodyStart, bodyLength, counted);

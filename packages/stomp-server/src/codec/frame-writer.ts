@@ -1,4 +1,4 @@
-import { BLANK, COLON, EMPTY, LF, NUL } from './bytes.ts';
+import { BLANK, COLON, EMPTY, LF, NUL, ORDINARY } from './bytes.ts';
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
@@ -13,9 +13,7 @@ const PIECE_BYTES_MIN = 256;
 const PIECE_BYTES_MAX = 64 * 1024;
 /** A longer body becomes a chunk of its own instead of being copied. */
 const COPIED_BODY_BYTES_MAX = 16 * 1024;
-/**
- * Longer text is encoded natively. For shorter text the call costs more than a loop (bench/codec.ts, "write MESSAGE").
- */
+/** Longer text is encoded natively. For shorter text the call costs more than a loop. */
 const LOOPED_TEXT_MAX = 48;
 
 /**
@@ -52,9 +50,7 @@ export class FrameWriter {
     const plain = isConnectFrame(command);
     this.#rule = plain ? 'plain' : this.version;
     this.#omitsEmptyValues = this.version === '1.0' || command === 'CONNECTED';
-    this.#reserve(command.length + 1);
-    for (let i = 0; i < command.length; i++) this.#piece[this.#at++] = command.charCodeAt(i);
-    this.#piece[this.#at++] = LF;
+    this.#writeText(command, true, LF);
   }
 
   /**
@@ -62,18 +58,15 @@ export class FrameWriter {
    */
   header(name: string, value: string): void {
     if (value === '' && this.#omitsEmptyValues) return;
-    this.#writeText(name, true);
-    this.#writeOctet(COLON);
-    this.#writeText(value, false);
-    this.#writeOctet(LF);
+    this.#writeText(name, true, COLON);
+    this.#writeText(value, false, LF);
   }
 
   /** Writes a header whose value is a safe integer of at least 0. */
   number(name: string, value: number): void {
-    this.#writeText(name, true);
-    this.#reserve(18);
+    this.#writeText(name, true, COLON);
+    this.#reserve(17);
     const piece = this.#piece;
-    piece[this.#at++] = COLON;
     let digits = 1;
     for (let bound = 10; bound <= value; bound *= 10) digits++;
     let rest = value;
@@ -88,9 +81,7 @@ export class FrameWriter {
 
   /** Copies stored header lines, each with its LF and already escaped for this version (`transcodeHeaderBlock`). */
   headerBlock(block: Uint8Array): void {
-    this.#reserve(block.length);
-    this.#piece.set(block, this.#at);
-    this.#at += block.length;
+    this.#writeBytes(block);
   }
 
   /**
@@ -103,11 +94,7 @@ export class FrameWriter {
       this.#seal();
       this.#chunks.push(body);
       this.#sealedBytes += body.length;
-    } else if (body.length > 0) {
-      this.#reserve(body.length);
-      this.#piece.set(body, this.#at);
-      this.#at += body.length;
-    }
+    } else this.#writeBytes(body);
     this.#reserve(2);
     this.#piece[this.#at++] = NUL;
     if (this.#endsWithLf) this.#piece[this.#at++] = LF;
@@ -168,25 +155,36 @@ export class FrameWriter {
     this.#piece[this.#at++] = octet;
   }
 
-  #writeText(text: string, isName: boolean): void {
-    if (text.length <= LOOPED_TEXT_MAX) {
-      this.#reserve(text.length);
+  #writeBytes(bytes: Uint8Array): void {
+    if (bytes.length === 0) return;
+    this.#reserve(bytes.length);
+    this.#piece.set(bytes, this.#at);
+    this.#at += bytes.length;
+  }
+
+  /** Writes the escaped text, and the octet that ends it. */
+  #writeText(text: string, isName: boolean, delimiter: number): void {
+    const { length } = text;
+    if (length <= LOOPED_TEXT_MAX) {
+      this.#reserve(length + 1);
       const piece = this.#piece;
       const start = this.#at;
       let i = 0;
-      for (; i < text.length; i++) {
+      for (; i < length; i++) {
         const unit = text.charCodeAt(i);
-        if (unit > 0x7f || (unit <= 0x5c && mayNeedEscaping(unit))) break;
+        if (unit > 0x7f || ORDINARY[unit] === 0) break;
         piece[start + i] = unit;
       }
-      if (i === text.length) {
-        this.#at = start + i;
+      if (i === length) {
+        piece[start + i] = delimiter;
+        this.#at = start + i + 1;
         return;
       }
     }
     const escaped = escapeText(text, this.#rule, isName);
-    this.#reserve(escaped.length * 3);
+    this.#reserve(escaped.length * 3 + 1);
     this.#at += this.#piece.write(escaped, this.#at, 'utf8');
+    this.#piece[this.#at++] = delimiter;
   }
 
   /** Ensures contiguous space for `count` octets. */

@@ -18,6 +18,7 @@ export interface FrameHead {
   readonly hasCarriageReturn: boolean;
   /** An unescaped one. */
   readonly hasColonInValue: boolean;
+  readonly isAscii: boolean;
 }
 
 /**
@@ -122,7 +123,7 @@ export class Frame {
   /** The index in `lines` of the first header of that name; -1 if absent. */
   #findLine(name: string): number {
     const { bytes, base, lines, hasBackslash } = this.head;
-    if (hasBackslash || !isAscii(name)) {
+    if (hasBackslash || !this.#isComparable(name)) {
       for (let i = 0; i < lines.length; i += 3) if (this.#nameAt(i) === name) return i;
       return -1;
     }
@@ -149,7 +150,14 @@ export class Frame {
       while (start < end && bytes[end - 1] === BLANK) end--;
     }
     const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
-    return mayBeUsual && matchesAscii(bytes, start, usual) && isAscii(usual) ? usual : this.#decode(bytes, start, end);
+    return mayBeUsual && matchesAscii(bytes, start, usual) && this.#isComparable(usual)
+      ? usual
+      : this.#decode(bytes, start, end);
+  }
+
+  /** Whether `matchesAscii` decides if the head contains the text. */
+  #isComparable(text: string): boolean {
+    return this.head.isAscii || isAscii(text);
   }
 
   #decode(bytes: Buffer, start: number, end: number): string {

@@ -1,4 +1,4 @@
-import { BACKSLASH, BLANK, COLON, CR, LF, matchesAscii, NUL } from './bytes.ts';
+import { BACKSLASH, BLANK, COLON, CR, LF, NUL, matchesBytes, ORDINARY } from './bytes.ts';
 import { findUndefinedEscape } from './escaping.ts';
 import { sanitizeBytes } from './stomp-error.ts';
 import type { EscapingRule } from './escaping.ts';
@@ -12,6 +12,7 @@ export interface HeadError {
 }
 
 const CONTENT_LENGTH = 'content-length';
+const CONTENT_LENGTH_BYTES = Buffer.from(CONTENT_LENGTH);
 
 /**
  * Scans header lines octet by octet, once, and resumes where it stopped when more bytes arrive. All offsets are
@@ -23,6 +24,7 @@ export class HeadScanner {
   hasBackslash = false;
   hasCarriageReturn = false;
   hasColonInValue = false;
+  isAscii = true;
   /** Valid after a complete scan: the body starts at `bodyStart`, the header lines end at `end`. */
   end = 0;
   bodyStart = 0;
@@ -45,6 +47,7 @@ export class HeadScanner {
     this.hasBackslash = false;
     this.hasCarriageReturn = false;
     this.hasColonInValue = false;
+    this.isAscii = true;
     this.error = null;
     this.#at = at;
     this.#lineStart = at;
@@ -64,8 +67,7 @@ export class HeadScanner {
     let at = base + this.#at;
     for (; at < stop; at++) {
       const byte = bytes[at]!;
-      // Fast path for nearly all octets of a head: lower-case letters, then digits, blanks and most punctuation.
-      if (byte > BACKSLASH || (byte > CR && byte < COLON)) continue;
+      if (ORDINARY[byte] === 1) continue;
       if (byte === COLON) {
         if (colon < 0) colon = at - base;
         else this.hasColonInValue = true;
@@ -82,6 +84,7 @@ export class HeadScanner {
       } else if (byte === BACKSLASH) this.hasBackslash = true;
       else if (byte === CR) this.hasCarriageReturn = true;
       else if (byte === NUL) return this.#failAtNul(bytes, lineStart, colon < 0 ? at : base + colon);
+      else this.isAscii = false;
     }
     this.#at = at - base;
     this.#lineStart = lineStart - base;
@@ -172,7 +175,7 @@ export class HeadScanner {
     if (
       colon - start === CONTENT_LENGTH.length &&
       this.#contentLengthLine < 0 &&
-      matchesAscii(bytes, lineStart, CONTENT_LENGTH)
+      matchesBytes(bytes, lineStart, CONTENT_LENGTH_BYTES)
     ) {
       this.#contentLengthLine = this.lines.length; // the first one applies (STOMP 1.2, Repeated Header Entries)
     }

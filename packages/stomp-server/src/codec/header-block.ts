@@ -1,30 +1,25 @@
-import { asBuffer, BACKSLASH, COLON, copyRange, CR, decodeRange, EMPTY, LF, matchesAscii } from './bytes.ts';
+import { asBuffer, BACKSLASH, COLON, copyRange, CR, decodeRange, EMPTY, LF, matchesBytes } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
 import type { Frame } from './frame.ts';
 
 /** A set of header names that is compared with undecoded bytes. Names are ASCII without `:` and `\`. */
 export class HeaderNameSet {
-  readonly #byLength: string[][] = [];
-  readonly #prefixes: readonly string[];
+  readonly #byLength: (Uint8Array[] | undefined)[] = [];
+  readonly #prefixes: readonly Uint8Array[];
 
   /** `prefixes`: names with one of these prefixes are in the set, too. */
   constructor(names: Iterable<string>, prefixes: readonly string[] = []) {
-    this.#prefixes = prefixes;
-    for (const name of names) (this.#byLength[name.length] ??= []).push(name);
+    this.#prefixes = prefixes.map((prefix) => Buffer.from(prefix));
+    for (const name of names) (this.#byLength[name.length] ??= []).push(Buffer.from(name));
   }
 
-  has(name: string): boolean {
-    if (this.#byLength[name.length]?.includes(name) === true) return true;
-    return this.#prefixes.some((prefix) => name.startsWith(prefix));
-  }
-
-  /** Like `has`, for the undecoded name in `[start, end)`. */
+  /** Whether the name in `[start, end)` is in the set. */
   hasBytes(bytes: Uint8Array, start: number, end: number): boolean {
     const candidates = this.#byLength[end - start];
-    if (candidates !== undefined) for (const name of candidates) if (matchesAscii(bytes, start, name)) return true;
+    if (candidates !== undefined) for (const name of candidates) if (matchesBytes(bytes, start, name)) return true;
     for (const prefix of this.#prefixes) {
-      if (end - start >= prefix.length && matchesAscii(bytes, start, prefix)) return true;
+      if (end - start >= prefix.length && matchesBytes(bytes, start, prefix)) return true;
     }
     return false;
   }
@@ -49,24 +44,24 @@ function escapeColons(block: Uint8Array): Uint8Array {
 }
 
 function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
-  const { bytes, base, lines, start, end, hasCarriageReturn } = frame.head;
-  let kept: number[] | null = hasCarriageReturn ? [] : null;
-  for (let i = 0; i < lines.length; i += 3) {
-    const drop = isDropped(frame, i, dropped);
-    if (drop && kept === null) kept = lines.slice(0, i);
-    if (!drop && kept !== null) kept.push(lines[i]!, lines[i + 1]!, lines[i + 2]!);
-  }
-  if (kept === null) return bytes.subarray(base + start, base + end);
-  if (kept.length === 0) return EMPTY;
-  const last = kept[kept.length - 1]!;
+  const { bytes, base, lines } = frame.head;
+  // Start and end of each run of kept lines that are separated by a single LF.
+  const runs: number[] = [];
   let length = 0;
-  for (let i = 0; i < kept.length; i += 3) length += kept[i + 2]! - kept[i]! + 1;
+  for (let i = 0; i < lines.length; i += 3) {
+    if (isDropped(frame, i, dropped)) continue;
+    const start = base + lines[i]!;
+    const end = base + lines[i + 2]!;
+    if (length > 0 && runs[runs.length - 1] === start - 1) runs[runs.length - 1] = end;
+    else runs.push(start, end);
+    length += end - start + 1;
+  }
+  if (length === 0) return EMPTY;
   // The dropped headers are often the first or last ones.
-  if (!hasCarriageReturn && length === last + 1 - kept[0]!) return bytes.subarray(base + kept[0]!, base + last + 1);
+  if (runs.length === 2 && bytes[runs[1]!] === LF) return bytes.subarray(runs[0], runs[1]! + 1);
   const block = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (let i = 0; i < kept.length; i += 3) {
-    at = copyRange(bytes, base + kept[i]!, base + kept[i + 2]!, block, at);
+  for (let i = 0, at = 0; i < runs.length; i += 2) {
+    at = copyRange(bytes, runs[i]!, runs[i + 1]!, block, at);
     block[at++] = LF;
   }
   return block;
@@ -78,7 +73,8 @@ function isDropped(frame: Frame, line: number, dropped: HeaderNameSet): boolean 
   const end = base + lines[line + 1]!;
   if (dropped.hasBytes(bytes, start, end)) return true;
   if (!hasBackslash) return false;
-  return dropped.has(unescapeText(decodeRange(bytes, start, end), frame.rule));
+  const name = Buffer.from(unescapeText(decodeRange(bytes, start, end), frame.rule));
+  return dropped.hasBytes(name, 0, name.length);
 }
 
 /**

@@ -1,5 +1,5 @@
 import { nonPersistentAttributes, persistentAttributes, noAttributes, endlessRepeat, isCron } from '@lockstep/core';
-import { matchesAscii } from '../codec/bytes.ts';
+import { matchesBytes } from '../codec/bytes.ts';
 import { HeaderNameSet } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { queueArguments } from '../headers/queue-arguments.ts';
@@ -48,8 +48,8 @@ export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
 );
 
 /** Many clients send one of these with each SEND. They need no further parsing. */
-const PERSISTENT = 'persistent:true';
-const NON_PERSISTENT = 'persistent:false';
+const PERSISTENT = Buffer.from('persistent:true');
+const NON_PERSISTENT = Buffer.from('persistent:false');
 
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
@@ -70,8 +70,8 @@ export function readSendHeaders(
   for (let i = 0; i < lines.length && !hasRequests; i += 3) {
     const start = base + lines[i]!;
     const length = lines[i + 2]! - lines[i]!;
-    if (length === PERSISTENT.length && matchesAscii(bytes, start, PERSISTENT)) attributes ??= persistentAttributes;
-    else if (length === NON_PERSISTENT.length && matchesAscii(bytes, start, NON_PERSISTENT))
+    if (length === PERSISTENT.length && matchesBytes(bytes, start, PERSISTENT)) attributes ??= persistentAttributes;
+    else if (length === NON_PERSISTENT.length && matchesBytes(bytes, start, NON_PERSISTENT))
       attributes ??= nonPersistentAttributes;
     else hasRequests = requestingNames.hasBytes(bytes, start, base + lines[i + 1]!);
   }

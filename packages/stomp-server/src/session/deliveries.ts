@@ -27,6 +27,8 @@ export class Deliveries {
   /** Subscriptions with `ack:auto` that have written, unsettled messages. */
   readonly withWritten: Set<Subscription> = new Set();
   #order = 0;
+  /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
+  #lastSettled: Subscription | null = null;
 
   constructor(writer: FrameWriter, temporary: TemporaryDestinations, broker: Pick<BrokerPort, 'appliedPosition'>) {
     this.#broker = broker;
@@ -61,7 +63,7 @@ export class Deliveries {
 
   /** Whether the client has unacknowledged messages. */
   get hasUnacknowledged(): boolean {
-    for (const subscription of this.#byId.values()) if (subscription.hasUnacknowledged) return true;
+    for (const subscription of this.#byId.values()) if (subscription.oldest !== null) return true;
     return false;
   }
 
@@ -82,6 +84,7 @@ export class Deliveries {
     this.#endedIds.add(subscription.id);
     this.#byNumber.delete(subscription.number);
     this.withWritten.delete(subscription);
+    this.#lastSettled = null;
     subscription.close();
   }
 
@@ -136,7 +139,7 @@ export class Deliveries {
     const { command } = frame;
     const { version } = this.#writer;
     const name = version === '1.2' ? 'id' : 'message-id';
-    const id = frame.header(name);
+    const id = frame.header(name, this.#lastSettled?.oldest?.ackId);
     if (id === undefined) return missingHeader(command, name, version);
     let held = this.byAckId.get(id);
     if (version === '1.1') {
@@ -147,7 +150,10 @@ export class Deliveries {
       }
       held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
     } else if (version === '1.0') held ??= this.#findInAny(id);
-    if (held !== undefined) return held;
+    if (held !== undefined) {
+      this.#lastSettled = held.subscription;
+      return held;
+    }
     const messageId = version === '1.2' ? id.replace(/\.\d{1,16}$/, '') : id;
     if (this.#deliveredIds.has(messageId) || this.#isFromEarlierConnection(messageId)) return 'settled';
     return {
@@ -173,7 +179,10 @@ export class Deliveries {
   #findInAny(messageId: string): UnacknowledgedMessage | undefined {
     for (const subscription of this.#byId.values()) {
       const held = subscription.find(messageId);
-      if (held !== undefined) return held;
+      if (held !== undefined) {
+        this.#lastSettled = held.subscription;
+        return held;
+      }
     }
     return undefined;
   }

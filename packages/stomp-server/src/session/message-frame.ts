@@ -23,7 +23,7 @@ export function envelopeOfSend(frame: Frame): number {
 
 /** The envelope of a header block in the escaping of that version. */
 export function envelopeOfVersion(version: StompVersion, hasContentLength: boolean): number {
-  return VERSIONS.indexOf(version) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
+  return (version === '1.2' ? 2 : version === '1.1' ? 1 : 0) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
 }
 
 /** Whether the SEND had a content-length. */

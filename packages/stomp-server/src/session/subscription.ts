@@ -109,8 +109,8 @@ export class Subscription {
     for (let held = this.#first; held !== null; held = held.next) yield held;
   }
 
-  get hasUnacknowledged(): boolean {
-    return this.#first !== null;
+  get oldest(): UnacknowledgedMessage | null {
+    return this.#first;
   }
 
   get hasUnacknowledgedInTransaction(): boolean {

@@ -322,3 +322,17 @@ t.test('isMidFrame is true when the input ends inside a frame', async (t) => {
   t.equal(parse([octets(`SEND\ncontent-length:40000\n\nab`)], '1.2').midFrame, true);
   t.equal(parse([octets('ACK\n\n\0\n')], '1.2').midFrame, false);
 });
+
+t.test('a likely value is returned only if the header has that value', async (t) => {
+  const valueOf = (written: string, usual: string): string | undefined => {
+    const parser = new FrameParser(roomy);
+    parser.version = '1.2';
+    parser.feed(Buffer.from(`ACK\nid:${written}\n\n\0`, 'latin1'));
+    return parser.next()!.header('id', usual);
+  };
+  t.equal(valueOf('12', '12'), '12');
+  t.equal(valueOf('13', '12'), '13');
+  t.equal(valueOf('123', '12'), '123');
+  t.equal(valueOf('a\\c', 'a\\c'), 'a:', 'escapes are decoded');
+  t.equal(valueOf('\xe9', 'é'), '\ufffd', 'an octet is not the character with the same number');
+});

@@ -74,7 +74,7 @@ t.test('a subscription keeps no settled messages', async () => {
     const one = hold(subscription, i);
     if (subscription.settleUpTo(one, null).length !== 1) t.fail(`${i} was not settled`);
   }
-  t.notOk(subscription.hasUnacknowledged);
+  t.notOk(subscription.oldest);
 });
 
 t.test('a redelivery keeps its ack id and replaces the earlier delivery, also in a transaction', async (t) => {
@@ -89,7 +89,7 @@ t.test('a redelivery keeps its ack id and replaces the earlier delivery, also in
   second.endTransaction(earlier, false);
   t.equal(second.find('7'), again);
   second.settleUpTo(again, null);
-  t.notOk(second.hasUnacknowledged);
+  t.notOk(second.oldest);
   first.close();
   t.equal(byAckId.size, 0);
 });
