@@ -9,6 +9,7 @@ export interface FrameWriterOptions {
   readonly frameEnd?: 'nul-lf' | 'nul';
 }
 
+const RECEIPT_ID = Buffer.from('receipt-id');
 const PIECE_BYTES_MIN = 256;
 const PIECE_BYTES_MAX = 64 * 1024;
 /** A longer body becomes a chunk of its own instead of being copied. */
@@ -55,16 +56,17 @@ export class FrameWriter {
 
   /**
    * Writes an escaped header. Empty values are omitted from CONNECTED and in 1.0, because some clients fail on them.
+   * A name that is given as bytes is written faster, and must need no escaping.
    */
-  header(name: string, value: string): void {
+  header(name: string | Uint8Array, value: string): void {
     if (value === '' && this.#omitsEmptyValues) return;
-    this.#writeText(name, true, COLON);
+    this.#writeName(name);
     this.#writeText(value, false, LF);
   }
 
   /** Writes a header whose value is a safe integer of at least 0. */
-  number(name: string, value: number): void {
-    this.#writeText(name, true, COLON);
+  number(name: string | Uint8Array, value: number): void {
+    this.#writeName(name);
     this.#reserve(17);
     const piece = this.#piece;
     let digits = 1;
@@ -107,7 +109,7 @@ export class FrameWriter {
    */
   receipt(receiptId: string, throttled: string | null = null): void {
     this.begin('RECEIPT');
-    this.header('receipt-id', receiptId);
+    this.header(RECEIPT_ID, receiptId);
     if (throttled !== null) this.header('throttled', throttled);
     this.end();
   }
@@ -153,6 +155,17 @@ export class FrameWriter {
   #writeOctet(octet: number): void {
     this.#reserve(1);
     this.#piece[this.#at++] = octet;
+  }
+
+  #writeName(name: string | Uint8Array): void {
+    if (typeof name === 'string') return this.#writeText(name, true, COLON);
+    const { length } = name;
+    this.#reserve(length + 1);
+    const piece = this.#piece;
+    const start = this.#at;
+    for (let i = 0; i < length; i++) piece[start + i] = name[i]!;
+    piece[start + length] = COLON;
+    this.#at = start + length + 1;
   }
 
   #writeBytes(bytes: Uint8Array): void {

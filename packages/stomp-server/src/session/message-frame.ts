@@ -41,6 +41,13 @@ export function versionOf(envelope: number): StompVersion {
   return VERSIONS[envelope & VERSION_BITS] ?? '1.2';
 }
 
+// The names that every MESSAGE has are encoded once.
+const MESSAGE_ID = Buffer.from('message-id');
+const SUBSCRIPTION = Buffer.from('subscription');
+const ACK = Buffer.from('ack');
+const DESTINATION = Buffer.from('destination');
+const CONTENT_LENGTH = Buffer.from('content-length');
+
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /** The last result of `deliveryLines`, and the values in it. */
@@ -88,12 +95,12 @@ export function writeMessageFrame(
   // A stored message creates a view at each access.
   const { body } = message;
   writer.begin('MESSAGE');
-  writer.header('message-id', messageId);
-  writer.header('subscription', subscriptionId);
-  if (ackId !== null) writer.header('ack', ackId);
-  writer.header('destination', destination);
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, subscriptionId);
+  if (ackId !== null) writer.header(ACK, ackId);
+  writer.header(DESTINATION, destination);
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
-  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number('content-length', body.length);
+  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
@@ -120,12 +127,12 @@ export function writeBrowseEnd(
   hasAck: boolean,
 ): void {
   writer.begin('MESSAGE');
-  writer.header('message-id', messageId);
-  writer.header('subscription', id);
-  if (hasAck) writer.header('ack', messageId);
-  writer.header('destination', destination);
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, id);
+  if (hasAck) writer.header(ACK, messageId);
+  writer.header(DESTINATION, destination);
   writer.header('browser', 'end');
-  if (writer.version === '1.2') writer.number('content-length', 0);
+  if (writer.version === '1.2') writer.number(CONTENT_LENGTH, 0);
   writer.end(new Uint8Array());
 }
 

@@ -57,11 +57,12 @@ export class SendHandler {
       if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
       const parts = this.#resolveDestinations(frame, written);
       if ('message' in parts) return parts;
-      const fault = this.#context.findForbidden('SEND', 'write', toSendDestination(parts));
+      const resolved = toSendDestination(parts);
+      const fault = this.#context.findForbidden('SEND', 'write', resolved);
       if (fault !== null) return fault;
       this.#lastWritten = written;
       this.#lastRouting = routing;
-      this.#lastResolved = toSendDestination(parts);
+      this.#lastResolved = resolved;
       this.#lastGeneration = access.generation;
       this.#isJobCommand = this.#lastResolved.includes(jobCommandTopic);
     }
