@@ -6,7 +6,7 @@
  * RECEIPT is written only after the broker has confirmed the frame; and memory is bounded, both per client
  * and for the unfinished frames and transactions of all clients together.
  */
-export { fullAccess, openAccess } from './access.ts';
+export { explainDenial, fullAccess, openAccess } from './access.ts';
 export type {
   Access,
   AccessControl,
@@ -22,26 +22,22 @@ export type { BrokerPort, SessionEndpoint } from './broker-port.ts';
 export { GroupedTimers } from './connection/grouped-timers.ts';
 export { HeartBeats } from './connection/heart-beats.ts';
 export { InputScheduler } from './connection/input-scheduler.ts';
-export { defaultFlowOptions } from './connection/flow-options.ts';
-export type { FlowOptions } from './connection/flow-options.ts';
-export { SessionIds } from './connection/session-ids.ts';
+export { defaultFlowOptions } from './connection/stomp-connection-options.ts';
+export type { FlowOptions, IncomingLink, StompConnectionOptions } from './connection/stomp-connection-options.ts';
+export { SessionIds, ConnectionCount, StompListener } from './connection/stomp-listener.ts';
 export { StompConnection } from './connection/stomp-connection.ts';
-export type { IncomingLink, StompConnectionOptions } from './connection/stomp-connection-options.ts';
-export { ConnectionCount, StompListener } from './connection/stomp-listener.ts';
 export type { StompListenerOptions } from './connection/stomp-listener.ts';
 export { clientFrames, headerReference } from './headers/reference.ts';
 export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';
 export { BudgetShare, InputBudget } from './input-budget.ts';
-export type { BrokerIdentity } from './session/connected-frame.ts';
-export { explainDenial } from './session/permission.ts';
+export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/advisory-message.ts';
-export { messageHeaders } from './session/message-headers.ts';
+export { messageHeaders } from './session/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/relayed-message.ts';
 export { jobsDeletedBy } from './session/job-command.ts';
 export { DESTINATION_BYTES_MAX } from './session/destination.ts';
-export { messageFilter } from './session/message-filter.ts';
-export { MessageProperties } from './session/message-properties.ts';
+export { messageFilter, MessageProperties } from './session/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';

@@ -1,4 +1,4 @@
-import { BLANK, COLON, EMPTY, LF, NUL } from './bytes.ts';
+import { BLANK, COLON, EMPTY, LF, NUL, ORDINARY } from './bytes.ts';
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
@@ -9,13 +9,12 @@ export interface FrameWriterOptions {
   readonly frameEnd?: 'nul-lf' | 'nul';
 }
 
+const RECEIPT_ID = Buffer.from('receipt-id');
 const PIECE_BYTES_MIN = 256;
 const PIECE_BYTES_MAX = 64 * 1024;
 /** A longer body becomes a chunk of its own instead of being copied. */
 const COPIED_BODY_BYTES_MAX = 16 * 1024;
-/**
- * Longer text is encoded natively. For shorter text the call costs more than a loop (bench/codec.ts, "write MESSAGE").
- */
+/** Longer text is encoded natively. For shorter text the call costs more than a loop. */
 const LOOPED_TEXT_MAX = 48;
 
 /**
@@ -52,28 +51,24 @@ export class FrameWriter {
     const plain = isConnectFrame(command);
     this.#rule = plain ? 'plain' : this.version;
     this.#omitsEmptyValues = this.version === '1.0' || command === 'CONNECTED';
-    this.#reserve(command.length + 1);
-    for (let i = 0; i < command.length; i++) this.#piece[this.#at++] = command.charCodeAt(i);
-    this.#piece[this.#at++] = LF;
+    this.#writeText(command, true, LF);
   }
 
   /**
    * Writes an escaped header. Empty values are omitted from CONNECTED and in 1.0, because some clients fail on them.
+   * A name that is given as bytes is written faster, and must need no escaping.
    */
-  header(name: string, value: string): void {
+  header(name: string | Uint8Array, value: string): void {
     if (value === '' && this.#omitsEmptyValues) return;
-    this.#writeText(name, true);
-    this.#writeOctet(COLON);
-    this.#writeText(value, false);
-    this.#writeOctet(LF);
+    this.#writeName(name);
+    this.#writeText(value, false, LF);
   }
 
   /** Writes a header whose value is a safe integer of at least 0. */
-  number(name: string, value: number): void {
-    this.#writeText(name, true);
-    this.#reserve(18);
+  number(name: string | Uint8Array, value: number): void {
+    this.#writeName(name);
+    this.#reserve(17);
     const piece = this.#piece;
-    piece[this.#at++] = COLON;
     let digits = 1;
     for (let bound = 10; bound <= value; bound *= 10) digits++;
     let rest = value;
@@ -88,9 +83,7 @@ export class FrameWriter {
 
   /** Copies stored header lines, each with its LF and already escaped for this version (`transcodeHeaderBlock`). */
   headerBlock(block: Uint8Array): void {
-    this.#reserve(block.length);
-    this.#piece.set(block, this.#at);
-    this.#at += block.length;
+    this.#writeBytes(block);
   }
 
   /**
@@ -103,11 +96,7 @@ export class FrameWriter {
       this.#seal();
       this.#chunks.push(body);
       this.#sealedBytes += body.length;
-    } else if (body.length > 0) {
-      this.#reserve(body.length);
-      this.#piece.set(body, this.#at);
-      this.#at += body.length;
-    }
+    } else this.#writeBytes(body);
     this.#reserve(2);
     this.#piece[this.#at++] = NUL;
     if (this.#endsWithLf) this.#piece[this.#at++] = LF;
@@ -120,7 +109,7 @@ export class FrameWriter {
    */
   receipt(receiptId: string, throttled: string | null = null): void {
     this.begin('RECEIPT');
-    this.header('receipt-id', receiptId);
+    this.header(RECEIPT_ID, receiptId);
     if (throttled !== null) this.header('throttled', throttled);
     this.end();
   }
@@ -168,25 +157,47 @@ export class FrameWriter {
     this.#piece[this.#at++] = octet;
   }
 
-  #writeText(text: string, isName: boolean): void {
-    if (text.length <= LOOPED_TEXT_MAX) {
-      this.#reserve(text.length);
+  #writeName(name: string | Uint8Array): void {
+    if (typeof name === 'string') return this.#writeText(name, true, COLON);
+    const { length } = name;
+    this.#reserve(length + 1);
+    const piece = this.#piece;
+    const start = this.#at;
+    for (let i = 0; i < length; i++) piece[start + i] = name[i]!;
+    piece[start + length] = COLON;
+    this.#at = start + length + 1;
+  }
+
+  #writeBytes(bytes: Uint8Array): void {
+    if (bytes.length === 0) return;
+    this.#reserve(bytes.length);
+    this.#piece.set(bytes, this.#at);
+    this.#at += bytes.length;
+  }
+
+  /** Writes the escaped text, and the octet that ends it. */
+  #writeText(text: string, isName: boolean, delimiter: number): void {
+    const { length } = text;
+    if (length <= LOOPED_TEXT_MAX) {
+      this.#reserve(length + 1);
       const piece = this.#piece;
       const start = this.#at;
       let i = 0;
-      for (; i < text.length; i++) {
+      for (; i < length; i++) {
         const unit = text.charCodeAt(i);
-        if (unit > 0x7f || (unit <= 0x5c && mayNeedEscaping(unit))) break;
+        if (unit > 0x7f || ORDINARY[unit] === 0) break;
         piece[start + i] = unit;
       }
-      if (i === text.length) {
-        this.#at = start + i;
+      if (i === length) {
+        piece[start + i] = delimiter;
+        this.#at = start + i + 1;
         return;
       }
     }
     const escaped = escapeText(text, this.#rule, isName);
-    this.#reserve(escaped.length * 3);
+    this.#reserve(escaped.length * 3 + 1);
     this.#at += this.#piece.write(escaped, this.#at, 'utf8');
+    this.#piece[this.#at++] = delimiter;
   }
 
   /** Ensures contiguous space for `count` octets. */
@@ -248,4 +259,26 @@ function truncateToBytes(text: string, bytesMax: number, extra: (unit: number) =
     units += character.length;
   }
   return Buffer.from(text.slice(0, units), 'utf8');
+}
+
+export interface FrameToEncode extends FrameWriterOptions {
+  readonly command: Command;
+  /** Escaped as needed. The caller must supply `content-length` for a body that contains a NUL. */
+  readonly headers?: readonly (readonly [name: string, value: string])[];
+  /** Stored header lines that follow `headers`, already escaped for `version`. */
+  readonly headerBlock?: Uint8Array;
+  readonly body?: Uint8Array | undefined;
+  readonly version: StompVersion;
+}
+
+/** Encodes one frame as one chunk, for clients, tools and tests. A server uses a FrameWriter. */
+export function encodeFrame(frame: FrameToEncode): Uint8Array {
+  const writer = new FrameWriter(frame);
+  writer.version = frame.version;
+  writer.begin(frame.command);
+  for (const [name, value] of frame.headers ?? []) writer.header(name, value);
+  if (frame.headerBlock !== undefined) writer.headerBlock(frame.headerBlock);
+  writer.end(frame.body);
+  const chunks = writer.take();
+  return chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
 }

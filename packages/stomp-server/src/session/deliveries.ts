@@ -2,6 +2,7 @@ import { EndedSubscriptionIds, DeliveredIds } from './delivered-ids.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
+import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { UnacknowledgedMessage, Subscription } from './subscription.ts';
@@ -21,15 +22,16 @@ export class Deliveries {
   /** The unacknowledged messages. The subscriptions maintain it. */
   readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
   readonly #deliveredIds = new DeliveredIds();
-  readonly #appliedPosition: () => number;
+  readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have written, unsettled messages. */
   readonly withWritten: Set<Subscription> = new Set();
   #order = 0;
+  /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
+  #lastSettled: Subscription | null = null;
 
-  /** `appliedPosition`: see `BrokerPort`. */
-  constructor(writer: FrameWriter, temporary: TemporaryDestinations, appliedPosition: () => number) {
-    this.#appliedPosition = appliedPosition;
+  constructor(writer: FrameWriter, temporary: TemporaryDestinations, broker: Pick<BrokerPort, 'appliedPosition'>) {
+    this.#broker = broker;
     this.#writer = writer;
     this.#temporary = temporary;
   }
@@ -61,7 +63,7 @@ export class Deliveries {
 
   /** Whether the client has unacknowledged messages. */
   get hasUnacknowledged(): boolean {
-    for (const subscription of this.#byId.values()) if (subscription.hasUnacknowledged) return true;
+    for (const subscription of this.#byId.values()) if (subscription.oldest !== null) return true;
     return false;
   }
 
@@ -82,6 +84,7 @@ export class Deliveries {
     this.#endedIds.add(subscription.id);
     this.#byNumber.delete(subscription.number);
     this.withWritten.delete(subscription);
+    this.#lastSettled = null;
     subscription.close();
   }
 
@@ -98,7 +101,7 @@ export class Deliveries {
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
-      if (subscription.writtenTags.push(delivery.tag) === 1) this.withWritten.add(subscription);
+      if (subscription.unsubmittedTags.push(delivery.tag) === 1) this.withWritten.add(subscription);
     } else ackId = subscription.hold(messageId, delivery.tag, ++this.#order).ackId;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const destination = this.#temporary.toClientName(delivery.message.destination);
@@ -136,7 +139,7 @@ export class Deliveries {
     const { command } = frame;
     const { version } = this.#writer;
     const name = version === '1.2' ? 'id' : 'message-id';
-    const id = frame.header(name);
+    const id = frame.header(name, this.#lastSettled?.oldest?.ackId);
     if (id === undefined) return missingHeader(command, name, version);
     let held = this.byAckId.get(id);
     if (version === '1.1') {
@@ -147,7 +150,10 @@ export class Deliveries {
       }
       held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
     } else if (version === '1.0') held ??= this.#findInAny(id);
-    if (held !== undefined) return held;
+    if (held !== undefined) {
+      this.#lastSettled = held.subscription;
+      return held;
+    }
     const messageId = version === '1.2' ? id.replace(/\.\d{1,16}$/, '') : id;
     if (this.#deliveredIds.has(messageId) || this.#isFromEarlierConnection(messageId)) return 'settled';
     return {
@@ -163,7 +169,7 @@ export class Deliveries {
    */
   #isFromEarlierConnection(messageId: string): boolean {
     const [, position] = /^v?(\d{1,16})(?:-\d{1,16})?$/.exec(messageId) ?? [];
-    return position !== undefined && Number(position) > 0 && Number(position) <= this.#appliedPosition();
+    return position !== undefined && Number(position) > 0 && Number(position) <= this.#broker.appliedPosition;
   }
 
   /**
@@ -173,7 +179,10 @@ export class Deliveries {
   #findInAny(messageId: string): UnacknowledgedMessage | undefined {
     for (const subscription of this.#byId.values()) {
       const held = subscription.find(messageId);
-      if (held !== undefined) return held;
+      if (held !== undefined) {
+        this.#lastSettled = held.subscription;
+        return held;
+      }
     }
     return undefined;
   }

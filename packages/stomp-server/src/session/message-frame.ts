@@ -1,8 +1,9 @@
 import { defaultPriority } from '@lockstep/core';
-import { transcodeHeaderBlock } from '../codec/index.ts';
+import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../codec/index.ts';
 import { copyOfHeader } from './duplicate-id.ts';
-import type { Effect } from '@lockstep/core';
-import type { Frame, FrameWriter, StompVersion } from '../codec/index.ts';
+import type { Effect, Message } from '@lockstep/core';
+import type { SessionId } from '@lockstep/kernel';
+import type { Frame, StompVersion } from '../codec/index.ts';
 import type { Subscription } from './subscription.ts';
 
 // The bits of `NewMessage.envelope`: the version whose escaping the header block uses, and which headers the SEND had.
@@ -22,7 +23,7 @@ export function envelopeOfSend(frame: Frame): number {
 
 /** The envelope of a header block in the escaping of that version. */
 export function envelopeOfVersion(version: StompVersion, hasContentLength: boolean): number {
-  return VERSIONS.indexOf(version) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
+  return (version === '1.2' ? 2 : version === '1.1' ? 1 : 0) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
 }
 
 /** Whether the SEND had a content-length. */
@@ -39,6 +40,13 @@ export function hasOwnTimestamp(envelope: number): boolean {
 export function versionOf(envelope: number): StompVersion {
   return VERSIONS[envelope & VERSION_BITS] ?? '1.2';
 }
+
+// The names that every MESSAGE has are encoded once.
+const MESSAGE_ID = Buffer.from('message-id');
+const SUBSCRIPTION = Buffer.from('subscription');
+const ACK = Buffer.from('ack');
+const DESTINATION = Buffer.from('destination');
+const CONTENT_LENGTH = Buffer.from('content-length');
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
@@ -87,12 +95,12 @@ export function writeMessageFrame(
   // A stored message creates a view at each access.
   const { body } = message;
   writer.begin('MESSAGE');
-  writer.header('message-id', messageId);
-  writer.header('subscription', subscriptionId);
-  if (ackId !== null) writer.header('ack', ackId);
-  writer.header('destination', destination);
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, subscriptionId);
+  if (ackId !== null) writer.header(ACK, ackId);
+  writer.header(DESTINATION, destination);
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
-  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number('content-length', body.length);
+  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
@@ -119,11 +127,43 @@ export function writeBrowseEnd(
   hasAck: boolean,
 ): void {
   writer.begin('MESSAGE');
-  writer.header('message-id', messageId);
-  writer.header('subscription', id);
-  if (hasAck) writer.header('ack', messageId);
-  writer.header('destination', destination);
+  writer.header(MESSAGE_ID, messageId);
+  writer.header(SUBSCRIPTION, id);
+  if (hasAck) writer.header(ACK, messageId);
+  writer.header(DESTINATION, destination);
   writer.header('browser', 'end');
-  if (writer.version === '1.2') writer.number('content-length', 0);
+  if (writer.version === '1.2') writer.number(CONTENT_LENGTH, 0);
   writer.end(new Uint8Array());
+}
+
+const version = '1.2';
+const limits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: 0 };
+const noBody = new Uint8Array(0);
+
+/**
+ * The decoded headers with which a client of STOMP 1.2 would receive the message, in order, without those of its
+ * subscription. For display.
+ */
+export function messageHeaders(
+  message: Message,
+  redelivered: boolean,
+  deliveryCount: number,
+): readonly (readonly [name: string, value: string])[] {
+  const { position, volatileId, destination, timestampMs, envelope, headerBlock, attributes, deadLetter } = message;
+  const { queue = destination } = message;
+  const head = { position, volatileId, destination, queue, timestampMs, envelope, headerBlock, attributes, deadLetter };
+  const writer = new FrameWriter();
+  writer.version = version;
+  const delivery = { type: 'deliver', session: '' as SessionId, subscription: 0, tag: 0 } as const;
+  const bodiless = { ...delivery, message: { ...head, body: noBody }, redelivered, deliveryCount };
+  writeMessageFrame(writer, bodiless, volatileId ?? String(position), '', null);
+  const parser = new FrameParser(limits);
+  parser.version = version;
+  for (const chunk of writer.take()) parser.feed(chunk);
+  const headers = parser.next()?.headers() ?? [];
+  // The broker's headers come first: the second one is the subscription's id, and the first of two lengths applies.
+  headers.splice(1, 1);
+  const length = headers.find(([name]) => name === 'content-length');
+  if (length !== undefined) length[1] = String(message.body.length);
+  return headers;
 }

@@ -90,7 +90,7 @@ export class SessionBench {
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
   onRequest: () => void = () => {};
-  /** More frames follow in the same chunk. The test calls `session.submitPendingAcks` after the last one. */
+  /** More frames follow in the same chunk. The test calls `session.settlements.submitAcks` after the last one. */
   isFollowed = false;
   readonly #requests: Request[] = [];
 
@@ -102,20 +102,24 @@ export class SessionBench {
   ) {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
-    this.session = new Session(this.id, self, { ...defaultStompLimits, ...limits }, budget, this.#writer, {
+    const options = { session: this.id, self, limits: { ...defaultStompLimits, ...limits }, budget };
+    this.session = new Session(options, this.#writer, this, {
       onConnected: () => this.opened++,
-      appliedPosition: () => this.appliedPosition,
-      policyOf: () => ({ ...defaultPolicy, ...this.policy }),
-      admit: (claim) => {
+      checkLogin: (claim) => {
         this.onClaim(claim);
-        return { outcome: 'admitted', access: this.access };
-      },
-      submit: (request) => {
-        this.onRequest();
-        this.#requests.push(request);
+        this.session.completeLogin({ outcome: 'admitted', access: this.access });
       },
     });
   }
+
+  submit(request: Request): void {
+    this.onRequest();
+    this.#requests.push(request);
+  }
+
+  readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
+  readonly durableChange = (): 'new' => 'new';
+  readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */
   static connected(version: StompVersion, limits: Partial<StompLimits> = {}, budget?: InputBudget): SessionBench {
@@ -126,7 +130,7 @@ export class SessionBench {
   }
 
   client(command: Command, headers: Headers = {}, body = ''): this {
-    const { version } = this.session;
+    const { version } = this.#writer;
     return this.bytes(encodeFrame({ command, headers: Object.entries(headers), body: encodeText(body), version }));
   }
 
@@ -134,8 +138,9 @@ export class SessionBench {
     this.#parser.feed(bytes);
     try {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) {
-        this.session.handleFrame(frame, this.isFollowed);
-        this.#parser.version = this.session.version;
+        this.session.handleFrame(frame);
+        if (!this.isFollowed) this.session.settlements.submitAcks();
+        this.#parser.version = this.#writer.version;
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
@@ -147,8 +152,8 @@ export class SessionBench {
   /** Frames written since the last call. */
   written(): string[] {
     const bytes = Buffer.concat(this.#writer.take());
-    this.session.settleWritten();
-    return readFrames(bytes, this.session.version);
+    this.session.settlements.settleWritten();
+    return readFrames(bytes, this.#writer.version);
   }
 
   /** Requests made since the last call. */
