@@ -9,6 +9,7 @@ import type { UserView } from '../../security/permission-rules.ts';
 import { isToken } from '../../security/refusals.ts';
 import { LoginSessions } from './login-sessions.ts';
 import type { Right } from './rights.ts';
+import { SessionAccess } from './session-access.ts';
 
 /**
  * What a node knows of the broker's settings. `none`: nothing, and it has no master either. `loading`: it is about to
@@ -22,6 +23,13 @@ const settingsWaitMs = 2000;
 const settingsPollMs = 10;
 /** A change waits as long as it would wait for a master, so that it outlasts an election. */
 const changeWaitMs = 6000;
+
+const statusRoutes = ['/api/v1/status', '/api/v1/members'];
+const alarmRoutes = ['/api/v1/alarms', '/api/v1/events'];
+const noDestinations: Access = {
+  ...fullAccess,
+  denies: (_action, destination) => ({ permission: 'read', destination }),
+};
 
 const notCaughtUp =
   'there is no master, or this node has not caught up with it since its start: check the broker with `lockstep status`';
@@ -94,22 +102,28 @@ export class AdminAuthenticator {
   }
 
   /**
-   * Returns why a new node refuses the request, or null. It shows how it catches up, on loopback or to its local users.
-   * Without a master, these users can do more, because the node has nothing of the broker yet.
+   * Returns why a new node refuses the request, or null. Its local users can watch it catch up, and without a master
+   * they can do more, because the node has nothing of the broker yet. Without users, it cannot know whether the broker
+   * requires a login: on loopback it shows its status, and why it has no master.
    */
-  explainUnknownSettings(isLook: boolean): string | null {
-    const { isOpen, isExposed, security } = this.#options;
-    const knowledge = this.#knowledge;
-    if (isOpen || (knowledge !== 'none' && knowledge !== 'loading')) return null;
-    const isAllowed = security.hasUsers ? isLook || knowledge === 'none' : isLook && isExposed !== true;
-    return isAllowed ? null : unknownSettings;
+  explainUnknownSettings(route: string, isLook: boolean): string | null {
+    const { isExposed, security } = this.#options;
+    if (this.#knowsSettings) return null;
+    const hasNoMaster = this.#knowledge === 'none';
+    if (security.hasUsers) return isLook || hasNoMaster ? null : unknownSettings;
+    const isShown = statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route));
+    return isLook && isShown && isExposed !== true ? null : unknownSettings;
+  }
+
+  get #knowsSettings(): boolean {
+    return this.#options.isOpen || !['none', 'loading'].includes(this.#knowledge);
   }
 
   get #knowledge(): SettingsKnowledge {
     const { knowledge, isWitness, security } = this.#options;
-    const own = knowledge?.() ?? 'current';
-    if (isWitness !== true || security.knowsOfUsers) return own;
-    return own === 'current' ? 'loading' : 'none';
+    const ofNode = knowledge?.() ?? 'current';
+    if (isWitness !== true || security.knowsOfUsers) return ofNode;
+    return ofNode === 'current' ? 'loading' : 'none';
   }
 
   /**
@@ -178,7 +192,7 @@ export class AdminAuthenticator {
 
   /** Resolves with a text if the login is refused: the reason. */
   async accessOf({ authorization, cookie }: Credentials, from: AdminClient): Promise<Access | string> {
-    if (this.isOpen) return fullAccess;
+    if (this.isOpen) return this.#accessWithoutLogin();
     const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(authorization ?? '') ?? [];
     if (scheme.toLowerCase() === 'basic') {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
@@ -223,6 +237,12 @@ export class AdminAuthenticator {
     if (refusal !== null || access.denies('manage', null) === null) return refusal;
     // Otherwise the user could read messages in the target queue that they may not read in the source queue.
     return access.denies('read', to) === null ? explainRefusal(access, 'read', from) : null;
+  }
+
+  /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
+  #accessWithoutLogin(): Access {
+    if (this.#knowsSettings) return new SessionAccess(fullAccess, () => this.isOpen);
+    return new SessionAccess(noDestinations, () => this.isOpen && this.#knowledge === 'none');
   }
 
   #findToken(cookies: string | undefined): string | null {

@@ -87,7 +87,7 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     if (right !== 'open') await gate?.settled(right === 'look');
     request.isGuarded = gate !== null && !gate.isOpen;
     if (gate === null || right === 'open') return undefined;
-    const unknown = gate.explainUnknownSettings(right === 'look');
+    const unknown = gate.explainUnknownSettings(url!, right === 'look');
     if (unknown !== null) return reply.code(503).send({ reason: unknown });
     // Not 401, because no login would succeed.
     if (gate.lacksUsers !== null) return reply.code(403).send({ reason: gate.lacksUsers });

@@ -1,0 +1,64 @@
+/** The admin port of a node that cannot know yet whether the broker requires logins. */
+import { openAccess } from '@lockstep/stomp-server';
+import t from 'tap';
+
+import { adminServer } from '../../src/admin/admin-server.ts';
+import { AdminAuthenticator } from '../../src/admin/login/admin-authenticator.ts';
+import type { SettingsKnowledge } from '../../src/admin/login/admin-authenticator.ts';
+import { NodeClock } from '../../src/ports/node-clock.ts';
+import { NodeRandom } from '../../src/ports/node-random.ts';
+import { FakeNode } from '../fake-node.ts';
+
+/** A node without users of its own, whose admin port is on loopback. */
+function createNode(knowledge: SettingsKnowledge, isWitness = false) {
+  const state = {
+    ...{ knowledge, hasUsers: false, knowsOfUsers: false, lacksMembersUsers: null, hosts: null, users: [] },
+    ...{ failedLogins: 0, acceptsTokens: false, forListener: () => openAccess, settled: async () => {} },
+  };
+  const gate = new AdminAuthenticator({
+    ...{ security: state, knowledge: () => state.knowledge, isWitness, isOpen: false, cookie: 'session' },
+    ...{ clock: new NodeClock(), random: new NodeRandom() },
+  });
+  const node = new FakeNode();
+  const server = adminServer({ subject: () => node, page: new Map(), gate });
+  const codesOf = (...paths: string[]): Promise<number[]> =>
+    Promise.all(paths.map(async (path) => (await server.inject(path)).statusCode));
+  const from = { remote: { host: '127.0.0.1', port: 1 }, onClosed: () => () => {} };
+  const access = async () => {
+    const found = await gate.accessOf({ authorization: undefined, cookie: undefined }, from);
+    return typeof found === 'string' ? null : found;
+  };
+  return { state, codesOf, access };
+}
+
+const contents = ['/api/v1/queues', '/api/v1/connections', '/api/v1/links', '/api/queues', '/metrics'];
+
+t.test('a new node or witness shows its status, and nothing that the broker contains', async (t) => {
+  const nodes = [createNode('none'), createNode('loading'), createNode('stored', true), createNode('current', true)];
+  await Promise.all(
+    nodes.map(async ({ state, codesOf }) => {
+      const codes = await codesOf('/api/v1/status', '/api/v1/members', ...contents);
+      t.same(codes, [200, 200, ...contents.map(() => 503)], state.knowledge);
+    }),
+  );
+  t.same(await createNode('current').codesOf(...contents), [200, 200, 200, 200, 200], 'a broker without users is open');
+});
+
+t.test('a new node without a master shows the alarms that name no destination', async (t) => {
+  const { state, codesOf, access } = createNode('none');
+  t.same(await codesOf('/api/v1/alarms'), [200]);
+  const watcher = (await access())!;
+  t.not(watcher.denies('see', '/queue/orders'), null);
+  t.equal(watcher.revoked, null);
+  state.knowledge = 'loading';
+  t.not(watcher.revoked, null, 'its event stream ends when the node finds a master');
+  t.same(await codesOf('/api/v1/alarms'), [503]);
+});
+
+t.test('an event stream without a login ends when the broker gets users', async (t) => {
+  const { state, access } = createNode('current');
+  const watcher = (await access())!;
+  t.equal(watcher.revoked, null);
+  state.hasUsers = true;
+  t.not(watcher.revoked, null);
+});
