@@ -1,5 +1,5 @@
 import { formatQuantity, formatDuration } from '@lockstep/node';
-import type { ClusterMemberStatus, MembersAnswer, NodeRole, NodeStatus } from '@lockstep/node';
+import type { ClusterMemberStatus, MembersAnswer, NodeStatus } from '@lockstep/node';
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags, AdminUrl } from './admin-client.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
@@ -17,9 +17,10 @@ export function aliveText({ alive: isAlive }: ClusterMemberStatus): string {
   return isAlive === null ? '–' : isAlive ? 'yes' : 'NO';
 }
 
-function roleText(role: NodeRole, master: string | null): string {
+function roleText({ role, master, waiting }: NodeStatus): string {
   if (role === 'master') return 'is the master';
-  return master === null ? `is a ${role}, and knows no master` : `is a ${role} of ${master}`;
+  if (master === null) return `is a ${role}, and knows no master`;
+  return waiting === undefined ? `is a ${role} of ${master}` : `is a ${role}, but is not attached to node ${master}`;
 }
 
 function waitingLines({ waiting }: NodeStatus): readonly string[] {
@@ -39,7 +40,7 @@ function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
 
 /** Formats the status as text. */
 export function showStatus(status: NodeStatus): string {
-  const { broker, node, role, master, term, commitIndex, lastIndex, connections, members, version } = status;
+  const { broker, node, term, commitIndex, lastIndex, connections, members, version } = status;
   const table = textTable(
     ['node', 'role', 'peer address', 'entries', 'behind', 'alive'],
     members.map((member) => [
@@ -52,7 +53,7 @@ export function showStatus(status: NodeStatus): string {
     ]),
   );
   return [
-    `broker ${broker}: node ${node} ${roleText(role, master)} (term ${term}, Lockstep ${version})`,
+    `broker ${broker}: node ${node} ${roleText(status)} (term ${term}, Lockstep ${version})`,
     `${commitIndex} of ${lastIndex} entries committed; ${formatQuantity(connections, 'client connection')} on this node`,
     ...waitingLines(status),
     ...droppedLines(status),

@@ -62,3 +62,14 @@ t.test('the status on a slave shows the log entries of all nodes, which the mast
     'without the master they are unknown',
   );
 });
+
+t.test('a node whose clients wait for a master is not called the slave of one', async (t) => {
+  const node = new Slave();
+  const attached = node.status();
+  node.status = () => ({ ...attached, waiting: { clients: 0, forMs: 2000, closedInMs: null } });
+  const server = adminServer({ subject: () => node, page: new Map() });
+  const { port } = await listenAdmin(server);
+  t.teardown(() => server.close());
+  const { stdout } = await lockstep(['status', '--admin', `127.0.0.1:${port}`]);
+  t.match(stdout, /^broker paris: node b is a slave, but is not attached to node a [^]*^no reachable master for 2/m);
+});
