@@ -154,7 +154,8 @@ export class LinkConnection {
   #handleFrame(frame: Frame): void {
     if (frame.command === 'ERROR') {
       const refused = Number(frame.header('receipt-id') ?? NaN);
-      const reason = frame.header('message') ?? 'the remote broker sent an ERROR';
+      const text = frame.header('message');
+      const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;

@@ -79,7 +79,8 @@ export class BridgeConnection implements LinkTransport {
   }
 
   #handleFrame(frame: Frame): void {
-    if (frame.command !== 'MESSAGE') this.#lose(toClientError(frame).message);
+    if (frame.command === 'ERROR') this.#lose(`the remote broker says: ${toClientError(frame).message}`);
+    else if (frame.command !== 'MESSAGE') this.#lose(toClientError(frame).message);
     else this.#handleEvent({ type: 'advisory', topic: frame.header('destination') ?? '', body: frame.body });
   }
 

@@ -43,11 +43,14 @@ export async function dialLink(
       return await ClientConnection.open(broker, options);
     } catch (error) {
       if (!(error instanceof StompClientError)) throw error;
-      const cause = causeOf(error);
-      const where = error.message.includes(formatAddress(broker.address)) ? '' : `${formatAddress(broker.address)}: `;
-      failure = new Error(`${where}${error.message}${cause}`, { cause: error });
+      const address = formatAddress(broker.address);
       // The broker has refused the login, and its other nodes would, too.
-      if (error.code === 'refused') break;
+      if (error.code === 'refused')
+        throw new Error(`the remote broker at ${address} refuses the link: ${error.message}${causeOf(error)}`, {
+          cause: error,
+        });
+      const where = error.message.includes(address) ? '' : `${address}: `;
+      failure = new Error(`${where}${error.message}${causeOf(error)}`, { cause: error });
     }
   }
   throw failure;

@@ -236,6 +236,12 @@ t.test('an invalid frame ends the link on its first connection, and pauses one d
     await bench.hear('MESSAGE\n\n\0');
     bench.connections[0]!.break();
     t.equal(bench.lost.length, 1, text);
-    t.match(bench.lost[0], reason);
+    t.match(bench.lost[0]!.replace('the remote broker says: ', ''), reason);
   }
+});
+
+t.test('the reason in an ERROR that ends the link names the remote broker', async (t) => {
+  const bench = await Bench.open(activeMq);
+  await bench.hear('ERROR\nmessage:this node is stopping\n\n\0');
+  t.same(bench.lost, ['the remote broker says: this node is stopping']);
 });

@@ -202,7 +202,7 @@ t.test('an invalid link message ends the connection with an ERROR', async (t) =>
   }
 });
 
-t.test('the sender learns the number of the transfer that could not be read', async (t) => {
+t.test('the sender learns whose reason an ERROR gives, and which transfer could not be read', async (t) => {
   const connection = new FakeConnection();
   const lost: unknown[] = [];
   void new LinkConnection(connection, 'SEND', {
@@ -212,5 +212,5 @@ t.test('the sender learns the number of the transfer that could not be read', as
   });
   connection.receive(Buffer.from('ERROR\nmessage:no\nreceipt-id:17\n\n\0'));
   connection.break();
-  t.strictSame(lost, [['no', 17]]);
+  t.strictSame(lost, [['the remote broker says: no', 17]]);
 });
