@@ -4,6 +4,7 @@ import t from 'tap';
 import { Guide } from '../harness/guide.ts';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { Terminal } from '../harness/terminal.ts';
+import { until } from '../harness/until.ts';
 
 const hosts = await PrivateHosts.make(['host'], t.testdir({}));
 t.teardown(() => hosts.remove());
@@ -36,8 +37,12 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   const producer = guide.next('producer.js');
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets the messages');
-  first.type('k');
-  await first.shows(/was killed[^]*is the master/);
+  // On a busy machine, the master may just have stepped down.
+  await until('the master to be killed', async () => {
+    first.type('k');
+    return (await first.shows(/was killed|there is no master to kill/)).endsWith('was killed');
+  });
+  await first.shows(/is the master/);
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets messages from the next master');
   first.type('r');
