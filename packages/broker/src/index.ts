@@ -1,14 +1,11 @@
 /** `lockstep`, the program: what embeds or tests it may use of it. */
-export {
-  DataLockedError,
-  lockDataDirectory,
-  NodeClock,
-  NodeConnection,
-  NodeDisk,
-  NodeNetwork,
-  NodeRandom,
-} from './ports/index.ts';
-export type { DataLock } from './ports/index.ts';
+export { DataLockedError, lockDataDirectory } from './ports/data-lock.ts';
+export type { DataLock } from './ports/data-lock.ts';
+export { NodeClock } from './ports/node-clock.ts';
+export { NodeConnection } from './ports/node-connection.ts';
+export { NodeDisk } from './ports/node-disk.ts';
+export { NodeNetwork } from './ports/node-network.ts';
+export { NodeRandom } from './ports/node-random.ts';
 export { ConfigError } from './config/config-error.ts';
 export { loadConfig } from './config/load-config.ts';
 export { environmentName, settings } from './config/sources.ts';

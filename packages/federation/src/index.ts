@@ -18,7 +18,7 @@ export type {
 } from './bridge/bridge-host.ts';
 export { BridgeMemory } from './bridge/bridge-memory.ts';
 export { bridgeWindowBytes } from './bridge/sent-messages.ts';
-export type { DrainedQueue } from './bridge/drain-progress.ts';
+export type { DrainedQueue } from './bridge/bridge-memory.ts';
 export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts';
 export type { LinkConnectionEvents, LinkHeartBeats } from './connection/link-connection.ts';
 export { NetworkDemand, isTopicDemand } from './demand/network-demand.ts';
@@ -28,7 +28,7 @@ export { LinkFilter, passAll } from './demand/link-filter.ts';
 export type { LinkFilterOptions } from './demand/link-filter.ts';
 export { presenceDestination } from './demand/demand-route.ts';
 export type { DemandAnnouncement, BrokerAnnouncement, DemandRoute, BrokerDemand } from './demand/demand-route.ts';
-export type { LinkAction } from './link/actions.ts';
+export type { LinkAction } from './link/messages.ts';
 export { Link } from './link/link.ts';
 export type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link/link-host.ts';
 export { faultTexts } from './link/link-fault.ts';
@@ -43,7 +43,7 @@ export type {
   RemoteCapacity,
   LostDemand,
 } from './master/broker-links.ts';
-export { incomingLinkName, isIncomingLink } from './master/absent-links.ts';
+export { incomingLinkName, isIncomingLink } from './master/link-status.ts';
 export { MasterLinks } from './master/master-links.ts';
 export type { MasterLinksOptions } from './master/master-links.ts';
 export type { ReceivingStore } from './link/incoming-messages.ts';

@@ -15,7 +15,7 @@ export type {
   QueueAdminResult,
   QueueAdminView,
 } from './admin/types.ts';
-export { createRefusalCheck } from './alarms/refusal-alarms.ts';
+export { createRefusalCheck } from './alarms/limit-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';
 export { parseSettingsFile, settingsFileName, writeSettingsFile } from './applied-settings.ts';
 export type { SettingsCheck, SettingsFollower } from './applied-settings.ts';
@@ -35,7 +35,7 @@ export type { ExportBlock } from './export/export-blocks.ts';
 export { ExportFileError, ExportFileReader, headLine } from './export/export-file.ts';
 export type { ExportedBinding } from './export/export-file.ts';
 export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
-export { readLines } from './export/read-lines.ts';
+export { readLines } from './export/decode-file.ts';
 export type { DiscardOutcome, RemoteBacklogView } from './links/backlog-service.ts';
 export type { LinkOutcome, LinkView } from './links/link-service.ts';
 export { linkPeers } from './links/link-settings.ts';

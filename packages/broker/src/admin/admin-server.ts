@@ -5,44 +5,34 @@ import { z } from 'zod';
 
 import type { AuditEvent } from '../logging/audit-trail.ts';
 import { httpTimeouts } from '../ports/https-listener.ts';
-import { nodeStatusSchema, readinessSchema } from './answers/members.ts';
+import { nodeStatusSchema, readinessSchema, addMemberRoutes } from './routes/members.ts';
 import { auditChanges } from './audit-changes.ts';
-import { addBacklogRoutes } from './backlog-routes.ts';
-import { addBackupRoute } from './backup-route.ts';
-import { addQueueAdminRoutes } from './queue-admin-routes.ts';
-import { addClockRoutes } from './clock-routes.ts';
-import { addClientRoutes } from './client-routes.ts';
-import { addEventRoutes } from './event-routes.ts';
-import { addHistoryRoutes } from './history-routes.ts';
-import { addImportRoute } from './import-route.ts';
-import { addJobRoutes } from './job-routes.ts';
-import { addDiagnosisRoutes } from './diagnosis-routes.ts';
-import type { ProgramDetails } from './diagnosis-routes.ts';
-import { addExplainRoute } from './explain-route.ts';
-import { guardHosts } from './host-guard.ts';
-import type { AdminHosts } from './host-guard.ts';
+import { addBacklogRoutes, addLinkRoutes } from './routes/links.ts';
+import { addBackupRoute, addImportRoute } from './routes/backup.ts';
+import { addQueueAdminRoutes, addPublishRoutes } from './routes/queue-operations.ts';
+import { addClockRoutes, addJobRoutes } from './routes/time.ts';
+import { addClientRoutes } from './routes/clients.ts';
+import { addEventRoutes, addExplainRoute } from './routes/alarms.ts';
+import { addHistoryRoutes } from './routes/history.ts';
+import { addDiagnosisRoutes, addUserRoute, addReloadRoute } from './routes/process.ts';
+import type { ProgramDetails, ReloadOutcome } from './routes/process.ts';
+import { guardHosts } from './guards.ts';
+import type { AdminHosts } from './guards.ts';
 import { requireLogin } from './login/require-login.ts';
 import type { AdminAuthenticator } from './login/admin-authenticator.ts';
-import { addLinkRoutes } from './link-routes.ts';
-import { addMemberRoutes } from './member-routes.ts';
 import { addMetricsRoute } from './metrics.ts';
 import type { MeasuredProcess } from './metrics.ts';
 import type { ProcessTimes } from './format-histograms.ts';
-import { addOpenApiRoutes } from './openapi/openapi-routes.ts';
-import { checkInput } from './openapi/check-input.ts';
-import type { TypedServer, ZodTypes } from './openapi/typed-server.ts';
-import { addPublishRoutes } from './publish-routes.ts';
+import { addOpenApiRoutes } from './openapi.ts';
+import { checkInput } from './inputs.ts';
+import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
 import { sendProblemDetails } from './problems.ts';
-import type { ProcessFacts } from './rabbitmq/requests.ts';
+import type { ProcessLimits } from './rabbitmq/requests.ts';
 import { addRabbitMqRoutes } from './rabbitmq/routes.ts';
-import { addQueueRoutes } from './queue-routes.ts';
-import { requireNode, stillStarting } from './require-node.ts';
-import type { AdminNode } from './require-node.ts';
-import { addSettingsRoutes } from './settings-routes.ts';
+import { addQueueRoutes } from './routes/queues.ts';
+import { requireNode, stillStarting } from './typed-server.ts';
+import { addSettingsRoutes } from './routes/settings.ts';
 import type { SettingsHost } from '../settings/change-settings.ts';
-import { addUserRoute } from './user-route.ts';
-import { addReloadRoute } from './reload-route.ts';
-import type { ReloadOutcome } from './reload-route.ts';
 
 /** A file of the console. */
 export interface ConsoleFile {
@@ -83,7 +73,7 @@ export interface AdminOptions {
   /** See `MeasuredProcess`; absent: no refusals are reported. */
   readonly refused?: MeasuredProcess['refused'];
   /** If absent, RabbitMQ's API omits the fields and checks that need them. */
-  readonly facts?: ProcessFacts;
+  readonly limits?: ProcessLimits;
 }
 
 /** Pages load resources only from this server, and no page may frame them. */
@@ -192,7 +182,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
-    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null, options.facts);
+    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null, options.limits);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),

@@ -5,8 +5,8 @@ import { formatAddress } from '@lockstep/kernel';
 import type { AuditEvent } from '../logging/audit-trail.ts';
 import type { ChangeResult } from '../settings/answers.ts';
 import { formatDifference } from '../settings/differences.ts';
-import { remoteAddressOf } from './login/request-client.ts';
-import type { TypedServer } from './openapi/typed-server.ts';
+import { remoteAddressOf } from './login/require-login.ts';
+import type { TypedServer } from './typed-server.ts';
 import { parseQueueName, parseTopicName } from './queue-names.ts';
 
 declare module 'fastify' {

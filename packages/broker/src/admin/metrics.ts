@@ -15,7 +15,7 @@ import type {
 } from '@lockstep/node';
 import { formatHistograms } from './format-histograms.ts';
 import type { ProcessTimes } from './format-histograms.ts';
-import type { TypedServer } from './openapi/typed-server.ts';
+import type { TypedServer } from './typed-server.ts';
 import { createProcessRegistry } from './process-metrics.ts';
 
 /** The parts of a node that metrics use. They describe only this node and send no requests to others. */

@@ -1,7 +1,7 @@
 import type { FastifyError } from 'fastify';
 
 import type { QueueAdminRefusal } from '@lockstep/node';
-import type { TypedServer } from './openapi/typed-server.ts';
+import type { TypedServer } from './typed-server.ts';
 
 /** Titles of the status codes that routes use. */
 export const problemTitles: Readonly<Record<number, string>> = {

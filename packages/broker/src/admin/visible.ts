@@ -3,7 +3,7 @@ import type { Access } from '@lockstep/stomp-server';
 
 import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import { PageMaker, sortQueueBy } from '@lockstep/node';
-import type { AdminNode } from './require-node.ts';
+import type { AdminNode } from './typed-server.ts';
 
 /** Request for one page of the complete list. */
 const pageRequest: ListQuery = {

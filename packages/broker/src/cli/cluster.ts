@@ -1,9 +1,7 @@
 import { resolve } from 'node:path';
 
-import { clusterLayout } from '../cluster/cluster-layout.ts';
+import { clusterLayout, claimClusterDirectory, findTakenPort } from '../cluster/cluster-layout.ts';
 import type { NodeLayout } from '../cluster/cluster-layout.ts';
-import { claimClusterDirectory } from '../cluster/cluster-directory.ts';
-import { findTakenPort } from '../cluster/free-ports.ts';
 import { LocalCluster } from '../cluster/local-cluster.ts';
 import { watchRunners } from '../cluster/runner-parents.ts';
 import { DataLockedError } from '../ports/data-lock.ts';
@@ -49,7 +47,7 @@ async function claimDirectory(data: string, layout: readonly NodeLayout[], fresh
 /** Sends a few messages with receipts through any reachable node, to show whether the broker accepts messages. */
 async function sendDemoMessages({ uri, master }: LocalCluster): Promise<void> {
   if (master === null) printEvent('there is no master: the messages wait for one');
-  const { connectClient, clientFailure } = await import('./client.ts');
+  const { connectClient, clientFailure } = await import('./client/client.ts');
   const startedMs = performance.now();
   try {
     const client = await connectClient({ uri, login: {}, patient: false });

@@ -9,7 +9,7 @@ import type { DataLock } from '../ports/data-lock.ts';
 import type { OnLockWait } from '../ports/lock-holder.ts';
 import { NodeDisk } from '../ports/node-disk.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
-import type { SettingNames } from './failures.ts';
+import type { SettingNames } from './host/failures.ts';
 import { printError } from './standard-output.ts';
 
 export const ownerName = 'owner.json';

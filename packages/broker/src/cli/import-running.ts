@@ -10,7 +10,7 @@ import { eachExportLine, readItemFilter, readTargetQueue } from './offline/expor
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
-import { printChange, requestChange } from './settings.ts';
+import { printChange, requestChange } from './admin/settings.ts';
 import { jsonText, printText } from './standard-output.ts';
 
 export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}

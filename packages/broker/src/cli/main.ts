@@ -6,20 +6,16 @@ import { withAdmin } from './admin-options.ts';
 import type { ClusterFlags } from './cluster.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { fileErrorText } from './file-errors.ts';
-import { addMemberCommands } from './member-commands.ts';
-import { addOperatingCommands } from './operating-commands.ts';
-import { addQueueCommands } from './queue-commands.ts';
+import { addMemberCommands, addOperatingCommands, addQueueCommands } from './admin/commands.ts';
 import { reloadSignal } from './reload-signal.ts';
-import { addSettingsCommands } from './settings-commands.ts';
+import { addSettingsCommands } from './admin/settings-commands.ts';
 import { printError, watchStandardOutput } from './standard-output.ts';
-import type { ExplainFlags } from './explain.ts';
-import type { BenchFlags } from './bench/bench.ts';
-import type { BrowseFlags } from './browse.ts';
+import type { ExplainFlags, StatusFlags } from './admin/status.ts';
+import type { BenchFlags } from './client/bench.ts';
+import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
 import type { ConvertFlags } from './convert/convert.ts';
-import type { ReceiveFlags } from './receive.ts';
-import type { SendFlags } from './send.ts';
-import type { StartNode } from './start-node.ts';
-import type { StatusFlags } from './show-node-status.ts';
+import type { SendFlags } from './client/send.ts';
+import type { StartNode } from './host/start.ts';
 import { programVersion } from './program-files.ts';
 
 interface StartFlags {
@@ -77,14 +73,14 @@ function addStart(program: Command, startNode: StartNode | null): void {
     .action(async (flags: StartFlags) => {
       reloadSignal.watch();
       await loadPackages();
-      const { start } = await import('./start.ts');
+      const { start } = await import('./host/start.ts');
       const environment = process.env;
       await start({
         config: flags.config ?? environment['LOCKSTEP_CONFIG'],
         flags: flagTexts(flags),
         anonymous: flags.anonymous ?? environment['LOCKSTEP_ANONYMOUS'] === 'true',
         environment,
-        startNode: startNode ?? (await import('./start-node.ts')).startNode,
+        startNode: startNode ?? (await import('./host/start.ts')).startNode,
       });
     });
 }
@@ -165,7 +161,7 @@ function addClientCommands(program: Command): void {
     .option('--file <file>', 'read the body from this file; - is standard input')
     .option('--lines', 'send a message for each line of standard input or of --file, as the lines arrive')
     .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) => {
-      const commands = await import('./send.ts');
+      const commands = await import('./client/send.ts');
       await commands.send(uri, destination, bodies, flags);
     });
   const receive = program
@@ -182,7 +178,7 @@ function addClientCommands(program: Command): void {
     )
     .option('--header <name:value>', 'a header of the SUBSCRIBE frame, may be repeated', collectValues, [])
     .action(async (uri: string, destination: string, flags: ReceiveFlags) => {
-      const commands = await import('./receive.ts');
+      const commands = await import('./client/receive.ts');
       await commands.receive(uri, destination, flags);
     });
   const browse = program
@@ -198,7 +194,7 @@ function addClientCommands(program: Command): void {
       [],
     )
     .action(async (uri: string, destination: string, flags: BrowseFlags) => {
-      const commands = await import('./browse.ts');
+      const commands = await import('./client/receive.ts');
       await commands.browse(uri, destination, flags);
     });
   const bench = program
@@ -218,7 +214,7 @@ function addClientCommands(program: Command): void {
     .option('--destinations <n>', 'number of destinations: NAME.1, NAME.2 and so on', '1')
     .option('--ack <mode>', 'acknowledgement mode of the consumers: auto, client or client-individual', 'auto')
     .option('--json', 'print one line of JSON')
-    .action(async (uri: string, flags: BenchFlags) => (await import('./bench/bench.ts')).bench(uri, flags));
+    .action(async (uri: string, flags: BenchFlags) => (await import('./client/bench.ts')).bench(uri, flags));
   for (const command of [send, receive, browse, bench]) withLogin(command);
 }
 
@@ -246,14 +242,14 @@ function addClusterCommands(program: Command): void {
     .option('--json', 'print one line of JSON')
     .option('--watch', 'refresh every second')
     .action(async (flags: StatusFlags) => {
-      const commands = await import('./show-node-status.ts');
+      const commands = await import('./admin/status.ts');
       await commands.showNodeStatus(flags);
     });
   withAdmin(program.command('explain').description('explain why a destination or a message is stuck'))
     .argument('<destination|message-id>', '/queue/NAME, /topic/NAME, NAME (a queue), or the message-id of a MESSAGE')
     .option('--json', 'print one line of JSON')
     .action(async (subject: string, flags: ExplainFlags) => {
-      const commands = await import('./explain.ts');
+      const commands = await import('./admin/status.ts');
       await commands.explain(subject, flags);
     });
 }

@@ -1,7 +1,7 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { open, rename, unlink } from 'node:fs/promises';
 
-import { decodeText, encodeText, escapeControlsInJson, escapeControlsInLines } from '@lockstep/kernel';
+import { decodeText, encodeText, escapeControlsInJson, escapeControlsInLines, escapeControls } from '@lockstep/kernel';
 
 import { CommandError, exitCodes } from './exit-codes.ts';
 
@@ -93,4 +93,18 @@ export async function writeOutputFile<T>(
     await unlink(temporary).catch(() => undefined);
     throw error;
   }
+}
+
+/** Formats a table. Each column is as wide as its longest cell, with two spaces between columns. */
+export function textTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const lines = [head, ...rows].map((line) => line.map(escapeControls));
+  const widths = head.map((_, column) => Math.max(...lines.map((line) => (line[column] ?? '').length)));
+  return lines
+    .map((line) =>
+      line
+        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+        .join('  ')
+        .trimEnd(),
+    )
+    .join('\n');
 }

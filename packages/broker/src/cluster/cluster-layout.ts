@@ -1,3 +1,11 @@
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+
+import { lockDataDirectory } from '../ports/data-lock.ts';
+import type { DataLock } from '../ports/data-lock.ts';
+
 const DEFAULT_BASE_PORT = 61_613;
 const FIRST_DEFAULT_ADMIN = 8161;
 const HOST = '127.0.0.1';
@@ -46,4 +54,75 @@ export function nodeArguments(node: NodeLayout, layout: readonly NodeLayout[], d
   const members = layout.map(({ id, peers }) => `${id}=${peers}`).join(',');
   const nodeFlags = ['--node', node.id, '--data', data, '--stomp', node.stomp, '--ws', node.ws, '--admin', node.admin];
   return ['start', ...nodeFlags, '--peer-listen', node.peers, '--members', members];
+}
+
+async function isFree(address: string): Promise<boolean> {
+  const [host, port] = address.split(':');
+  const server = createServer();
+  try {
+    server.listen({ host, port: Number(port) });
+    await once(server, 'listening');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
+  server.close();
+  await once(server, 'close');
+  return true;
+}
+
+/** Describes the first port that another program uses; null when all are free. */
+export async function findTakenPort(layout: readonly NodeLayout[]): Promise<string | null> {
+  for (const { id, stomp, ws, peers, admin } of layout) {
+    const uses = [
+      { address: stomp, what: 'STOMP', flag: '--stomp' },
+      { address: ws, what: 'WebSocket', flag: '--ws' },
+      { address: peers, what: 'peer', flag: '--peer-listen' },
+      { address: admin, what: 'admin', flag: '--admin' },
+    ];
+    for (const { address, what: use, flag } of uses) {
+      if (!(await isFree(address))) {
+        const port = address.split(':')[1];
+        return `port ${port}, the ${use} port of node ${id} (${flag} ${address}), is in use by another program; select other ports with --base-port`;
+      }
+    }
+  }
+  return null;
+}
+
+const LAYOUT_FILE = 'cluster.json';
+
+function readNodeIds(path: string): readonly string[] | null {
+  if (!existsSync(path)) return null;
+  const { nodes } = JSON.parse(readFileSync(path, 'utf8')) as { nodes?: unknown };
+  return Array.isArray(nodes) ? nodes.map(String) : null;
+}
+
+/**
+ * Locks the directory for one local cluster. With `fresh`, removes the data of the nodes of an earlier cluster, and
+ * nothing else.
+ * @throws DataLockedError when another cluster uses the directory
+ * @throws RangeError when its data belongs to a different number of nodes
+ */
+export async function claimClusterDirectory(
+  directory: string,
+  layout: readonly NodeLayout[],
+  fresh: boolean,
+): Promise<DataLock> {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const lock = await lockDataDirectory(directory);
+  const layoutFile = join(directory, LAYOUT_FILE);
+  const ids = layout.map(({ id }) => id);
+  const previousIds = readNodeIds(layoutFile);
+  if (fresh) {
+    for (const id of previousIds ?? []) rmSync(join(directory, id), { recursive: true, force: true });
+  } else if (previousIds !== null && previousIds.join() !== ids.join()) {
+    await lock.release();
+    throw new RangeError(
+      `--nodes: '${ids.length}': ${directory} holds the data of ${previousIds.length} nodes: use the same number, another --data, or --fresh to delete that data`,
+    );
+  }
+  for (const id of new Set([...ids, ...(previousIds ?? [])])) rmSync(join(directory, `${id}.log`), { force: true });
+  writeFileSync(layoutFile, `${JSON.stringify({ nodes: ids })}\n`);
+  return lock;
 }

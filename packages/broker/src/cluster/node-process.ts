@@ -4,7 +4,11 @@ import { once } from 'node:events';
 import { createWriteStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 
-import { endsWithStdin } from './ends-with-stdin.ts';
+/**
+ * Environment variable that makes a node stop when its standard input ends: its parent process holds the other end, and
+ * has then ended.
+ */
+export const endsWithStdin = 'LOCKSTEP_ENDS_WITH_STDIN';
 
 export interface NodeProcessOptions {
   /** The program with the arguments that precede those of the node. */

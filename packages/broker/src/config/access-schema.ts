@@ -6,8 +6,17 @@ import { parseOrigin } from '../security/allowed-origins.ts';
 import { parsePasswordHash } from '../security/password-hash.ts';
 import { isUserName } from '../security/security-settings.ts';
 import { patternKey } from './destination-schema.ts';
-import { addressKey, flagKey, valueKey, choiceKey, pathKey, reachableAddressKey, textKey } from './leaves.ts';
-import { listKey, sectionKey } from './section-key.ts';
+import {
+  addressKey,
+  flagKey,
+  valueKey,
+  choiceKey,
+  pathKey,
+  reachableAddressKey,
+  textKey,
+  listKey,
+  sectionKey,
+} from './leaves.ts';
 
 export const listenerKinds = ['stomp', 'stomps', 'ws', 'wss'] as const;
 export type ConfiguredListenerKind = (typeof listenerKinds)[number];

@@ -10,9 +10,18 @@ import {
 } from '@lockstep/core';
 import type { z } from 'zod';
 
-import { durationKey, flagKey, valueKey, choiceKey, textKey, textOrNumberKey, timeKey } from './leaves.ts';
-import { parseBytes } from './quantities.ts';
-import { listKey, sectionKey } from './section-key.ts';
+import {
+  durationKey,
+  flagKey,
+  valueKey,
+  choiceKey,
+  textKey,
+  textOrNumberKey,
+  timeKey,
+  parseBytes,
+  listKey,
+  sectionKey,
+} from './leaves.ts';
 
 export const patternAllowed =
   "'>' for all destinations, or a pattern such as /queue/orders.> or /topic/*.prices; * matches one level, > all further levels";

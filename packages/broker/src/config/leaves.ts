@@ -1,9 +1,69 @@
 import { z } from 'zod';
-
 import type { Address } from '@lockstep/kernel';
 
-import { parseAddress } from './addresses.ts';
-import { parseBytes, parseDuration } from './quantities.ts';
+const LOOPBACK = '127.0.0.1';
+
+/**
+ * Parses `[HOST:]PORT`, with brackets around an IPv6 host. `*` means all addresses; without a host, the address is on
+ * loopback. Returns undefined if it is invalid.
+ */
+export function parseAddress(given: unknown): Address | undefined {
+  if (typeof given === 'number') return parseAddress(String(given));
+  if (typeof given !== 'string') return undefined;
+  const match = /^(?:(?:\[([0-9A-Fa-f:.%]+)\]|([^\s:[\]/@,]+)):)?(\d{1,5})$/.exec(given.trim());
+  if (match === null) return undefined;
+  const host = match[1] ?? match[2] ?? LOOPBACK;
+  const port = Number(match[3]);
+  return port > 65_535 ? undefined : { host: host === '*' ? '0.0.0.0' : host, port };
+}
+
+const BYTE_UNITS: ReadonlyMap<string, number> = new Map([
+  ['B', 1],
+  ['KB', 1000],
+  ['MB', 1000 ** 2],
+  ['GB', 1000 ** 3],
+  ['TB', 1000 ** 4],
+  ['KIB', 1024],
+  ['MIB', 1024 ** 2],
+  ['GIB', 1024 ** 3],
+  ['TIB', 1024 ** 4],
+]);
+
+const TIME_UNITS: ReadonlyMap<string, number> = new Map([
+  ['MS', 1],
+  ['S', 1000],
+  ['M', 60_000],
+  ['H', 3_600_000],
+  ['D', 86_400_000],
+]);
+
+/** Matches `500.000`, where the point probably separates thousands. */
+const PROBABLY_THOUSANDS = /\.\d\d0$/;
+
+/**
+ * Parses a number with an optional unit, separated by blanks or not. Returns undefined if the text is invalid or the
+ * result is not a safe integer.
+ */
+function parseQuantity(given: unknown, units: ReadonlyMap<string, number>): number | undefined {
+  if (typeof given === 'number') return Number.isSafeInteger(given) && given >= 0 ? given : undefined;
+  if (typeof given !== 'string') return undefined;
+  const match = /^\s*(\d+(?:\.\d+)?)\s*([A-Za-z]*)\s*$/.exec(given);
+  if (match === null || PROBABLY_THOUSANDS.test(match[1] as string)) return undefined;
+  const factor = match[2] === '' ? 1 : units.get((match[2] as string).toUpperCase());
+  if (factor === undefined) return undefined;
+  const value = Number(match[1]) * factor;
+  return Number.isSafeInteger(value) ? value : undefined;
+}
+
+/** Parses a size in bytes: `65536`, `64KiB`, `1.5 GiB`, `10MB` (decimal). Returns undefined if it is invalid. */
+export function parseBytes(given: unknown): number | undefined {
+  return parseQuantity(given, BYTE_UNITS);
+}
+
+/** Parses a time into milliseconds: `500`, `500ms`, `1s`, `1.5m`, `2h`, `7d`. Returns undefined if it is invalid. */
+function parseDuration(given: unknown): number | undefined {
+  return parseQuantity(given, TIME_UNITS);
+}
 
 /**
  * A key whose value is parsed by `parse`, which returns undefined for an invalid value. `input` is its type in the JSON
@@ -64,7 +124,7 @@ export function secretKey(description: string): z.ZodType<string> {
   });
 }
 
-export const addressAllowed = '[HOST:]PORT, such as 61613, 127.0.0.1:61613 or [::1]:61613; port 0 selects a free port';
+const addressAllowed = '[HOST:]PORT, such as 61613, 127.0.0.1:61613 or [::1]:61613; port 0 selects a free port';
 
 export function addressKey(description: string): z.ZodType<Address> {
   return valueKey(textOrNumberKey(addressAllowed), addressAllowed, description, parseAddress);
@@ -119,4 +179,18 @@ export function flagKey(description: string): z.ZodType<boolean> {
 export function choiceKey<const T extends string>(names: readonly T[], description: string): z.ZodType<T> {
   const allowed = `one of ${names.join(', ')}`;
   return valueKey(z.enum(names, { error: `must be ${allowed}` }), allowed, description, (given) => given as T);
+}
+
+/** A map that allows only these keys. */
+export function sectionKey<Shape extends z.ZodRawShape>(description: string, shape: Shape): z.ZodObject<Shape> {
+  const allowed = `a map with the keys ${Object.keys(shape).join(', ')}`;
+  const error = (issue: { readonly code?: string | undefined }): string | undefined =>
+    issue.code === 'invalid_type' ? `must be ${allowed}` : undefined;
+  return z.strictObject(shape, { error }).meta({ description }) as unknown as z.ZodObject<Shape>;
+}
+
+/** A list whose items have the same type. */
+export function listKey<Item extends z.ZodType>(item: Item, example: string, description: string): z.ZodType {
+  const allowed = `a list, such as ${example}`;
+  return z.array(item, { error: `must be ${allowed}` }).meta({ description, allowed });
 }

@@ -2,8 +2,19 @@ import { parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 import type { z } from 'zod';
 
 import { patternKey } from './destination-schema.ts';
-import { bytesKey, countKey, durationKey, flagKey, idKey, valueKey, choiceKey, pathKey, textKey } from './leaves.ts';
-import { listKey, sectionKey } from './section-key.ts';
+import {
+  bytesKey,
+  countKey,
+  durationKey,
+  flagKey,
+  idKey,
+  valueKey,
+  choiceKey,
+  pathKey,
+  textKey,
+  listKey,
+  sectionKey,
+} from './leaves.ts';
 import { linkPeers } from '@lockstep/node';
 import type { LinkPeer, LinkSettings } from '@lockstep/node';
 

@@ -23,12 +23,13 @@ import {
   textOrNumberKey,
   timeKey,
   wordKey,
+  listKey,
+  sectionKey,
 } from './leaves.ts';
 import { link, linkTls } from './link-schema.ts';
 import type { LinkValues } from './link-schema.ts';
 import { ldap, oidc } from './login-schema.ts';
 import type { LoginValues } from './login-schema.ts';
-import { listKey, sectionKey } from './section-key.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 

@@ -61,3 +61,8 @@ export interface EmbeddedBroker {
   /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
+
+/** The broker cannot do what was asked. The message names the option or the obstacle, and the remedy. */
+export class BrokerError extends Error {
+  override readonly name = 'BrokerError';
+}

@@ -4,6 +4,6 @@
  * @packageDocumentation
  */
 export { createBroker } from './create-broker.ts';
-export { BrokerError } from './broker-error.ts';
+export { BrokerError } from './api.ts';
 export type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
 export type { CreateBrokerOptions } from './options.ts';

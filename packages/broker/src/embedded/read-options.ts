@@ -5,7 +5,7 @@ import { ConfigError } from '../config/config-error.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import { brokerHasUsers, usableMemoryBytes } from '../cli/read-config.ts';
-import { BrokerError } from './broker-error.ts';
+import { BrokerError } from './api.ts';
 
 /** The place of a mistake, in messages. */
 const place = 'createBroker';

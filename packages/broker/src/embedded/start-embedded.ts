@@ -6,12 +6,12 @@ import { BrokerNode } from '@lockstep/node';
 
 import type { NodeSettings } from '../config/load-config.ts';
 import { CommandError } from '../cli/exit-codes.ts';
-import { startFailure } from '../cli/failures.ts';
-import { logOutput } from '../cli/log-output.ts';
-import type { LogOutput } from '../cli/log-output.ts';
-import { NodeHost } from '../cli/node-host.ts';
+import { startFailure } from '../cli/host/failures.ts';
+import { logOutput } from '../cli/host/log-output.ts';
+import type { LogOutput } from '../cli/host/log-output.ts';
+import { NodeHost } from '../cli/host/node-host.ts';
 import type { EmbeddedBroker } from './api.ts';
-import { BrokerError } from './broker-error.ts';
+import { BrokerError } from './api.ts';
 import { EmbeddedNode } from './embedded-node.ts';
 import type { CreateBrokerOptions } from './options.ts';
 import { givenOptions, readOptions, withDefaults } from './read-options.ts';

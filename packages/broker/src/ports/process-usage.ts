@@ -1,7 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { totalmem } from 'node:os';
-
-import { openFilesMax } from './open-files.ts';
 
 export interface Usage {
   readonly used: number;
@@ -43,4 +42,35 @@ async function countEntries(directory: string): Promise<number | null> {
 /** Returns Infinity if the file names no limit. */
 async function readLimit(path: string, pattern: RegExp): Promise<number> {
   return Number(pattern.exec(await readFile(path, 'latin1').catch(() => ''))?.[1] ?? Infinity);
+}
+
+/**
+ * Returns how many files and sockets this process can open, or Infinity without a limit. Node.js raises the soft limit
+ * to the hard limit when it starts.
+ */
+export function openFilesMax(): number {
+  const limit = readLinuxLimit() ?? readReportedLimit();
+  return typeof limit === 'number' ? limit : Infinity;
+}
+
+/** Returns undefined on systems other than Linux. */
+function readLinuxLimit(): number | 'unlimited' | undefined {
+  try {
+    const soft = /^Max open files\s+(\w+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1];
+    return soft === undefined || soft === 'unlimited' ? soft : Number(soft);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Takes a few milliseconds. Windows has no such limit. */
+function readReportedLimit(): unknown {
+  if (process.platform === 'win32') return undefined;
+  const settings = process.report as typeof process.report & { excludeNetwork: boolean };
+  const { excludeNetwork } = settings;
+  // Otherwise the report looks up the name of every socket's address, and blocks the process meanwhile.
+  settings.excludeNetwork = true;
+  const report = settings.getReport() as { readonly userLimits?: { readonly open_files?: { soft?: unknown } } };
+  settings.excludeNetwork = excludeNetwork;
+  return report.userLimits?.open_files?.soft;
 }

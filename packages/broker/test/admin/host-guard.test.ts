@@ -3,9 +3,9 @@ import t from 'tap';
 
 import { adminServer } from '../../src/admin/admin-server.ts';
 import type { AdminOptions } from '../../src/admin/admin-server.ts';
-import { guardHosts } from '../../src/admin/host-guard.ts';
-import type { AdminHosts } from '../../src/admin/host-guard.ts';
-import type { TypedServer } from '../../src/admin/openapi/typed-server.ts';
+import { guardHosts } from '../../src/admin/guards.ts';
+import type { AdminHosts } from '../../src/admin/guards.ts';
+import type { TypedServer } from '../../src/admin/typed-server.ts';
 import { FakeNode } from '../fake-node.ts';
 
 function server(more: Partial<AdminOptions> = {}): TypedServer {

@@ -1,8 +1,8 @@
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
-import { certificateAlarms } from '../../src/cli/certificate-alarms.ts';
-import type { CertificateFile } from '../../src/cli/certificate-alarms.ts';
+import { certificateAlarms } from '../../src/cli/host/certificate-alarms.ts';
+import type { CertificateFile } from '../../src/cli/host/certificate-alarms.ts';
 import { damageCertificate, makeAuthority, makeCertificate } from '../certificates.ts';
 
 const dayMs = 86_400_000;

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 
 import t from 'tap';
 
-import { hostNameOf } from '../../src/cli/host-name.ts';
+import { hostNameOf } from '../../src/cli/host/open-admin.ts';
 import { loadConfig } from '../../src/config/load-config.ts';
 
 function nameAmong(members: string): string {

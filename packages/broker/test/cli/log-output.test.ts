@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import t from 'tap';
 
-const output = new URL('../../src/cli/log-output.js', import.meta.url);
+const output = new URL('../../src/cli/host/log-output.js', import.meta.url);
 
 /** Writes more than a pipe holds, and exits. */
 const program = `

@@ -1,7 +1,7 @@
 import t from 'tap';
 
-import type { CertificateFile } from '../../src/cli/certificate-alarms.ts';
-import { processAlarms } from '../../src/cli/process-alarms.ts';
+import type { CertificateFile } from '../../src/cli/host/certificate-alarms.ts';
+import { processAlarms } from '../../src/cli/host/process-alarms.ts';
 import { NodeClock } from '../../src/ports/node-clock.ts';
 import { makeAuthority, makeCertificate } from '../certificates.ts';
 

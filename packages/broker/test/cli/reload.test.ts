@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import type { ReloadOutcome } from '../../src/admin/reload-route.ts';
-import { processAlarms } from '../../src/cli/process-alarms.ts';
+import type { ReloadOutcome } from '../../src/admin/routes/process.ts';
+import { processAlarms } from '../../src/cli/host/process-alarms.ts';
 import { readConfig, readSecret } from '../../src/cli/read-config.ts';
-import { Reloader } from '../../src/cli/reload.ts';
-import type { ReloadOptions } from '../../src/cli/reload.ts';
+import { Reloader } from '../../src/cli/host/reload.ts';
+import type { ReloadOptions } from '../../src/cli/host/reload.ts';
 import { ConfigError } from '../../src/config/config-error.ts';
 import { NodeClock } from '../../src/ports/node-clock.ts';
 import { hashPassword } from '../../src/ports/scrypt-hasher.ts';

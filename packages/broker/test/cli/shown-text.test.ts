@@ -4,9 +4,8 @@ import { text } from 'node:stream/consumers';
 
 import t from 'tap';
 
-import { showExplanation } from '../../src/cli/explain.ts';
-import { jsonText } from '../../src/cli/standard-output.ts';
-import { textTable } from '../../src/cli/text-table.ts';
+import { showExplanation } from '../../src/cli/admin/status.ts';
+import { jsonText, textTable } from '../../src/cli/standard-output.ts';
 import type { Explanation } from '@lockstep/node';
 
 const evil = '\u001B[2J\u009B2J\u202Egnp\nlevel: fine';
@@ -30,7 +29,7 @@ t.test('control characters are escaped in JSON without changing its meaning', as
   t.same(JSON.parse(json), { user: evil });
 });
 
-const output = new URL('../../src/cli/log-output.js', import.meta.url);
+const output = new URL('../../src/cli/host/log-output.js', import.meta.url);
 const program = `
   const { logOutput } = await import('${output.href}');
   const { stream, flush } = await logOutput(process.argv[1] === 'pretty');

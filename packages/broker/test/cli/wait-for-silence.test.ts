@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { waitForSilence } from '../../src/cli/wait-for-silence.ts';
+import { waitForSilence } from '../../src/cli/admin-client.ts';
 import { lockstep } from './lockstep.ts';
 
 async function addressOf(t: Test, server: Server): Promise<string> {

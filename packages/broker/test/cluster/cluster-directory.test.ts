@@ -3,8 +3,7 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { claimClusterDirectory } from '../../src/cluster/cluster-directory.ts';
-import { clusterLayout } from '../../src/cluster/cluster-layout.ts';
+import { claimClusterDirectory, clusterLayout } from '../../src/cluster/cluster-layout.ts';
 
 t.test('--fresh removes only the data of the nodes', async (t) => {
   const directory = join(t.testdir({}), 'cluster');

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { parseNodeLogLine, formatNodeLogLine } from '../../src/cluster/log-lines.ts';
+import { parseNodeLogLine, formatNodeLogLine } from '../../src/cluster/local-cluster.ts';
 
 t.test('a log line is shown with its message and fields', (t) => {
   const line = parseNodeLogLine(

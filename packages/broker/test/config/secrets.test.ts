@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { credentials } from '../../src/cli/credentials.ts';
 import { readSecret } from '../../src/cli/read-config.ts';
-import { readPem } from '../../src/cli/read-pem.ts';
+import { readPem } from '../../src/cli/host/certificates.ts';
 import { withoutSecrets } from '../../src/config/without-secrets.ts';
 import { configErrors, load } from './load.ts';
 import type { ConfigInput } from './load.ts';

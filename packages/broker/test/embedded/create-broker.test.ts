@@ -9,7 +9,7 @@ import type { Test } from 'tap';
 
 import { BrokerError, createBroker } from '../../src/embedded/index.ts';
 import type { CreateBrokerOptions, EmbeddedBroker } from '../../src/embedded/index.ts';
-import { connectClient } from '../../src/cli/client.ts';
+import { connectClient } from '../../src/cli/client/client.ts';
 
 /** Closes the broker at the end of the test. */
 async function started(t: Test, options?: CreateBrokerOptions): Promise<EmbeddedBroker> {

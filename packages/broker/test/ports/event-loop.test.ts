@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { EventLoopAlarms } from '../../src/ports/event-loop.ts';
+import { EventLoopAlarms } from '../../src/cli/host/process-alarms.ts';
 
 t.test('a stall of the event loop is reported for thirty checks', async (t) => {
   let longestMs = 999;

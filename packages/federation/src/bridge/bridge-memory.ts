@@ -1,5 +1,4 @@
-import { DrainProgress } from './drain-progress.ts';
-import { RemoteDurableSubscriptions } from './remote-durable-subscriptions.ts';
+import { DestinationPattern } from '@lockstep/core';
 
 /** Ten times the usual number of messages in transfer. */
 const idsMax = 10_000;
@@ -41,4 +40,75 @@ export class BridgeMemory {
   readonly prefetch: Map<string, number> = new Map();
   /** Queues that are not fetched until an operator pauses or changes the link, each with the cause. */
   readonly stopped: Map<string, string> = new Map();
+}
+
+/** Progress of a queue, or of all queues of a pattern, that a link drains. */
+export interface DrainedQueue {
+  /** The name or pattern in the configuration. */
+  readonly queue: string;
+  readonly messages: number;
+  /** When the last message was stored here, by the caller's clock, in milliseconds; null: none was. */
+  readonly lastMs: number | null;
+}
+
+/**
+ * Counts the messages that a link has drained from the remote broker. It outlives connections, but not the mastership.
+ */
+class DrainProgress {
+  readonly #counts = new Map<string, { readonly pattern: DestinationPattern; messages: number; lastMs: number }>();
+
+  /** Sets the drained queues. Names that stay keep their counts. */
+  setDrains(drains: readonly string[]): void {
+    for (const name of this.#counts.keys()) if (!drains.includes(name)) this.#counts.delete(name);
+    for (const name of drains) {
+      const pattern = DestinationPattern.parse(name);
+      if (pattern !== undefined && !this.#counts.has(name)) this.#counts.set(name, { pattern, messages: 0, lastMs: 0 });
+    }
+  }
+
+  /** Counts a message that was stored here. */
+  countStored(destination: string, nowMs: number): void {
+    for (const count of this.#counts.values()) {
+      if (!count.pattern.covers(destination)) continue;
+      count.messages++;
+      count.lastMs = nowMs;
+      return;
+    }
+  }
+
+  get queues(): readonly DrainedQueue[] {
+    return [...this.#counts].map(([queue, { messages, lastMs }]) => {
+      return { queue, messages, lastMs: messages === 0 ? null : lastMs };
+    });
+  }
+}
+
+/**
+ * Durable subscriptions at an ActiveMQ, which reports only subscribers that are connected. It outlives connections, but
+ * not the mastership; a new master knows the topics from the replicated interests.
+ */
+export class RemoteDurableSubscriptions {
+  /** Selectors by topic and subscription name. */
+  readonly #byTopic = new Map<string, Map<string, string | null>>();
+
+  get topics(): readonly string[] {
+    return [...this.#byTopic.keys()];
+  }
+
+  selectors(topic: string): readonly (string | null)[] {
+    return [...(this.#byTopic.get(topic)?.values() ?? [])];
+  }
+
+  add(topic: string, name: string, selector: string | null): void {
+    const names = this.#byTopic.get(topic) ?? new Map<string, string | null>();
+    this.#byTopic.set(topic, names.set(name, selector));
+  }
+
+  /** Returns false if the subscription was unknown. */
+  delete(topic: string, name: string): boolean {
+    const names = this.#byTopic.get(topic);
+    if (names?.delete(name) !== true) return false;
+    if (names.size === 0) this.#byTopic.delete(topic);
+    return true;
+  }
 }

@@ -17,12 +17,11 @@ import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { LocalDemandView, removeCovered } from './local-demand-view.ts';
 import { RemoteConsumers } from './remote-consumers.ts';
-import { bridgeIncarnation, RemoteDemandView } from './remote-demand-view.ts';
+import { bridgeIncarnation, RemoteDemandView, TopicNumbers } from './remote-demand-view.ts';
 import { RemoteSends } from './remote-sends.ts';
 import { RemoteSubscriptions } from './remote-subscriptions.ts';
 import type { WantedSubscription } from './remote-subscriptions.ts';
 import { SentMessages } from './sent-messages.ts';
-import { TopicNumbers } from './topic-numbers.ts';
 
 export interface BridgeOptions<M> {
   /** This logical broker's id. */

@@ -3,8 +3,7 @@ import { decodeText } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BrokerDemand } from '../demand/demand-route.ts';
-import type { RecentIds } from './bridge-memory.ts';
-import type { RemoteDurableSubscriptions } from './remote-durable-subscriptions.ts';
+import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 interface RemoteConsumer {
   readonly destinations: readonly string[];

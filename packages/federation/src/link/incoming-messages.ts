@@ -1,10 +1,9 @@
 import { compareSeries, seriesLane } from '@lockstep/core';
 import type { TransferRefusal, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { LinkAction } from './actions.ts';
+import type { LinkAction, LinkMessage } from './messages.ts';
 import { GrantedCredit } from './link-credit.ts';
 import type { AvailableCredit } from './link-credit.ts';
-import type { LinkMessage } from './messages.ts';
 
 /** The committed state that the receiving side of a link reads. */
 export interface ReceivingStore<M> {

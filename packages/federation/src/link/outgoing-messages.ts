@@ -1,7 +1,7 @@
 import { compareSeries } from '@lockstep/core';
 import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { LinkAction } from './actions.ts';
+import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
 import { SendWindow } from './send-window.ts';

@@ -1,7 +1,6 @@
 import type { BoundCopy, ForwardedMessage, LinkPort } from '@lockstep/core';
 
-import type { LinkAction } from '../link/actions.ts';
-import type { LinkMessage } from '../link/messages.ts';
+import type { LinkAction, LinkMessage } from '../link/messages.ts';
 
 type SendAction = Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>;
 

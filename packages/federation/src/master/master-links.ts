@@ -4,12 +4,12 @@ import type { Random } from '@lockstep/kernel';
 
 import type { BrokerDemand } from '../demand/demand-route.ts';
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
-import type { LinkAction } from '../link/actions.ts';
+import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
 import type { LinkDetails, LinkInput, LinkStore } from '../link/link-host.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
-import { absentLinks, isIncomingLink } from './absent-links.ts';
+import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
 import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
@@ -20,7 +20,6 @@ import type {
   RemoteCapacity,
   LostDemand,
 } from './broker-links.ts';
-import { linkRefusals, remoteCapacityFor } from './remote-capacity.ts';
 import { RemoteDemandPort } from './remote-demand-port.ts';
 import { LinkOutbox } from './link-outbox.ts';
 import { CreditWatch } from './credit-watch.ts';

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { RemoteConsumers } from '../../src/bridge/remote-consumers.ts';
-import { RemoteDurableSubscriptions } from '../../src/bridge/remote-durable-subscriptions.ts';
+import { RemoteDurableSubscriptions } from '../../src/bridge/bridge-memory.ts';
 
 const own = 'ID:here-1';
 const advisory = '/topic/ActiveMQ.Advisory.Consumer.Topic.prices';

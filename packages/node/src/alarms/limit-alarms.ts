@@ -5,7 +5,6 @@ import type { DiskState } from '@lockstep/raft-log';
 import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
 
 import type { LimitOptions } from '../node-options.ts';
-import { createRefusalCheck } from './refusal-alarms.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
 /** Share of `limits.indexBytes` above which a warning is raised. */
@@ -83,5 +82,40 @@ export function createClientLimitChecks(
         remedy: 'send large messages and transactions one after the other, or raise limits.halfSentBytes',
       }),
     ),
+  ];
+}
+
+/** How long an alarm lasts after the last refusal. Refused clients usually try again and are refused again. */
+const alarmMs = 60_000;
+
+/** Raises the alarm while the number of refusals grows, and for a minute afterwards. */
+export function createRefusalCheck(clock: Clock, refused: () => number, finding: () => AlarmCondition): AlarmCheck {
+  let previousCount = refused();
+  let grewAtMs = -Infinity;
+  return () => {
+    const count = refused();
+    const now = clock.monotonicMs();
+    if (count > previousCount) grewAtMs = now;
+    previousCount = count;
+    return now - grewAtMs < alarmMs ? [finding()] : [];
+  };
+}
+
+const diskRemedy =
+  'let consumers catch up, purge messages that are not needed, or give the data directory more disk space (`journal.softLimitBytes`, `journal.hardLimitBytes`); a node needs four times `journal.segmentBytes` of free space';
+
+/** Only the pressure of the master's disk affects clients. */
+export function diskAlarms({ pressure, reason }: DiskState, isMaster: boolean): readonly AlarmCondition[] {
+  if (pressure === 'none' || reason === null) return [];
+  const effect = pressure === 'hard' ? 'SENDs are refused' : 'SENDs are slowed';
+  return [
+    {
+      code: pressure === 'hard' ? 'disk-full' : 'disk-filling',
+      severity: pressure === 'hard' ? 'critical' : 'warning',
+      about: null,
+      reason: isMaster ? `${effect}: ${reason}` : `${reason}: if this node becomes the master, ${effect}`,
+      remedy: diskRemedy,
+      isLogged: true,
+    },
   ];
 }

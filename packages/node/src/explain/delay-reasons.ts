@@ -1,4 +1,7 @@
-import type { DispatchDetails, MessageDetails } from '@lockstep/core';
+import { inspectCommand, splitComposite } from '@lockstep/core';
+import type { DispatchDetails, MessageDetails, Replica } from '@lockstep/core';
+import type { LogPosition } from '@lockstep/kernel';
+import type { PayloadRead } from '@lockstep/raft-log';
 
 import type { ExplainInput } from './explain-input.ts';
 import type { Reason } from './types.ts';
@@ -20,4 +23,32 @@ export function messageDelay({ notBeforeMs, count }: MessageDetails, { nowMs }: 
   const until = `${formatTimestamp(notBeforeMs)}, in ${formatDuration(inMs)}`;
   const text = count === 0 ? `it is scheduled for ${until}` : `it was returned and will be redelivered at ${until}`;
   return [{ code: 'delayed', text, count: 1, nextMs: notBeforeMs, inMs }];
+}
+
+/** Reads where a job sends its message. */
+export interface JobPorts {
+  readonly broker: { readonly replica: Pick<Replica, 'scheduledJobs'> };
+  readonly readRecords: (positions: readonly LogPosition[]) => Promise<readonly PayloadRead[]>;
+}
+
+/** Maximum number of jobs checked for one question, in the order of their next run. */
+const jobsMax = 1000;
+
+/** Messages that are sent to the destination repeatedly or at a later time, and are in no queue until then. */
+export async function scheduledReason(destination: string, ports: JobPorts, nowMs: number): Promise<readonly Reason[]> {
+  const jobs = ports.broker.replica.scheduledJobs();
+  if (jobs.length === 0) return [];
+  const nextJobs = jobs.toSorted((one, other) => one.nextMs - other.nextMs).slice(0, jobsMax);
+  const records = await ports.readRecords(nextJobs.map(({ position }) => position));
+  const times = nextJobs.flatMap(({ nextMs }, i) => {
+    const record = records[i];
+    const sentTo = record instanceof Uint8Array ? (inspectCommand(record)?.queue ?? '') : '';
+    return splitComposite(sentTo).includes(destination) ? [nextMs] : [];
+  });
+  const [nextMs] = times;
+  if (nextMs === undefined) return [];
+  const inMs = Math.max(0, nextMs - nowMs);
+  const which = times.length === 1 ? 'the next run is' : 'the first one is';
+  const text = `${formatQuantity(times.length, 'message')} ${times.length === 1 ? 'is' : 'are'} scheduled for this destination (AMQ_SCHEDULED_…): ${which} ${inMs === 0 ? 'now' : `at ${formatTimestamp(nextMs)}, in ${formatDuration(inMs)}`}`;
+  return [{ code: 'scheduled', text, count: times.length, nextMs, inMs }];
 }

@@ -3,9 +3,16 @@ import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } f
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
-import { deadLetterReasons, diedReasons } from './dead-letter-reasons.ts';
-import { findDeparture, notLeft, findOwnDeparture } from './departures.ts';
-import type { DeparturePorts } from './departures.ts';
+import {
+  deadLetterReasons,
+  diedReasons,
+  findSimilarName,
+  queueReasons,
+  summarizeQueue,
+  unknownDestinationReason,
+} from './queue-reasons.ts';
+import { findDeparture, notLeft, findOwnDeparture } from './link-reasons.ts';
+import type { DeparturePorts } from './link-reasons.ts';
 import {
   readMessageTrace,
   departureReasons,
@@ -17,9 +24,8 @@ import {
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
-import { findSimilarName, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
-import { scheduledReason } from './scheduled-jobs.ts';
-import type { JobPorts } from './scheduled-jobs.ts';
+import { scheduledReason } from './delay-reasons.ts';
+import type { JobPorts } from './delay-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
 import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';

@@ -6,7 +6,7 @@ import type { DepartedMessage, ExplainInput } from './explain-input.ts';
 import type { Reason, MessageTrace } from './types.ts';
 import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
 import { readMessage, readMessageOrigin } from '@lockstep/core';
-import type { JobPorts } from './scheduled-jobs.ts';
+import type { JobPorts } from './delay-reasons.ts';
 
 const deadLetterCauses: Readonly<Record<string, string>> = {
   'max-deliveries': 'it was returned as often as maxDeliveries allows',

@@ -7,11 +7,14 @@ import {
   parseSelector,
   Selector,
   splitComposite,
+  isCron,
+  noAttributes,
+  priorityMax,
 } from '@lockstep/core';
-import type { Binding, ImportedMessage } from '@lockstep/core';
-import { messageBytesMax } from '../node-limits.ts';
-import { exportAttributes, parseExportedAttributes } from './export-attributes.ts';
+import type { Binding, ImportedMessage, MessageAttributes, MessageSchedule } from '@lockstep/core';
 import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
+
+import { messageBytesMax } from '../node-limits.ts';
 
 /*
  * An export consists of lines of JSON: a header, a line for each binding and each message, and a closing line.
@@ -32,7 +35,7 @@ import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
  * `headers` are the sender's header lines as received; `envelope` describes their encoding in bits that the program
  * stores and restores.
  */
-export const exportVersion = 1;
+const exportVersion = 1;
 const deliveriesMax = 0xffff;
 const queueBytesMax = 1024;
 const queueName = /^\/(?:queue|dsub|retained)\/./;
@@ -114,7 +117,7 @@ export class ExportFileError extends Error {
   }
 }
 
-function isNatural(value: unknown, max: number): value is number {
+function isNatural(value: unknown, max = Number.MAX_SAFE_INTEGER): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= max;
 }
 
@@ -178,7 +181,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   const problem = findDestinationProblem(isOfTopic ? topic : queue, isScheduled);
   if (problem !== null) return problem;
   if (encodeText(queue).length > queueBytesMax) return `\`queue\` is longer than ${queueBytesMax} bytes`;
-  if (!isNatural(timestamp, Number.MAX_SAFE_INTEGER)) return '`timestamp` must be milliseconds since 1970';
+  if (!isNatural(timestamp)) return '`timestamp` must be milliseconds since 1970';
   if (!isNatural(deliveries, deliveriesMax)) return `\`deliveries\` must be a number from 0 to ${deliveriesMax}`;
   if (!isNatural(envelope, 0xff)) return '`envelope` must be a number from 0 to 255';
   const deadLetter = parseDeadLetter(fields['deadLetter']);
@@ -335,4 +338,44 @@ export class ExportFileReader {
   #fail(problem: string): never {
     throw new ExportFileError(this.#lines, problem);
   }
+}
+
+/** Returns the attributes that differ from the defaults, in the form of an export. */
+function exportAttributes(attributes: MessageAttributes): Partial<MessageAttributes> {
+  const names = Object.keys(noAttributes) as (keyof MessageAttributes)[];
+  const changedNames = names.filter((name) => attributes[name] !== noAttributes[name]);
+  return Object.fromEntries(changedNames.map((name) => [name, attributes[name]]));
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string';
+}
+
+const validators: Readonly<Record<keyof MessageAttributes, (value: unknown) => boolean>> = {
+  priority: (value) => isNatural(value, priorityMax),
+  expiresAtMs: isNatural,
+  ttlMs: (value) => value === 0,
+  group: isText,
+  groupSequence: (value) => Number.isSafeInteger(value) && Math.abs(value as number) <= 2 ** 31,
+  duplicateId: isText,
+  persistence: (value) => value === 'yes' || value === 'no',
+  schedule: isSchedule,
+};
+
+function isSchedule(value: unknown): value is MessageSchedule {
+  if (typeof value !== 'object' || value === null) return false;
+  const { delayMs, periodMs, repeat, cron, ...others } = value as Fields;
+  const numbers = [delayMs, periodMs, repeat];
+  const isRepeatable = typeof cron === 'string' && (cron === '' || isCron(cron));
+  return numbers.every((number) => isNatural(number)) && isRepeatable && Object.keys(others).length === 0;
+}
+
+/** Parses the result of `exportAttributes`. Undefined if it is invalid. */
+function parseExportedAttributes(value: unknown): MessageAttributes | null | undefined {
+  if (value === undefined) return null;
+  if (typeof value !== 'object' || value === null) return undefined;
+  for (const [name, attribute] of Object.entries(value)) {
+    if (!Object.hasOwn(validators, name) || !validators[name as keyof MessageAttributes](attribute)) return undefined;
+  }
+  return { ...noAttributes, ...(value as Partial<MessageAttributes>) };
 }

@@ -22,7 +22,7 @@ import { WakeTimer } from '../wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
-import { openLinkConnection } from './open-link-connection.ts';
+import { openLinkConnection } from './link-transport.ts';
 
 export interface NodeLinksPorts {
   /** This logical broker's id. */

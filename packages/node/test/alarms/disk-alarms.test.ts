@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { diskAlarms } from '../../src/alarms/disk-alarms.ts';
+import { diskAlarms } from '../../src/alarms/limit-alarms.ts';
 
 t.test('the alarm about a full disk reports refused SENDs only on the master', async (t) => {
   const full = { pressure: 'hard', reason: 'the disk is full' } as const;

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { deadLetterReasons, diedReasons } from '../../src/explain/dead-letter-reasons.ts';
+import { deadLetterReasons, diedReasons } from '../../src/explain/queue-reasons.ts';
 import { queue } from './bench.ts';
 
 t.test('dead letters are reported with their causes, original queues and the command that returns them', (t) => {

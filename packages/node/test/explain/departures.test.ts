@@ -1,7 +1,7 @@
 import t from 'tap';
 
-import { findDeparture, findOwnDeparture } from '../../src/explain/departures.ts';
-import type { DeparturePorts } from '../../src/explain/departures.ts';
+import { findDeparture, findOwnDeparture } from '../../src/explain/link-reasons.ts';
+import type { DeparturePorts } from '../../src/explain/link-reasons.ts';
 
 const series = { broker: 'paris', link: 'hub', incarnation: 1, opened: 5 };
 const over = { series, broker: 'lyon', number: 3, position: 10 as never };

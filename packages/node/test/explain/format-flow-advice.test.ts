@@ -1,7 +1,7 @@
 import t from 'tap';
 
-import { formatFlowAdvice, chooseFlowRemedy } from '../../src/explain/format-flow-advice.ts';
-import type { FlowRemedy } from '../../src/explain/format-flow-advice.ts';
+import { formatFlowAdvice, chooseFlowRemedy } from '../../src/explain/consumer-text.ts';
+import type { FlowRemedy } from '../../src/explain/consumer-text.ts';
 
 interface Case {
   readonly name: string;

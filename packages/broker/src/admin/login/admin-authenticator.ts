@@ -7,9 +7,8 @@ import { noUsersYet } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
 import type { UserView } from '../../security/permission-rules.ts';
 import { isToken } from '../../security/refusals.ts';
-import { LoginSessions } from './login-sessions.ts';
+import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import type { Right } from './rights.ts';
-import { SessionAccess } from './session-access.ts';
 
 /**
  * What a node knows of the broker's settings. `none`: nothing, and it has no master either. `loading`: it is about to

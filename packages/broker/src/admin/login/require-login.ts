@@ -1,17 +1,16 @@
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
-
+import type { Address } from '@lockstep/kernel';
 import { fullAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 
-import { done } from '../answers/outcomes.ts';
-import { textWhere } from '../inputs.ts';
-import { inputOf } from '../openapi/check-input.ts';
-import type { TypedServer } from '../openapi/typed-server.ts';
+import { remoteOf as socketRemote } from '../../ports/node-connection.ts';
+import { done } from '../answers.ts';
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
+import { textWhere, inputOf } from '../inputs.ts';
 import { parseQueueName, parseTopicName } from '../queue-names.ts';
-import { refuseCrossOriginRequests, requireJson } from '../page-guard.ts';
-import type { AdminAuthenticator, Credentials } from './admin-authenticator.ts';
-import { clientOf } from './request-client.ts';
+import type { TypedServer } from '../typed-server.ts';
+import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
 import { isRabbitMqRoute, needsMaster, readsPrivateData, rightFor } from './rights.ts';
 
 declare module 'fastify' {
@@ -186,4 +185,26 @@ function destinationIn({ params, routeOptions: { url = '' } }: FastifyRequest): 
 function targetIn({ body, routeOptions: { url } }: FastifyRequest): string | null {
   const { to } = (url === '/api/v1/queues/:name/move' ? (body ?? {}) : {}) as { readonly to?: unknown };
   return typeof to === 'string' ? parseQueueName(to) : null;
+}
+
+const addressPattern = /^[\da-f.:]+$/i;
+
+/**
+ * Returns the address of the client. Behind a proxy in `admin.trustedProxies` it is the forwarded address, with the
+ * unknown port as 0.
+ */
+export function remoteAddressOf(request: FastifyRequest): Address {
+  const { socket, ip } = request;
+  return ip === socket.remoteAddress || !addressPattern.test(ip) ? socketRemote(socket) : { host: ip, port: 0 };
+}
+
+function clientOf(request: FastifyRequest): AdminClient {
+  const { socket } = request;
+  return {
+    remote: remoteAddressOf(request),
+    onClosed(callback) {
+      socket.once('close', callback);
+      return () => socket.off('close', callback);
+    },
+  };
 }

@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify';
 import type { Alarm } from '@lockstep/node';
 
 import { pathParameter, refuseCall } from './requests.ts';
-import type { ProcessFacts } from './requests.ts';
+import type { ProcessLimits } from './requests.ts';
 
 /** Returns the reason of the failure, or null if the check passes. */
 type HealthCheck = (request: FastifyRequest) => string | null | Promise<string | null>;
@@ -19,21 +19,21 @@ const protocolNames = {
 } as const;
 
 /** Returns the checks by their path below `/api/`. */
-export function healthChecks(facts: ProcessFacts | undefined): Readonly<Record<string, HealthCheck>> {
+export function healthChecks(limits: ProcessLimits | undefined): Readonly<Record<string, HealthCheck>> {
   return {
     'aliveness-test/:vhost': checkReadiness,
     'healthchecks/node': checkReadiness,
     'health/checks/virtual-hosts': checkReadiness,
     'health/checks/is-in-service': checkReadiness,
-    'health/checks/ready-to-serve-clients': (request) => checkReadiness(request) ?? checkConnections(request, facts),
+    'health/checks/ready-to-serve-clients': (request) => checkReadiness(request) ?? checkConnections(request, limits),
     'health/checks/alarms': async ({ node }) => checkAlarms((await node.alarms.list()).items),
     'health/checks/local-alarms': ({ node }) => checkAlarms(node.alarms.own),
     'health/checks/port-listener/:port': checkPort,
     'health/checks/protocol-listener/:protocols': checkProtocols,
     'health/checks/node-is-quorum-critical': checkQuorum,
-    ...(facts && {
-      'health/checks/below-node-connection-limit': (request) => checkConnections(request, facts),
-      'health/checks/certificate-expiration/:within/:unit': (request) => checkCertificates(request, facts),
+    ...(limits && {
+      'health/checks/below-node-connection-limit': (request) => checkConnections(request, limits),
+      'health/checks/certificate-expiration/:within/:unit': (request) => checkCertificates(request, limits),
     }),
   };
 }
@@ -47,8 +47,8 @@ function checkReadiness({ node }: FastifyRequest): string | null {
   return ready ? null : reason;
 }
 
-function checkConnections({ node }: FastifyRequest, facts: ProcessFacts | undefined): string | null {
-  const max = facts?.connectionsMax() ?? Infinity;
+function checkConnections({ node }: FastifyRequest, limits: ProcessLimits | undefined): string | null {
+  const max = limits?.connectionsMax() ?? Infinity;
   return node.status().connections < max ? null : `this node has reached its limit of ${max} connections`;
 }
 
@@ -87,12 +87,12 @@ async function checkQuorum({ node }: FastifyRequest): Promise<string | null> {
   return `without this node, only ${others} of ${voters.length} members could vote, which is no majority`;
 }
 
-function checkCertificates(request: FastifyRequest, facts: ProcessFacts): string | null {
+function checkCertificates(request: FastifyRequest, limits: ProcessLimits): string | null {
   const [within, unit] = [pathParameter(request, 'within'), pathParameter(request, 'unit')];
   const days = daysByUnit.get(unit);
   if (days === undefined || !/^\d{1,5}$/.test(within)) {
     refuseCall(400, 'the period must be a number and one of days, weeks, months and years, such as 4/weeks');
   }
-  const keys = facts.certificatesEndingWithin(Number(within) * days * dayMs);
+  const keys = limits.certificatesEndingWithin(Number(within) * days * dayMs);
   return failure(`certificates that expire within ${within} ${unit}`, keys);
 }

@@ -2,8 +2,8 @@ import type { FastifyRequest } from 'fastify';
 
 export type Row = Readonly<Record<string, unknown>>;
 
-/** What only the process knows about a node. */
-export interface ProcessFacts {
+/** The limits of a node that only its process knows. */
+export interface ProcessLimits {
   /** The number of clients that the node accepts. */
   readonly connectionsMax: () => number;
   /** The configuration keys of the certificates in use that will not be valid after this time. */

@@ -1,17 +1,17 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import type { FiguresEvent } from '@lockstep/node';
+import type { FiguresEvent, Alarm, AlarmCode } from '@lockstep/node';
 
 import { NameMatcher } from '../../ports/match-names.ts';
 import { NodeClock } from '../../ports/node-clock.ts';
-import { streamList } from '../answers/lists.ts';
-import type { TypedServer } from '../openapi/typed-server.ts';
+import { readProcessUsage } from '../../ports/process-usage.ts';
+import { streamList } from '../answers.ts';
 import { parseQueueName } from '../queue-names.ts';
+import type { TypedServer, AdminNode } from '../typed-server.ts';
 import { sees, visibleQueues } from '../visible.ts';
 import { healthChecks } from './health-checks.ts';
-import { describeNodes, nodeName } from './nodes.ts';
 import { columnSelector, parameter, pathParameter, refuseCall } from './requests.ts';
-import type { ProcessFacts, Row } from './requests.ts';
+import type { ProcessLimits, Row } from './requests.ts';
 
 const queuePrefix = '/queue/';
 const pageSizeMax = 500;
@@ -26,7 +26,7 @@ type QueueFigures = typeof emptyQueue;
 export function addRabbitMqRoutes(
   server: TypedServer,
   hosts: () => readonly string[] | null,
-  facts?: ProcessFacts,
+  limits?: ProcessLimits,
 ): void {
   const matcher = new NameMatcher();
   const listedHosts = (): readonly string[] => hosts() ?? ['/'];
@@ -47,13 +47,13 @@ export function addRabbitMqRoutes(
     const totals = messageFields(await sumQueues(request));
     return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
   });
-  get('nodes', async (request) => (await describeNodes(request, facts)).map(columnSelector(request)));
+  get('nodes', async (request) => (await describeNodes(request, limits)).map(columnSelector(request)));
   get('nodes/:member', async (request) => {
     const wanted = nodeName(pathParameter(request, 'member').replace(/^rabbit@/, ''));
-    const row = (await describeNodes(request, facts)).find(({ name }) => name === wanted);
+    const row = (await describeNodes(request, limits)).find(({ name }) => name === wanted);
     return selectColumns(request, row ?? refuseCall(404, 'there is no such member; /api/nodes lists them'));
   });
-  for (const [path, check] of Object.entries(healthChecks(facts))) {
+  for (const [path, check] of Object.entries(healthChecks(limits))) {
     get(path, async (request, reply) => {
       const reason = await check(request);
       void reply.code(reason === null ? 200 : 503);
@@ -202,4 +202,50 @@ async function readFigures({ node }: FastifyRequest): Promise<FiguresEvent> {
   });
   unsubscribe?.();
   return JSON.parse(figures) as FiguresEvent;
+}
+
+/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
+function nodeName(id: string): string {
+  return `rabbit@${id}`;
+}
+
+/** Describes all members. Alarms are known of those that answer, and the use of resources only of this node. */
+async function describeNodes({ node }: FastifyRequest, limits: ProcessLimits | undefined): Promise<Row[]> {
+  const [{ items: alarms, missing }, resources] = await Promise.all([
+    node.alarms.list(),
+    describeResources(node, limits),
+  ]);
+  const { node: own, members } = node.status();
+  return members.map(({ id, alive, role }) => {
+    const hasAnswered = id === own || (role !== 'witness' && !missing.includes(id));
+    return {
+      name: nodeName(id),
+      type: 'disc',
+      running: id === own || alive !== false,
+      ...(hasAnswered && describeAlarms(alarms.filter((alarm) => alarm.node === id))),
+      ...(id === own && resources),
+    };
+  });
+}
+
+/** RabbitMQ's two alarms mean that publishers are stopped for lack of memory or of disk space. */
+function describeAlarms(alarms: readonly Alarm[]): Row {
+  const has = (...codes: AlarmCode[]): boolean => alarms.some(({ code }) => codes.includes(code));
+  return { mem_alarm: has('index-full'), disk_free_alarm: has('disk-full', 'store-full') };
+}
+
+async function describeResources(node: AdminNode, limits: ProcessLimits | undefined): Promise<Row> {
+  const { memory, files, threads, uptimeMs } = await readProcessUsage();
+  const { node: own, members, connections, disk } = node.status();
+  const listeners = node.listeners.length;
+  return {
+    uptime: uptimeMs,
+    mem_used: memory.used,
+    mem_limit: memory.max,
+    ...(files && { fd_used: files.used, fd_total: files.max }),
+    ...(threads && { proc_used: threads.used, proc_total: threads.max }),
+    ...(limits && { sockets_used: listeners + connections, sockets_total: listeners + limits.connectionsMax() }),
+    ...(disk && { disk_free: disk.freeBytes }),
+    partitions: members.filter(({ id, alive }) => id !== own && alive === false).map(({ id }) => nodeName(id)),
+  };
 }

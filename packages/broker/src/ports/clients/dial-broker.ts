@@ -1,12 +1,13 @@
 import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
+
 import { WebSocket } from 'ws';
 import type { ClientOptions } from 'ws';
-
+import type { BrokerAddress, HostLookups, Dial } from '@lockstep/client/connection';
 import { formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
-import type { BrokerAddress, HostLookups } from '@lockstep/client/connection';
+import type { LinkSettings } from '@lockstep/node';
 
 import { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
@@ -73,4 +74,31 @@ function dialWebSocket(
       resolve(new WebSocketConnection(client, socket, { keepAlive, remote: null, budget: null }));
     });
   });
+}
+
+/** Certificates and trusted authorities of the links, by link name. */
+export type LinkTrust = ReadonlyMap<string, ClientTrust>;
+
+/** Opens the links' connections to other brokers, over TCP, TLS or WebSocket. */
+export class LinkDialler {
+  #trust: LinkTrust;
+  readonly #keepAlive: KeepAlive;
+  readonly #lookups: HostLookups;
+
+  constructor(trust: LinkTrust, keepAlive: KeepAlive, lookups: HostLookups) {
+    this.#trust = trust;
+    this.#keepAlive = keepAlive;
+    this.#lookups = lookups;
+  }
+
+  /** Applies to new connections. */
+  renew(trust: LinkTrust): void {
+    this.#trust = trust;
+  }
+
+  readonly dialOf = ({ name }: LinkSettings): Dial => {
+    const noTrust = { ca: null, cert: null, key: null };
+    return (broker, timeoutMs) =>
+      dialBroker(broker, timeoutMs, this.#trust.get(name) ?? noTrust, this.#keepAlive, this.#lookups);
+  };
 }

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { Socket } from 'node:net';
-import { WebSocket } from 'ws';
 
+import { WebSocket } from 'ws';
 import { assert, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
 import { BudgetShare } from '@lockstep/stomp-server';
@@ -10,8 +10,26 @@ import type { InputBudget } from '@lockstep/stomp-server';
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
 import { addressesOf } from '../node-connection.ts';
-import { ExplainingWebSocket, TOO_LONG } from './explaining-web-socket.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
+
+/** Close code for a message that is too long (RFC 6455, §7.4.1). */
+const TOO_LONG = 1009;
+
+/**
+ * A WebSocket whose owner can send an error before the Close frame when a message is too long. `ws` knows the length
+ * before it reads the message, and reads nothing further.
+ */
+export class ExplainingWebSocket extends WebSocket {
+  /** Called once instead of sending the Close frame, which the callee must then send. */
+  onTooLong: (() => void) | null = null;
+
+  override close(code?: number, reason?: string | Buffer): void {
+    const { onTooLong } = this;
+    this.onTooLong = null;
+    if (code === TOO_LONG && onTooLong !== null) onTooLong();
+    else super.close(code, reason);
+  }
+}
 
 /** Twice the size of a socket read. Incomplete messages up to this size are not counted in the budget. */
 const UNCOUNTED_BYTES = 128 * 1024;

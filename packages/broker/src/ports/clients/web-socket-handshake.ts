@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
 
-import { ExplainingWebSocket } from './explaining-web-socket.ts';
+import { ExplainingWebSocket } from './web-socket-connection.ts';
 
 /** Maximum size of the request line and headers. */
 const HEAD_BYTES_MAX = 16 * 1024;

@@ -1,0 +1,90 @@
+import { z } from 'zod';
+import type { ConnectionView, SubscriptionView, TopicView } from '@lockstep/node';
+
+import { countSchema, nodeIdSchema, inSlices, listAnswer, streamList, done, missingMembersHeader } from '../answers.ts';
+import { refuseCrossOriginRequests } from '../guards.ts';
+import { listQuery, inputOf } from '../inputs.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { sees, seesAll } from '../visible.ts';
+
+const waiting = {
+  waitingMessages: countSchema('Messages of a topic that wait because the prefetch limit is reached'),
+  waitingBytes: countSchema('Size of the waiting messages'),
+  droppedMessages: countSchema('Messages dropped because too many waited'),
+};
+
+const connectionView: z.ZodType<ConnectionView> = z
+  .object({
+    id: z.string().meta({ description: 'Session id, as in CONNECTED' }),
+    node: nodeIdSchema('Node that serves the connection'),
+    client: z.string().meta({ description: 'Address of the client', example: '127.0.0.1:50412' }),
+    user: z.string().nullable(),
+    subscriptions: countSchema('Subscriptions of this connection'),
+    unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
+    unsentBytes: countSchema('Bytes that the client has not read yet'),
+  })
+  .meta({ id: 'Connection' });
+
+const subscriptionView: z.ZodType<SubscriptionView> = z
+  .object({
+    destination: z.string(),
+    connection: z.string().meta({ description: 'Id of the connection' }),
+    subscription: z.int().meta({ description: 'Number of the subscription within its connection' }),
+    node: nodeIdSchema('Node that serves the connection'),
+    client: z.string(),
+    unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
+    ...waiting,
+  })
+  .meta({ id: 'Subscription' });
+
+const topicView: z.ZodType<TopicView> = z
+  .object({
+    name: z.string().meta({ example: '/topic/prices' }),
+    consumers: countSchema('Number of subscriptions'),
+    ...waiting,
+  })
+  .meta({ id: 'Topic' });
+
+type ClientRow = ConnectionView | SubscriptionView | TopicView;
+
+const lists = {
+  topics: { summary: 'Topics that have subscribers', row: topicView },
+  subscriptions: { summary: 'Subscriptions of clients', row: subscriptionView },
+  connections: { summary: 'Connections of clients', row: connectionView },
+} as const;
+const description = `From all nodes; the header \`${missingMembersHeader}\` names nodes that did not answer.`;
+
+const close = {
+  summary: 'Close a connection',
+  description: 'Its unacknowledged messages go to other consumers.',
+  params: inputOf({ id: z.string().meta({ description: 'Id of the connection in the list' }) }),
+  answers: { 200: done },
+};
+
+/** Adds the lists of clients on all nodes. Every node answers them. */
+export function addClientRoutes(server: TypedServer): void {
+  for (const kind of ['topics', 'subscriptions', 'connections'] as const) {
+    const { summary, row } = lists[kind];
+    const schema = { summary, description, querystring: listQuery(kind), answers: { 200: listAnswer<object>(row) } };
+    server.get(`/api/v1/${kind}`, { schema }, async ({ query: listRequest, access, node }, reply) => {
+      const isVisible =
+        kind === 'connections' || seesAll(access)
+          ? undefined
+          : (one: ClientRow) => 'user' in one || sees(access, 'name' in one ? one.name : one.destination);
+      const found = await (listRequest === null
+        ? node.clients.all(kind)
+        : node.clients.list(kind, listRequest, isVisible));
+      if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
+      if ('page' in found) return reply.send(found.page);
+      return reply.type('application/json').send(streamList(inSlices(found.items, isVisible)));
+    });
+  }
+
+  const options = { preValidation: refuseCrossOriginRequests, schema: close };
+  server.delete('/api/v1/connections/:id', options, async ({ params: { id }, node }, reply) => {
+    if (await node.clients.close(id)) return reply.send({ done: true });
+    return reply
+      .code(404)
+      .send({ done: false, why: 'not-found', reason: `no node has a connection ${id.slice(0, 100)}` });
+  });
+}

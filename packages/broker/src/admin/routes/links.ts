@@ -1,0 +1,105 @@
+import { z } from 'zod';
+import type { LinkView, RemoteBacklogView } from '@lockstep/node';
+
+import { countSchema, timestampSchema, done, sendOutcome, queueAdminDone } from '../answers.ts';
+import { refuseCrossOriginRequests } from '../guards.ts';
+import { inputOf } from '../inputs.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { visibleLinks } from '../visible.ts';
+
+const linkView: z.ZodType<LinkView> = z
+  .object({
+    name: z.string(),
+    state: z.enum(['paused', 'waiting', 'connecting', 'greeting', 'open']),
+    peer: z.string().nullable().meta({ description: 'The remote broker; null: it has never answered' }),
+    downSinceMs: timestampSchema('Time since which the link is down; null: it is up').nullable(),
+    lastError: z.object({ reason: z.string(), atMs: timestampSchema('Time of the error') }).nullable(),
+    bound: countSchema('Messages for the remote broker that it has not confirmed'),
+    handedOver: countSchema('Messages that the remote broker has confirmed'),
+    taken: countSchema('Messages received from the remote broker'),
+    configured: z
+      .enum(['here', 'there', 'nowhere'])
+      .meta({ description: 'Broker whose configuration contains the link' }),
+    uri: z.string().nullable().meta({ description: 'URI of the remote broker; null: the remote broker connects' }),
+    duplex: z.boolean().nullable().meta({ description: 'Whether messages pass in both directions' }),
+    drained: z
+      .array(
+        z.object({
+          queue: z.string().meta({ description: 'Name of the queue in the configuration' }),
+          messages: countSchema('Messages that this master has stored'),
+          lastMs: timestampSchema('Time of the last message; null: none').nullable(),
+        }),
+      )
+      .exactOptional()
+      .meta({ description: 'Queues that the link drains from the remote broker (`drain`)' }),
+    obstacles: z
+      .array(z.object({ destination: z.string(), reason: z.string(), remedy: z.string() }))
+      .exactOptional()
+      .meta({ description: 'Destinations whose messages a link to another product leaves where they are' }),
+  })
+  .meta({ id: 'Link' });
+
+function noMaster(subject: string): object {
+  return { reason: `no master answers, and only the master knows the ${subject}: try again later` };
+}
+
+const listLinks = { summary: 'Links to other brokers', answers: { 200: z.array(linkView) } };
+const params = inputOf({ name: z.string().meta({ description: 'Name of the link in the list' }) });
+const summaries = {
+  pause: 'Stop transfers over a link until it is resumed',
+  resume: 'Resume transfers over a paused link',
+  release:
+    'Return messages that wait for a permanently lost broker to their queues; if it received them, they are delivered twice',
+} as const;
+
+/** Adds the routes for links to other brokers. Every node accepts them and asks the master. */
+export function addLinkRoutes(server: TypedServer): void {
+  server.get('/api/v1/links', { schema: listLinks }, async ({ access, node }, reply) => {
+    const links = await node.links.list();
+    return links === null ? reply.code(503).send(noMaster('links')) : reply.send(visibleLinks(access, links));
+  });
+
+  for (const type of ['pause', 'resume', 'release'] as const) {
+    const options = {
+      preValidation: refuseCrossOriginRequests,
+      schema: { summary: summaries[type], params, answers: { 200: done } },
+    };
+    server.post(`/api/v1/links/:name/${type}`, options, async ({ params, node }, reply) =>
+      sendOutcome(reply, await node.links.execute({ type, link: params.name }), 409),
+    );
+  }
+}
+
+const backlog: z.ZodType<RemoteBacklogView> = z
+  .object({
+    broker: z.string().meta({ description: 'The broker that cannot be reached' }),
+    durableSubscriptions: countSchema('Topics and patterns whose messages are kept until the broker returns'),
+    messages: countSchema('Messages that wait for the broker'),
+    bytes: countSchema('Size of their headers and bodies'),
+    sinceMs: timestampSchema('Time at which the oldest of them was sent; null: there are none').nullable(),
+  })
+  .meta({ id: 'RemoteBacklog' });
+
+const listBacklogs = {
+  summary: 'Messages of topics that wait for linked brokers that cannot be reached',
+  answers: { 200: z.array(backlog) },
+};
+
+const discard = {
+  summary: 'Delete the messages that wait for a permanently lost broker, and end its subscriptions',
+  params: inputOf({ broker: z.string().meta({ description: 'Id of the broker in the list' }) }),
+  answers: { 200: queueAdminDone },
+};
+
+/** Adds the routes for what is kept for brokers that are away. Every node accepts them and asks the master. */
+export function addBacklogRoutes(server: TypedServer): void {
+  server.get('/api/v1/backlogs', { schema: listBacklogs }, async ({ node }, reply) => {
+    const backlogs = await node.backlogs.list();
+    return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);
+  });
+
+  const options = { preValidation: refuseCrossOriginRequests, schema: discard };
+  server.delete('/api/v1/backlogs/:broker', options, async ({ params: { broker }, node }, reply) =>
+    sendOutcome(reply, await node.backlogs.discard(broker), 409),
+  );
+}

@@ -1,0 +1,169 @@
+import { explainSelectorError, parseSelector, Selector } from '@lockstep/core';
+import type { QueueStatus } from '@lockstep/core';
+
+import type { NodeStatus, Page, QueueAdminResult } from '@lockstep/node';
+import { formatByteCount, parseDestination } from '@lockstep/node';
+import type { PolicyInForce } from '../../admin/policy-in-force.ts';
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminFlags, AdminUrl } from '../admin-client.ts';
+import { CommandError, exitCodes } from '../exit-codes.ts';
+import { showOrWatch } from './status.ts';
+import type { StatusFlags } from './status.ts';
+import { textTable, jsonText, printError, printText } from '../standard-output.ts';
+
+export interface QueueAdminFlags extends AdminFlags {
+  readonly json?: boolean;
+}
+
+export interface MoveFlags extends QueueAdminFlags {
+  readonly selector?: string;
+  readonly count?: string;
+}
+
+export interface DeleteFlags extends QueueAdminFlags {
+  readonly force?: boolean;
+}
+
+/** Timeout of an operation. It can affect millions of messages. */
+const operationMs = 280_000;
+
+/** Example: `3,412 messages`. */
+function messagesText(count: number, noun = 'message'): string {
+  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Formats queues as a table, the deepest first. */
+function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
+  // A node that has restarted applies the rest of its log only when a master confirms it.
+  const doubt = `Node ${node} knows no master. Until it does, queues and messages that are stored can be missing here.`;
+  if (queues.length === 0) return master === null ? doubt : 'there are no queues with messages or consumers';
+  const rows = queues
+    .toSorted((a, b) => b.depth - a.depth || (a.name < b.name ? -1 : 1))
+    .map(({ name, depth, bytes, consumers, unsettled, paused, topic }) => [
+      name,
+      String(depth),
+      formatByteCount(bytes),
+      String(unsettled),
+      String(consumers),
+      [...(paused ? ['PAUSED'] : []), ...(topic === null ? [] : [`gets ${topic}`])].join(', '),
+    ]);
+  const table = textTable(['queue', 'messages', 'size', 'unsettled', 'consumers', ''], rows);
+  return master === null ? `${table}\n\n${doubt}` : table;
+}
+
+/** Reads the queues page by page, because a single answer with very many queues could exceed the timeout. */
+async function allQueues(url: AdminUrl): Promise<readonly QueueStatus[]> {
+  const found: QueueStatus[] = [];
+  for (let after: string | null = ''; after !== null;) {
+    const from: string = after === '' ? '' : `&after=${after}`;
+    const page = (await askAdmin(url, 'GET', `/api/v1/queues?limit=1000${from}`)) as Page<QueueStatus>;
+    found.push(...page.items);
+    after = page.next;
+  }
+  return found;
+}
+
+/** Formats a queue with its policy. A queue that does not exist yet has a policy, too. */
+async function showQueue(url: AdminUrl, name: string, isJson: boolean): Promise<string> {
+  const query = encodeURIComponent(name);
+  const policy = (await askAdmin(url, 'GET', `/api/v1/policy?destination=${query}`)) as PolicyInForce;
+  const { items } = (await askAdmin(url, 'GET', `/api/v1/queues?limit=1000&search=${query}`)) as Page<QueueStatus>;
+  const queue = items.find((one) => one.name === name);
+  if (isJson) return jsonText({ name, ...queue, policy });
+  const status = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  const rows = policy.keys.map(({ key, text, entry }) => [
+    key,
+    text,
+    entry === null ? 'default' : `entry ${entry.number}: ${entry.match}`,
+  ]);
+  const head = queue === undefined ? `${name} has no messages and no consumers` : showQueues([queue], status);
+  return `${head}\n\n${textTable(['policy', 'value', 'from'], rows)}`;
+}
+
+export async function queues(only: string | undefined, flags: StatusFlags): Promise<void> {
+  const url = adminUrlOf(flags);
+  await showOrWatch(flags, async () => {
+    if (only !== undefined) return showQueue(url, parseQueue(only), flags.json === true);
+    const answer = await allQueues(url);
+    if (flags.json === true) return jsonText(answer);
+    return showQueues(answer, (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus);
+  });
+}
+
+/** Returns the canonical name of the queue. @throws CommandError */
+function parseQueue(text: string): string {
+  const found = parseDestination(text);
+  if (found?.kind === 'queue') return found.name;
+  throw new CommandError(exitCodes.usage, `'${text}': must be a queue, such as orders or /queue/orders`);
+}
+
+function pathOf(queue: string, rest = ''): string {
+  return `/api/v1/queues/${encodeURIComponent(queue)}${rest}`;
+}
+
+async function runOperation(
+  flags: QueueAdminFlags,
+  { method, path, body }: { readonly method: 'POST' | 'DELETE'; readonly path: string; readonly body?: object },
+  resultText: (messages: number) => string,
+): Promise<void> {
+  const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminResult;
+  printText(flags.json === true ? jsonText(outcome) : resultText(outcome.messages));
+  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
+}
+
+export async function purgeQueue(given: string, flags: QueueAdminFlags): Promise<void> {
+  const queue = parseQueue(given);
+  await runOperation(
+    flags,
+    { method: 'DELETE', path: pathOf(queue, '/messages') },
+    (messages) => `${messagesText(messages)} purged from ${queue}`,
+  );
+}
+
+export async function moveMessages(given: string, target: string, flags: MoveFlags): Promise<void> {
+  const [queue, to] = [parseQueue(given), parseQueue(target)];
+  const { selector = null, count } = flags;
+  if (count !== undefined && !/^[1-9]\d{0,14}$/.test(count)) {
+    throw new CommandError(exitCodes.usage, `--count: '${count}': must be a whole number of at least 1`);
+  }
+  const error = selector === null || selector.trim() === '' ? null : parseSelector(selector);
+  if (error !== null && !(error instanceof Selector)) {
+    throw new CommandError(exitCodes.usage, `--selector: ${explainSelectorError(selector!, error)}`);
+  }
+  const body = { to, selector, count: count === undefined ? null : Number(count) };
+  await runOperation(
+    flags,
+    { method: 'POST', path: pathOf(queue, '/move'), body },
+    (messages) => `${messagesText(messages)} moved from ${queue} to ${to}`,
+  );
+}
+
+export async function retryDeadLetters(given: string | undefined, flags: QueueAdminFlags): Promise<void> {
+  const queue = given === undefined ? null : parseQueue(given);
+  const path = queue === null ? '/api/v1/retry' : pathOf(queue, '/retry');
+  const which = queue === null ? '' : ` of ${queue}`;
+  await runOperation(
+    flags,
+    { method: 'POST', path },
+    (messages) =>
+      `${messagesText(messages, 'dead letter')}${which} returned to ${messages === 1 ? 'its original queue' : 'their original queues'}`,
+  );
+}
+
+export async function pauseQueue(given: string, on: boolean, flags: QueueAdminFlags): Promise<void> {
+  const queue = parseQueue(given);
+  const resultText = on
+    ? `${queue} is paused: its messages are not delivered until \`lockstep resume ${queue}\``
+    : `${queue} is resumed`;
+  await runOperation(flags, { method: 'POST', path: pathOf(queue, on ? '/pause' : '/resume') }, () => resultText);
+}
+
+export async function deleteQueue(given: string, flags: DeleteFlags): Promise<void> {
+  const queue = parseQueue(given);
+  const path = pathOf(queue, flags.force === true ? '?force=true' : '');
+  await runOperation(
+    flags,
+    { method: 'DELETE', path },
+    (messages) => `${queue} deleted, with ${messagesText(messages)}`,
+  );
+}

@@ -1,0 +1,137 @@
+import type { Command } from 'commander';
+
+import { withAdmin } from '../admin-options.ts';
+import type * as entryCommands from './settings-entries.ts';
+import type * as documentCommands from './settings.ts';
+
+type Commands = typeof documentCommands & typeof entryCommands;
+type SettingsFlags = documentCommands.SettingsFlags;
+
+/** Sets the action of a command. `run` gets the arguments, and the options of the command and its parents. */
+function act(command: Command, run: (commands: Commands, flags: SettingsFlags, args: string[]) => Promise<void>): void {
+  command.action(async () => {
+    const commands = { ...(await import('./settings.ts')), ...(await import('./settings-entries.ts')) };
+    await run(commands, command.optsWithGlobals<SettingsFlags>(), command.args);
+  });
+}
+
+function addGroup(program: Command, name: string, description: string): Command {
+  return withAdmin(program.command(name).description(description)).option('--json', 'print one line of JSON');
+}
+
+function addChange(group: Command, usage: string, description: string): Command {
+  return group
+    .command(usage)
+    .description(description)
+    .option('--base-revision <n>', 'refuse the change unless this is still the latest revision')
+    .option('--dry-run', 'show the differences and their effect, and change nothing');
+}
+
+const allowOpen = ['--allow-open', 'allow the removal of the last user, after which no login is required'] as const;
+const yes = ['--yes', 'do not ask'] as const;
+
+function addDocumentCommands(program: Command): void {
+  const settings = addGroup(
+    program,
+    'settings',
+    'show or change the users, permissions, policies, links and hosts of the whole broker',
+  );
+  act(settings, (commands, flags) => commands.showSettings(flags));
+  act(
+    settings.command('show').description('print the settings as YAML').option('--revision <n>', 'an earlier revision'),
+    (commands, flags) => commands.showSettings(flags),
+  );
+  act(
+    addChange(settings, 'apply [file]', 'replace the settings with those in a file, on all nodes at once')
+      .option('--revision <n>', 'apply this earlier revision instead of a file')
+      .option(...yes)
+      .option(...allowOpen),
+    (commands, flags, [file]) => commands.applySettings(file, flags),
+  );
+  act(
+    settings
+      .command('diff [file]')
+      .description('show what `apply` would change')
+      .option('--revision <n>', 'compare with this earlier revision instead of a file'),
+    (commands, flags, [file]) => commands.applySettings(file, { ...flags, dryRun: true, allowOpen: true }),
+  );
+  act(settings.command('history').description('show who changed what, and when'), (commands, flags) =>
+    commands.showHistory(flags),
+  );
+  act(
+    addChange(
+      settings,
+      'adopt [file]',
+      "copy the entries of a node's configuration file into the settings (default: the file of the node at --admin)",
+    ).option(...yes),
+    (commands, flags, [file]) => commands.adoptSettings(file, flags),
+  );
+}
+
+function addUserCommands(program: Command): void {
+  const users = addGroup(program, 'users', 'list the users, or change those of the whole broker');
+  const collect = (value: string, before: string[] = []): string[] => [...before, ...value.split(',').filter(Boolean)];
+  const group = ['--group <name>', 'a group of the user, may be repeated', collect] as const;
+  const link = ['--link', 'let other brokers log in as this user'] as const;
+  const password = ['--password <password>', 'the password (default: prompt for it, or read standard input)'] as const;
+  act(users, (commands, flags) => commands.listUsers(flags));
+  act(users.command('list').description('list the users'), (commands, flags) => commands.listUsers(flags));
+  act(
+    addChange(users, 'add <name>', 'add a user')
+      .option(...group)
+      .option(...password)
+      .option('--no-password', 'the user logs in with a certificate only')
+      .option(...link),
+    (commands, flags, [name]) => commands.changeUser('add', name!, flags),
+  );
+  act(
+    addChange(users, 'passwd <name>', 'change the password of a user').option(...password),
+    (commands, flags, [name]) => commands.changeUser('passwd', name!, flags),
+  );
+  act(
+    addChange(users, 'set <name>', 'replace the groups of a user, or change whether it can be a link')
+      .option(...group)
+      .option(...link)
+      .option('--no-link', 'do not let other brokers log in as this user'),
+    (commands, flags, [name]) => commands.changeUser('set', name!, flags),
+  );
+  act(
+    addChange(users, 'remove <name>', 'remove a user, and disconnect its clients').option(...allowOpen),
+    (commands, flags, [name]) => commands.removeEntry('users', name!, flags),
+  );
+}
+
+function addPatternCommands(program: Command, name: 'policies' | 'permissions', noun: string, example: string): void {
+  const section = name === 'policies' ? 'destinations' : name;
+  const group = addGroup(program, name, `list or change the ${name} of the whole broker`);
+  if (name === 'policies') {
+    group.addHelpText(
+      'after',
+      '\nThe first entry that matches applies. `lockstep queues NAME` shows the policy of a queue.',
+    );
+  }
+  act(group, (commands, flags) => commands.listEntries(section, flags));
+  act(group.command('list').description(`list the ${name}; the first match applies`), (commands, flags) =>
+    commands.listEntries(section, flags),
+  );
+  act(
+    addChange(group, 'set <match> [key=value...]', `add a ${noun}, or change some of its keys`)
+      .option('--position <n>', 'its place in the list, from 1 (default: before the first entry that covers it)')
+      .addHelpText('after', `\nExample: lockstep ${name} set '/queue/orders.>' ${example}`),
+    (commands, flags, [match, ...pairs]) => commands.setEntry(section, match!, pairs, flags),
+  );
+  act(addChange(group, 'unset <match> <key...>', `remove keys from a ${noun}`), (commands, flags, [match, ...keys]) =>
+    commands.unsetKeys(section, match!, keys, flags),
+  );
+  act(addChange(group, 'remove <match>', `remove a ${noun}`), (commands, flags, [match]) =>
+    commands.removeEntry(section, match!, flags),
+  );
+}
+
+/** Adds the commands for the settings of a running broker. */
+export function addSettingsCommands(program: Command): void {
+  addDocumentCommands(program);
+  addUserCommands(program);
+  addPatternCommands(program, 'permissions', 'permission', 'read=shop,ops write=shop admin=ops');
+  addPatternCommands(program, 'policies', 'policy', 'maxMessages=100000 whenFull=reject');
+}

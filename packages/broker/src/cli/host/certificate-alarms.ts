@@ -1,0 +1,145 @@
+import { X509Certificate } from 'node:crypto';
+
+import type { Clock } from '@lockstep/kernel';
+import type { AlarmCondition } from '@lockstep/node';
+
+const dayMs = 86_400_000;
+const soonDays = 30;
+const criticalDays = 2;
+
+/** A file of PEM that the configuration names. */
+export interface CertificateFile {
+  /** The key of the configuration. */
+  readonly about: string;
+  readonly path: string;
+  readonly pem: Uint8Array;
+  /** Any one of them will do; otherwise all are needed. */
+  readonly areAuthorities: boolean;
+}
+
+/** Returns the problem of a file that has no certificate or a damaged one; otherwise null. */
+export function findDamage({ pem }: CertificateFile): string | null {
+  const blocks = readCertificateBlocks(pem);
+  if (blocks.length === 0) return 'contains no certificate: must be PEM, such as -----BEGIN CERTIFICATE-----';
+  const damaged = blocks.findIndex((block) => !isCertificate(block));
+  return damaged === -1 ? null : `is damaged: certificate ${damaged + 1} of ${blocks.length} cannot be read`;
+}
+
+/** Returns the problem of an intact file whose certificate is not valid at this time; otherwise null. */
+export function findWrongDate(file: CertificateFile, nowMs: number): string | null {
+  const [startMs, endMs] = [startOf(file), endOf(file)];
+  const what = describeFile(file);
+  if (endMs < nowMs) return `${what} expired on ${new Date(endMs).toISOString().slice(0, 10)}`;
+  return startMs > nowMs ? `${what} is not valid before ${new Date(startMs).toISOString()}` : null;
+}
+
+/** Returns alarms for certificates that expire soon, have expired or are damaged. */
+export function certificateAlarms(files: readonly CertificateFile[], clock: Clock): readonly AlarmCondition[] {
+  return files.flatMap((file): readonly AlarmCondition[] => {
+    const damage = findDamage(file);
+    if (damage !== null) {
+      return [
+        {
+          code: 'certificate-ends',
+          severity: 'critical',
+          about: file.about,
+          reason: `the file of \`${file.about}\` (${file.path}) ${damage}`,
+          remedy: 'replace the file with an intact one, then send SIGHUP to the process',
+        },
+      ];
+    }
+    const endMs = endOf(file);
+    const days = Math.floor((endMs - clock.wallMs()) / dayMs);
+    const wrongDate = findWrongDate(file, clock.wallMs());
+    if (days >= soonDays && wrongDate === null) return [];
+    const date = new Date(endMs).toISOString().slice(0, 10);
+    const reason =
+      wrongDate === null
+        ? `${describeFile(file)} expires on ${date}, in ${days === 1 ? '1 day' : `${days} days`}`
+        : `${wrongDate}: clients and nodes that verify it can't connect`;
+    return [
+      {
+        code: 'certificate-ends',
+        severity: wrongDate !== null || days < criticalDays ? 'critical' : 'warning',
+        about: file.about,
+        reason,
+        remedy: 'replace the file with a renewed certificate, then send SIGHUP to the process',
+      },
+    ];
+  });
+}
+
+function describeFile({ areAuthorities, about, path }: CertificateFile): string {
+  return `${areAuthorities ? 'the last authority in' : 'the certificate of'} \`${about}\` (${path})`;
+}
+
+function startOf({ pem, areAuthorities }: CertificateFile): number {
+  const starts = readCertificateBlocks(pem).map((block) => Date.parse(new X509Certificate(block).validFrom));
+  return areAuthorities ? Math.min(...starts) : Math.max(...starts);
+}
+
+function endOf({ pem, areAuthorities }: CertificateFile): number {
+  const ends = readCertificateBlocks(pem).map((block) => Date.parse(new X509Certificate(block).validTo));
+  return areAuthorities ? Math.max(...ends) : Math.min(...ends);
+}
+
+function isCertificate(block: string): boolean {
+  try {
+    return new X509Certificate(block).validTo !== '';
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Returns an alarm if the authorities in `cluster.tls.ca` have not signed this node's own certificate. Connections
+ * outlive a reload, so without it the mistake would show only when they break.
+ */
+export function peerCertificateAlarms(files: readonly CertificateFile[]): readonly AlarmCondition[] {
+  const certificate = files.find(({ about }) => about === 'cluster.tls');
+  const authorities = files.find(({ about }) => about === 'cluster.tls.ca');
+  if (certificate === undefined || authorities === undefined) return [];
+  if (findDamage(certificate) !== null || findDamage(authorities) !== null) return [];
+  if (isSignedBy(certificate.pem, authorities.pem)) return [];
+  return [
+    {
+      code: 'certificate-untrusted',
+      severity: 'critical',
+      about: certificate.about,
+      reason: `no authority in \`cluster.tls.ca\` (${authorities.path}) has signed the certificate of \`cluster.tls\` (${certificate.path}): members with the same authorities refuse new connections with this node`,
+      remedy:
+        'add the authority that signed the certificate to `cluster.tls.ca` of all members, then send SIGHUP to them',
+    },
+  ];
+}
+
+/**
+ * Whether one of the authorities has signed the first certificate of `chain`, directly or through the other
+ * certificates of `chain`. Ignores expiry. All certificates must be intact.
+ */
+function isSignedBy(chain: Uint8Array, authorities: Uint8Array): boolean {
+  const [first, ...intermediates] = parse(chain);
+  const trusted = parse(authorities);
+  let certificate = first;
+  // A chain cannot be longer than its file, so a loop in it ends.
+  for (let step = 0; certificate !== undefined && step <= intermediates.length; step += 1) {
+    const signed = certificate;
+    const hasSigned = (issuer: X509Certificate): boolean =>
+      signed.checkIssued(issuer) && signed.verify(issuer.publicKey);
+    if (trusted.some((authority) => authority.raw.equals(signed.raw) || hasSigned(authority))) return true;
+    certificate = intermediates.find(hasSigned);
+  }
+  return false;
+}
+
+function parse(pem: Uint8Array): readonly X509Certificate[] {
+  return readCertificateBlocks(pem).map((block) => new X509Certificate(block));
+}
+
+/** Returns the certificates in a PEM file as text. The last one can be incomplete. */
+function readCertificateBlocks(pem: Uint8Array): readonly string[] {
+  const blocks = Buffer.from(pem)
+    .toString('latin1')
+    .match(/-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----.*?(?:-----END (?:TRUSTED |X509 )?CERTIFICATE-----|$)/gs);
+  return blocks ?? [];
+}

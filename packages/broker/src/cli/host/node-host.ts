@@ -1,0 +1,291 @@
+import { createServer } from 'node:http';
+
+import { formatAddress, isLoopback } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
+import { DestinationPolicies, DurationCounts } from '@lockstep/node';
+import type { RunningNode } from '@lockstep/node';
+
+import { AdminAuthenticator } from '../../admin/login/admin-authenticator.ts';
+import type { AdminAuthenticatorOptions, SettingsKnowledge } from '../../admin/login/admin-authenticator.ts';
+import type { ProcessLimits } from '../../admin/rabbitmq/requests.ts';
+import { ConfigError } from '../../config/config-error.ts';
+import type { NodeSettings } from '../../config/load-config.ts';
+import type { SettingsDocument } from '../../config/settings-document.ts';
+import type { AuditEvent } from '../../logging/audit-trail.ts';
+import { programLog } from '../../logging/program-log.ts';
+import type { ProgramLog } from '../../logging/program-log.ts';
+import type { DataLock } from '../../ports/data-lock.ts';
+import { EventLoopDelay } from '../../ports/event-loop-delay.ts';
+import { HttpsListener, httpTimeouts } from '../../ports/https-listener.ts';
+import { KeepAlive } from '../../ports/keep-alive.ts';
+import { NodeClock } from '../../ports/node-clock.ts';
+import { NodeDisk } from '../../ports/node-disk.ts';
+import { createHostLookups, NodeNetwork } from '../../ports/node-network.ts';
+import { NodeRandom } from '../../ports/node-random.ts';
+import type { RefusedLogin } from '../../security/node-security.ts';
+import { findDamage, findWrongDate } from './certificate-alarms.ts';
+import { readCertificates } from './certificates.ts';
+import type { Certificates } from './certificates.ts';
+import { ClientTransports } from './client-transports.ts';
+import { ConnectionSlots } from './connection-slots.ts';
+import { claimDataDirectory } from '../data-directory.ts';
+import { CommandError, exitCodes } from '../exit-codes.ts';
+import type { SettingNames } from './failures.ts';
+import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
+import { LinkDialler } from '../../ports/clients/dial-broker.ts';
+import type { LogOutput } from './log-output.ts';
+import type { AdminPortOptions, OpenAdmin } from './open-admin.ts';
+import { openLogs } from './logs.ts';
+import type { OpenLogs } from './logs.ts';
+import { lookupAlarms, processAlarms } from './process-alarms.ts';
+import { programVersion } from '../program-files.ts';
+import { readSecret, readStoredDocument } from '../read-config.ts';
+import { Reloader } from './reload.ts';
+import type { ReloadOptions } from './reload.ts';
+import type { StartNode } from './start.ts';
+
+/** Time from the start of the node until the admin server is loaded, if no request needs it before. */
+const adminLoadDelayMs = 500;
+
+interface HostResources {
+  readonly secret: Uint8Array | null;
+  readonly certificates: Certificates;
+  readonly lock: DataLock;
+}
+
+/** A started node. */
+export interface HostedNode {
+  readonly settings: NodeSettings;
+  readonly node: RunningNode;
+  readonly admin: Address | null;
+}
+
+/**
+ * One node with its data directory, log, sockets and admin port. Leaves signals and the process itself to the program
+ * or the application that runs it.
+ */
+export class NodeHost {
+  readonly settings: NodeSettings;
+  readonly logs: OpenLogs;
+  readonly reloader: Reloader;
+  readonly #resources: HostResources;
+  readonly #clock: NodeClock;
+  readonly #eventLoopDelay = new EventLoopDelay();
+  #node: RunningNode | null = null;
+  #clientTransports: ClientTransports | null = null;
+  #admin: OpenAdmin | null = null;
+
+  private constructor(settings: NodeSettings, resources: HostResources, clock: NodeClock, logs: OpenLogs) {
+    this.settings = settings;
+    this.#resources = resources;
+    this.#clock = clock;
+    this.logs = logs;
+    this.reloader = new Reloader(resources.certificates.files);
+  }
+
+  /**
+   * Reads certificates and secrets, locks the data directory and opens the log. Nothing listens yet.
+   * @throws CommandError
+   */
+  static async open(settings: NodeSettings, output: LogOutput, names: SettingNames = 'flags'): Promise<NodeHost> {
+    const secret = readSecret(settings);
+    const certificates = readCertificates(settings);
+    const clock = new NodeClock();
+    const { broker, node, data } = settings;
+    const lock = await claimDataDirectory(data, { broker, node }, names, (text) => {
+      programLog({ level: settings.log.level, broker, node, clock, output: output.stream }).warn(text);
+      output.flush();
+    });
+    try {
+      const logs = openLogs(settings, clock, output, (event) => host.#node?.publishAdvisory(event));
+      const host: NodeHost = new NodeHost(settings, { secret, certificates, lock }, clock, logs);
+      return host;
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
+  }
+
+  get log(): ProgramLog {
+    return this.logs.log;
+  }
+
+  /** Steps that release everything, also after an incomplete start. They run one after another. */
+  get closingSteps(): readonly (() => Promise<void>)[] {
+    return [
+      async () => this.#node?.stop(),
+      async () => this.#clientTransports?.threads?.stop(),
+      async () => this.#admin?.close(),
+      async () => this.#eventLoopDelay.stop(),
+      () => this.#resources.lock.release(),
+    ];
+  }
+
+  /** Releases everything and writes the rest of the log. Rejects with the first error, after all steps have run. */
+  async close(): Promise<void> {
+    const errors: Error[] = [];
+    for (const step of this.closingSteps) await step().catch((error: Error) => errors.push(error));
+    this.log.info('stopped');
+    this.log.finish();
+    this.logs.flush();
+    this.logs.auditFile.open(null);
+    if (errors[0] !== undefined) throw errors[0];
+  }
+
+  /**
+   * Resolves when all ports are open. If it rejects, the caller runs `closingSteps`. `read` reads the configuration
+   * again; by default it does not change.
+   */
+  async start(startNode: StartNode, read: ReloadOptions['read'] = async () => this.settings): Promise<HostedNode> {
+    const { settings, log, reloader } = this;
+    const { secret, certificates } = this.#resources;
+    const [clock, random, version] = [this.#clock, new NodeRandom(), programVersion()];
+    logStart(log, settings, version);
+    const keepAlive = new KeepAlive(settings.keepAliveMs);
+    const lookups = createHostLookups();
+    const links = new LinkDialler(certificates.links, keepAlive, lookups);
+    const destinations = new DestinationPolicies(settings.destinations);
+    const slots = ConnectionSlots.ofProcess(settings, log);
+    const sockets = { keepAlive, slots: slots.clients };
+    const stored = readStoredDocument(settings.data);
+    const clientTransports = new ClientTransports(
+      withStored(settings, stored),
+      certificates.listeners,
+      sockets,
+      log,
+      clock,
+    );
+    this.#clientTransports = clientTransports;
+    clientTransports.security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
+    const peers = new NodeNetwork(
+      new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }),
+      slots.peers,
+      lookups,
+    );
+    const https =
+      settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
+    const syncTimes = new DurationCounts();
+    await this.#openAdmin(
+      { clock, keepAlive, slots: slots.admin },
+      {
+        gate: new AdminAuthenticator({
+          ...gateOptions(settings),
+          knowledge: () => knowledgeOf(this.#node, stored !== null, settings.cluster.witness === true),
+          security: clientTransports.security,
+          clock,
+          random,
+        }),
+        policies: destinations,
+        times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
+        refused: () => slots.refused,
+        limits: this.#processLimits(slots),
+        createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
+      },
+    );
+    const { security } = clientTransports;
+    const finders = [
+      ...processAlarms(security, reloader, clock, slots, this.#eventLoopDelay),
+      ...(clientTransports.threads?.alarms() ?? []),
+    ];
+    const node = await startNode({
+      ...settings,
+      destinations,
+      alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
+      links: { settings: settings.links, dialOf: links.dialOf },
+      ...{ version, clock, random, log, hostName: hostNameOf(settings) },
+      disk: this.#resources.lock.protect(new NodeDisk(settings.data, (tookMs) => syncTimes.add(tookMs))),
+      network: peers,
+      ...{ listeners: clientTransports.listeners, access: security },
+      cluster: { ...settings.cluster, secret, tls: certificates.peers },
+    });
+    this.#node = node;
+    const reloaded = { clientTransports, https, peers, destinations, links, node, log };
+    reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
+    node.appliedSettings.follow(reloader);
+    this.#loadAdminSoon();
+    return { settings, node, admin: this.#admin?.bound ?? null };
+  }
+
+  /** Serves clients that have waited for this node first. */
+  #loadAdminSoon(): void {
+    setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
+  }
+
+  #processLimits(slots: ConnectionSlots): ProcessLimits {
+    return {
+      connectionsMax: () => Math.min(this.settings.limits.connections, slots.clients.max),
+      certificatesEndingWithin: (ms) =>
+        this.reloader.certificates
+          .filter((file) => (findDamage(file) ?? findWrongDate(file, this.#clock.wallMs() + ms)) !== null)
+          .map(({ about }) => about),
+    };
+  }
+
+  async #openAdmin(
+    sockets: Parameters<typeof openAdmin>[1],
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'limits' | 'createServer'>,
+  ): Promise<void> {
+    const { settings, reloader, logs } = this;
+    if (settings.admin === null) return;
+    this.#admin = await openAdmin({ ...settings, admin: settings.admin }, sockets, {
+      ...options,
+      log: this.log,
+      subject: () => this.#node,
+      reload: () => reloader.reload(),
+      settings: { clock: this.#clock, local: () => reloader.local ?? settings },
+      program: programDetails(() => reloader.settings ?? settings, logs.lastLines),
+      audit: (event) => logs.audit.record(event),
+    });
+  }
+}
+
+/** The admin port opens long before the node has read its log, and needs the broker's users from the start. */
+function withStored(settings: NodeSettings, stored: SettingsDocument | null): NodeSettings {
+  try {
+    return stored === null || settings.cluster.witness === true ? settings : settings.withDocument(stored);
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    const why = `the settings of the broker need a newer version of Lockstep: ${error.message}`;
+    throw new CommandError(exitCodes.failed, why, error);
+  }
+}
+
+/** `node` is null until it has started. */
+function knowledgeOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): SettingsKnowledge {
+  if (node?.appliedSettings.isCaughtUp === true && !isWitness) return 'current';
+  const hasMaster = (node?.status().master ?? null) !== null;
+  if (isWitness && hasMaster) return 'current';
+  if (node?.appliedSettings.isKnown ?? hasStored) return hasMaster ? 'updating' : 'stored';
+  return hasMaster ? 'loading' : 'none';
+}
+
+function refusedLoginEvent({ login, remote, listener, reason }: RefusedLogin): AuditEvent {
+  const address = remote.port === 0 ? remote.host : formatAddress(remote);
+  return { action: 'login', user: login, address, subject: listener, result: 'refused', reason };
+}
+
+function gateOptions({
+  broker,
+  node,
+  admin,
+  adminIsOpen,
+  cluster,
+}: NodeSettings): Pick<AdminAuthenticatorOptions, 'isOpen' | 'isExposed' | 'isWitness' | 'cookie'> {
+  const isExposed = admin !== null && !isLoopback(admin.host);
+  const cookie = `lockstep-session-${broker}-${node}-${admin?.port ?? 0}`;
+  return { isOpen: adminIsOpen, isExposed, isWitness: cluster.witness === true, cookie };
+}
+
+function logStart(log: ProgramLog, settings: NodeSettings, version: string): void {
+  log.info('starting', {
+    version,
+    data: settings.data,
+    members: settings.cluster.members.map(({ id }) => id).join(','),
+  });
+  for (const warning of settings.warnings) log.warn(warning);
+  if (settings.journal.fsync !== 'always') {
+    log.warn('journal.fsync is not `always`: a power failure can lose acknowledged messages', {
+      fsync: settings.journal.fsync,
+    });
+  }
+}

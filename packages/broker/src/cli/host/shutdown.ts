@@ -1,0 +1,96 @@
+import type { ProgramLog } from '../../logging/program-log.ts';
+import { exitCodes } from '../exit-codes.ts';
+import { adviceFor } from './failures.ts';
+
+/** Maximum duration of a clean stop. Ending earlier is safe: acknowledged messages are on disk. */
+const STOP_MS = 10_000;
+/**
+ * Signals within this time count as one request: on Ctrl-C, a terminal signals both pnpm and the node, and pnpm
+ * forwards its own signal.
+ */
+const SAME_REQUEST_MS = 500;
+
+export interface ShutdownOptions {
+  readonly log: ProgramLog;
+  /** The data directory. */
+  readonly data: string;
+  /** Writes the buffered lines of the log before the process ends. */
+  readonly flush: () => void;
+  /** Steps of a clean stop. They run one after another. */
+  readonly steps: () => readonly (() => Promise<void>)[];
+}
+
+/** Stops the process of a running node, on request or after a failure. */
+export class Shutdown {
+  readonly #options: ShutdownOptions;
+  #isStopping = false;
+  #stopRequestedAtMs = 0;
+
+  constructor(options: ShutdownOptions) {
+    this.#options = options;
+  }
+
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /** Handles signals with a clean stop, and ends the process on uncaught errors. */
+  watchProcess(): void {
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => this.stop(signal));
+    process.on('uncaughtException', (error) => this.fail(error));
+    process.on('unhandledRejection', (reason) => this.fail(reason));
+  }
+
+  /** Stops the node when its parent process, which holds the other end of standard input, ends. */
+  watchParent(): void {
+    const onEnd = (): void => {
+      if (!this.#isStopping) this.stop('the program that started this node has ended');
+    };
+    process.stdin.on('end', onEnd).on('close', onEnd).on('error', onEnd);
+    process.stdin.resume();
+  }
+
+  /** The first call stops the node cleanly, a second one at once. */
+  stop(why: string): void {
+    const { log, steps } = this.#options;
+    if (this.#isStopping) {
+      if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
+      log.warn('received a second request to stop: stopping at once');
+      this.#exit(exitCodes.failed);
+    }
+    this.#isStopping = true;
+    this.#stopRequestedAtMs = performance.now();
+    log.info('stopping', { why });
+    setTimeout(() => {
+      log.warn('did not stop in time: stopping at once', { afterMs: STOP_MS });
+      this.#exit(exitCodes.failed);
+    }, STOP_MS).unref();
+    const stopping = async (): Promise<void> => {
+      for (const step of steps()) await step();
+      log.info('stopped');
+      this.#exit(exitCodes.fine);
+    };
+    stopping().catch((error: unknown) => this.fail(error));
+  }
+
+  /** Releases all resources after a failed start. The caller reports the reason. */
+  async undoStart(): Promise<void> {
+    for (const step of this.#options.steps()) await step();
+    this.#options.log.finish();
+    this.#options.flush();
+  }
+
+  /** Ends the process after a failure. Its state is no longer reliable; the data on disk is. */
+  fail(error: unknown): void {
+    const { message, stack } = error instanceof Error ? error : new Error(String(error));
+    this.#isStopping = true;
+    this.#options.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#options.data), stack });
+    this.#exit(exitCodes.failed);
+  }
+
+  #exit(code: number): never {
+    this.#options.log.finish();
+    this.#options.flush();
+    process.exit(code);
+  }
+}

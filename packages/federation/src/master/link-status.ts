@@ -1,0 +1,87 @@
+import type { LinkPort, ForwardedMessage } from '@lockstep/core';
+
+import type { NetworkDemand } from '../demand/network-demand.ts';
+import type { LinkDetails } from '../link/link-host.ts';
+import type { Link } from '../link/link.ts';
+import type { LinkRefusal, RemoteCapacity } from './broker-links.ts';
+
+/** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
+const separator = '/';
+
+/**
+ * Returns the name of a link that another broker opens. It includes the broker's id, because many may use the same
+ * name.
+ */
+export function incomingLinkName({ broker, link }: { readonly broker: string; readonly link: string }): string {
+  return `${broker}${separator}${link}`;
+}
+
+/** Whether another broker opens the link of that name. */
+export function isIncomingLink(name: string): boolean {
+  return name.includes(separator);
+}
+
+/**
+ * Links that have not been opened in this mastership: those of other brokers that have not connected, and removed ones
+ * to which messages are bound. `sinceMs`: when the mastership began.
+ */
+export function absentLinks(
+  port: LinkPort,
+  isKnown: (link: string) => boolean,
+  sinceMs: number,
+): readonly LinkDetails[] {
+  const names = new Set<string>();
+  for (const name of port.boundLinks()) if (isIncomingLink(name) || (port.bound(name)?.size ?? 0) > 0) names.add(name);
+  for (const { id, ended } of port.receivedSeries())
+    // The other series came over this broker's own links, or over those to other products.
+    if (!ended && !isIncomingLink(id.link) && !id.broker.includes(':')) names.add(incomingLinkName(id));
+  return [...names]
+    .filter((name) => !isKnown(name))
+    .map((name) => {
+      const series = port.bound(name);
+      const peer = series?.peer.broker ?? name.slice(0, name.indexOf(separator));
+      return {
+        name,
+        state: 'waiting',
+        peer,
+        downSinceMs: sinceMs,
+        lastError: null,
+        bound: series?.size ?? 0,
+        handedOver: 0,
+        taken: 0,
+      };
+    });
+}
+
+type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
+
+/** Lists the brokers that take messages of the queue, and how many each takes now. */
+export function remoteCapacityFor(
+  queue: string,
+  demand: NetworkDemand | null,
+  links: Links,
+  nowMs: number,
+): readonly RemoteCapacity[] {
+  const capacityOver = (link: string, broker: string, room: number, isStatic: boolean): RemoteCapacity => {
+    const refusal = links
+      .get(link)
+      ?.refusals(nowMs)
+      .find(({ destination }) => destination === queue);
+    if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null };
+    return { link, broker, room: 0, isStatic, refusedForMs: Math.max(0, refusal.retryMs - nowMs) };
+  };
+  const wanted = (demand?.routesFor(queue) ?? []).map(({ link, broker, route }) =>
+    capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
+  );
+  const statics = [...links.values()]
+    .filter((link) => link.isStatic(queue))
+    .map((link) => capacityOver(link.name, link.details.peer ?? '', link.windowAvailable(nowMs), true));
+  return [...wanted, ...statics];
+}
+
+/** Lists the destinations whose messages linked brokers refuse. */
+export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[] {
+  return [...links.values()].flatMap((link) =>
+    link.refusals(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
+  );
+}
