@@ -182,9 +182,9 @@ export function adminServer(options: AdminOptions): TypedServer {
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
-    addRabbitMqRoutes(nodeServer, () => gate?.virtualHosts ?? null, options.limits);
+    addRabbitMqRoutes(nodeServer, () => gate?.security.hosts ?? null, options.limits);
     addMetricsRoute(nodeServer, {
-      failedLogins: () => gate?.failedLogins ?? 0,
+      failedLogins: () => gate?.security.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),
       times: times ?? null,
     });

@@ -31,9 +31,6 @@ import type { SecuritySettings, UserSettings } from './security-settings.ts';
 /** Hash for unknown users, so that their check takes as long as that of existing ones. */
 const UNKNOWN_USER_HASH: PasswordHash = { ...PASSWORD_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
 
-/** How a client was admitted. `freely`: no users were configured. */
-type Entry = 'freely' | 'anonymously' | 'by certificate' | 'by password';
-
 export interface AccessPolicy {
   /** Whether clients without a login are admitted even though users are configured. */
   readonly anonymous: boolean;
@@ -57,6 +54,8 @@ export const usersRemedy = 'start it with their `users` and `permissions` (--con
 export const noUsersYet =
   'the broker has no users, and this node needs some, because it listens beyond loopback or has permissions: add one with `lockstep users add` at an admin port on loopback, or in `users` of its file';
 
+type Answer = (admission: Admission) => void;
+
 const noOthers: OtherMembers = { withUsers: [], isKnown: true, ask: () => Promise.resolve() };
 
 /** Users and permissions of a node. They can change while it runs. */
@@ -70,10 +69,8 @@ export class NodeSecurity implements NodeAccess {
   readonly #refusalListeners: ((refused: RefusedLogin) => void)[] = [];
   #users: ReadonlyMap<string, UserSettings> = new Map();
   #rules: PermissionRules | null = null;
-  #hosts: readonly string[] | null = null;
+  #settings: SecuritySettings;
   #usersDigest: string | null = null;
-  #needsUsers = false;
-  #hasUsers = false;
   #generation = 0;
   #directory: DestinationDirectory = noDirectory;
   #members: OtherMembers = noOthers;
@@ -88,7 +85,8 @@ export class NodeSecurity implements NodeAccess {
     this.#hasher = hasher;
     this.#queue = new PasswordQueue(clock, limits);
     this.external = new ExternalLogins(services, this, hasher, clock);
-    this.#take(settings);
+    this.#settings = settings;
+    this.reload(settings);
   }
 
   /** Changes with each `reload`. */
@@ -98,9 +96,14 @@ export class NodeSecurity implements NodeAccess {
 
   /** Applies immediately, also to connected clients. */
   reload(settings: SecuritySettings): void {
-    this.#take(settings);
+    const { users, permissions } = settings;
+    this.#settings = settings;
+    this.external.configure(settings);
+    this.#users = new Map(users.map((user) => [user.name, user]));
+    this.#rules = permissions === null ? null : new PermissionRules(permissions);
+    this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
     this.#memory.passwordsChanged();
-    for (const listener of this.#listeners) listener();
+    this.recheckSessions();
   }
 
   compareWith(members: OtherMembers): void {
@@ -117,7 +120,7 @@ export class NodeSecurity implements NodeAccess {
   }
 
   get lacksUsers(): string | null {
-    return this.lacksMembersUsers ?? (this.#needsUsers && !this.hasUsers ? noUsersYet : null);
+    return this.lacksMembersUsers ?? (this.#settings.needsUsers === true && !this.hasUsers ? noUsersYet : null);
   }
 
   /** Like `lacksUsers`, but only because other members have users. */
@@ -149,33 +152,11 @@ export class NodeSecurity implements NodeAccess {
 
   /** Returns the access control of a listener. */
   forListener(policy: AccessPolicy): AccessControl {
-    return {
-      admit: (claim, from, answer) =>
-        this.#admit(policy, claim, from, (admission) => {
-          if (admission.outcome === 'refused') this.#reportRefusal(policy, claim, from, admission.message);
-          answer(admission);
-        }),
-    };
+    return { admit: (claim, from, answer) => this.#admit(policy, claim, from, answer) };
   }
 
   onRefusedLogin(listener: (refused: RefusedLogin) => void): void {
     this.#refusalListeners.push(listener);
-  }
-
-  #reportRefusal(
-    { listener }: AccessPolicy,
-    { login }: ConnectCredentials,
-    { remote }: ConnectionOrigin,
-    message: string,
-  ): void {
-    const reason = message.replace(/^CONNECT: /, '');
-    const refused = {
-      login: login === undefined ? null : withoutToken(login),
-      remote,
-      listener: listener ?? null,
-      reason,
-    };
-    for (const tell of this.#refusalListeners) tell(refused);
   }
 
   /** The configured users with their permissions, without password hashes. */
@@ -207,7 +188,7 @@ export class NodeSecurity implements NodeAccess {
 
   /** Whether there are configured users, a directory or an issuer. */
   get hasUsers(): boolean {
-    return this.#hasUsers;
+    return hasLogins(this.#settings);
   }
 
   get acceptsTokens(): boolean {
@@ -220,8 +201,7 @@ export class NodeSecurity implements NodeAccess {
 
   /** Checks a permission of an admitted client. `user` is null if it did not have to log in. See `Access.denies`. */
   denies(who: Requester, action: Action, destination: string | null): Denial | null {
-    const basis = { rules: this.#rules, directory: this.#directory };
-    return decideAccess(who, action, destination, basis);
+    return decideAccess(who, action, destination, { rules: this.#rules, directory: this.#directory });
   }
 
   /** See `Access.grantedPrefixes`. */
@@ -231,66 +211,53 @@ export class NodeSecurity implements NodeAccess {
 
   /** The accepted virtual hosts; null: any. */
   get hosts(): readonly string[] | null {
-    return this.#hosts;
+    return this.#settings.hosts;
   }
 
-  #take(settings: SecuritySettings): void {
-    const { users, permissions, hosts } = settings;
-    this.#hasUsers = hasLogins(settings);
-    this.external.configure(settings);
-    this.#users = new Map(users.map((user) => [user.name, user]));
-    this.#rules = permissions === null ? null : new PermissionRules(permissions);
-    this.#hosts = hosts;
-    this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
-    this.#needsUsers = settings.needsUsers === true;
-    this.#generation += 1;
-  }
-
-  #admit(
-    policy: AccessPolicy,
-    claim: ConnectCredentials,
-    from: ConnectionOrigin,
-    answer: (admission: Admission) => void,
-  ): () => void {
-    if (this.hasUsers || policy.anonymous || this.#members.isKnown) return this.#decide(policy, claim, from, answer);
+  /** Calls `answer` at most once, and not after the returned function has cancelled the login. */
+  #admit(policy: AccessPolicy, claim: ConnectCredentials, from: ConnectionOrigin, answer: Answer): () => void {
+    let isPending = true;
     let withdraw: (() => void) | null = null;
-    let isAsking = true;
-    void this.#members.ask().then(() => {
-      if (isAsking) withdraw = this.#decide(policy, claim, from, answer);
-    });
+    const answerOnce: Answer = (admission) => {
+      if (!isPending) return;
+      isPending = false;
+      if (admission.outcome === 'refused') {
+        const login = claim.login === undefined ? null : withoutToken(claim.login);
+        const reason = admission.message.replace(/^CONNECT: /, '');
+        const refusal = { login, remote: from.remote, listener: policy.listener ?? null, reason };
+        for (const tell of this.#refusalListeners) tell(refusal);
+      }
+      answer(admission);
+    };
+    const decide = (): void => {
+      if (isPending) withdraw = this.#decide(policy, claim, from, answerOnce);
+    };
+    if (this.hasUsers || policy.anonymous || this.#members.isKnown) decide();
+    else void this.#members.ask().then(decide);
     return () => {
-      isAsking = false;
+      isPending = false;
       withdraw?.();
     };
   }
 
+  /** Returns a function that removes the login from its queue, if it waits in one. */
   #decide(
     policy: AccessPolicy,
     claim: ConnectCredentials,
     from: ConnectionOrigin,
-    answer: (admission: Admission) => void,
-  ): () => void {
+    answer: Answer,
+  ): (() => void) | null {
     const { login, passcode } = claim;
     const inPlace = this.#admitInPlace(policy, claim, from);
-    let isPending = true;
-    const answerOnce = (admission: Admission): void => {
-      if (!isPending) return;
-      isPending = false;
-      answer(admission);
-    };
-    let withdraw: (() => void) | null = null;
-    if (inPlace !== null) answerOnce(inPlace);
-    else if (this.#isTokenLogin(claim)) this.external.admitToken(passcode!, answerOnce);
-    else if (login === undefined || passcode === undefined) {
-      answerOnce(refused('this broker asks for a login and a passcode'));
-    } else if (this.external.hasDirectory && !this.#users.has(login)) {
+    if (inPlace !== null) answer(inPlace);
+    else if (this.#isTokenLogin(claim)) this.external.admitToken(passcode!, answer);
+    else if (login === undefined || passcode === undefined)
+      answer(refused('this broker asks for a login and a passcode'));
+    else if (this.external.hasDirectory && !this.#users.has(login)) {
       const sessionMs = policy.directorySessionMs ?? Infinity;
-      withdraw = this.external.admitByDirectory({ login, passcode, sessionMs }, from, answerOnce);
-    } else withdraw = this.#compare(login, passcode, from, answerOnce);
-    return () => {
-      isPending = false;
-      withdraw?.();
-    };
+      return this.external.admitByDirectory({ login, passcode, sessionMs }, from, answer);
+    } else return this.#compare(login, passcode, from, answer);
+    return null;
   }
 
   /** The login of a token is ignored, unless it names a configured user, whose password can have any form. */
@@ -301,31 +268,27 @@ export class NodeSecurity implements NodeAccess {
   /** Decides admissions that need no password check; otherwise returns null. */
   #admitInPlace(policy: AccessPolicy, claim: ConnectCredentials, from: ConnectionOrigin): Admission | null {
     const { login, passcode, host } = claim;
-    if (this.#hosts !== null && host !== undefined && !this.#hosts.includes(host)) {
+    if (this.hosts !== null && host !== undefined && !this.hosts.includes(host)) {
       return refused(`this broker does not serve host ${shorten(host)}`);
     }
     const certified = commonNames(from);
     if (!this.hasUsers) {
       const lacking = policy.anonymous ? null : this.lacksUsers;
       if (lacking !== null) return refused(lacking);
-      return this.#enter('freely', from, login ?? certified[0] ?? null, policy.anonymous);
+      const entry = { by: 'default', isAnonymous: policy.anonymous, isLocal: isLoopback(from.remote.host) } as const;
+      return this.#enter(login ?? certified[0] ?? null, entry);
     }
     const name = passcode === undefined ? certified.find((one) => this.#users.has(one)) : undefined;
-    if (name !== undefined && (login === undefined || login === name)) return this.#enter('by certificate', from, name);
+    if (name !== undefined && (login === undefined || login === name)) return this.#enter(name, { by: 'certificate' });
     const isGuest = policy.anonymous && login === undefined && !this.#isTokenLogin(claim);
-    return isGuest ? this.#enter('anonymously', from, null) : null;
+    return isGuest ? this.#enter(null, { by: 'anonymous' }) : null;
   }
 
-  #compare(
-    login: string,
-    passcode: string,
-    from: ConnectionOrigin,
-    answer: (admission: Admission) => void,
-  ): (() => void) | null {
+  #compare(login: string, passcode: string, from: ConnectionOrigin, answer: Answer): (() => void) | null {
     const password = this.#users.get(login)?.password ?? null;
     const fingerprint = this.#hasher.fingerprint(login, passcode);
     const decide = (matches: boolean): void =>
-      answer(matches ? this.#enter('by password', from, login) : wrongLogin(login));
+      answer(matches ? this.#enter(login, { by: 'password', password }) : wrongLogin(login));
     const decideFromCache = (): boolean => {
       const known = this.#memory.find(fingerprint, password);
       if (known !== undefined) decide(known);
@@ -350,46 +313,38 @@ export class NodeSecurity implements NodeAccess {
     return withdraw;
   }
 
-  /** `isOpen`: the listener accepts every client, regardless of other members. */
-  #enter(entry: Entry, from: ConnectionOrigin, name: string | null, isOpen = false): Admission {
-    const password = name === null ? null : (this.#users.get(name)?.password ?? null);
-    return { outcome: 'admitted', access: new ClientAccess(this, entry, from, name, password, isOpen) };
+  #enter(user: string | null, entry: Entry): Admission {
+    return { outcome: 'admitted', access: new ClientAccess(this, user, entry) };
   }
 }
+
+/** How a client was admitted. */
+type Entry =
+  /** No users were configured. `isAnonymous`: the listener accepts every client, regardless of other members. */
+  | { readonly by: 'default'; readonly isAnonymous: boolean; readonly isLocal: boolean }
+  | { readonly by: 'certificate' | 'anonymous' }
+  | { readonly by: 'password'; readonly password: string | null };
 
 /** Permissions of an admitted client, by the current configuration. */
 class ClientAccess implements Access {
   readonly user: string | null;
   readonly #security: NodeSecurity;
   readonly #entry: Entry;
-  readonly #from: ConnectionOrigin;
-  readonly #password: string | null;
-  readonly #isOpen: boolean;
 
-  constructor(
-    security: NodeSecurity,
-    entry: Entry,
-    from: ConnectionOrigin,
-    user: string | null,
-    password: string | null,
-    isOpen: boolean,
-  ) {
-    this.#isOpen = isOpen;
+  constructor(security: NodeSecurity, user: string | null, entry: Entry) {
     this.#security = security;
-    this.#entry = entry;
-    this.#from = from;
     this.user = user;
-    this.#password = password;
+    this.#entry = entry;
   }
 
   get owner(): string | null {
-    return this.#entry === 'freely' ? null : (this.user ?? '');
+    return this.#entry.by === 'default' ? null : (this.user ?? '');
   }
 
   get mayLink(): boolean {
     // Without configured users, only clients on this machine may be links.
-    if (this.#entry === 'freely') return isLoopback(this.#from.remote.host);
-    return this.#entry !== 'anonymously' && this.#security.user(this.user ?? '')?.link === true;
+    if (this.#entry.by === 'default') return this.#entry.isLocal;
+    return this.user !== null && this.#security.user(this.user)?.link === true;
   }
 
   get generation(): number {
@@ -397,35 +352,32 @@ class ClientAccess implements Access {
   }
 
   get revoked(): string | null {
-    const known = this.#security.user(this.user ?? '');
-    switch (this.#entry) {
-      case 'freely':
-        if (this.#security.hasUsers) return 'This broker has users now: log in as one of them';
-        return this.#isOpen ? null : this.#security.lacksUsers;
-      case 'anonymously':
-        return null;
-      case 'by certificate':
-        return known === undefined ? `There is no user ${this.user ?? ''} any more` : null;
-      case 'by password':
-        if (known === undefined) return `There is no user ${this.user ?? ''} any more`;
-        return known.password === this.#password ? null : `The passcode of ${known.name} has changed: log in again`;
+    const entry = this.#entry;
+    if (entry.by === 'default') {
+      if (this.#security.hasUsers) return 'This broker has users now: log in as one of them';
+      return entry.isAnonymous ? null : this.#security.lacksUsers;
     }
+    if (this.user === null) return null;
+    const known = this.#security.user(this.user);
+    if (known === undefined) return `There is no user ${this.user} any more`;
+    const isChanged = entry.by === 'password' && known.password !== entry.password;
+    return isChanged ? `The passcode of ${known.name} has changed: log in again` : null;
   }
 
   maySendAs(user: string): boolean {
-    return this.#entry === 'freely' || this.user === user;
+    return this.#entry.by === 'default' || this.user === user;
   }
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
     // Connections learn of the first users over several turns.
-    if (this.#entry === 'freely' && !this.#security.hasUsers) return null;
-    if (this.#entry === 'freely') return { permission: action === 'write' ? 'write' : 'read', destination };
+    if (this.#entry.by === 'default' && !this.#security.hasUsers) return null;
+    if (this.#entry.by === 'default') return { permission: action === 'write' ? 'write' : 'read', destination };
     const who = { user: this.user, groups: this.#security.groupsOf(this.user), temporaryOwner: temporaryOwner ?? null };
     return this.#security.denies(who, action, destination);
   }
 
   grantedPrefixes(): readonly string[] | null {
-    return this.#entry === 'freely' ? null : this.#security.grantedPrefixes(this.#security.groupsOf(this.user));
+    return this.#entry.by === 'default' ? null : this.#security.grantedPrefixes(this.#security.groupsOf(this.user));
   }
 }
 

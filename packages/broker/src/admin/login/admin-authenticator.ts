@@ -5,7 +5,6 @@ import type { Access, Action, Admission } from '@lockstep/stomp-server';
 
 import { noUsersYet } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
-import type { UserView } from '../../security/permission-rules.ts';
 import { isToken } from '../../security/refusals.ts';
 import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import type { Right } from './rights.ts';
@@ -80,10 +79,15 @@ const directorySessionMs = 12 * 3_600_000;
 
 /** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
 export class AdminAuthenticator {
+  readonly security: AdminAuthenticatorOptions['security'];
+  /** Name of the cookie that holds the session of a page. */
+  readonly cookie: string;
   readonly #options: AdminAuthenticatorOptions;
   readonly #sessions: LoginSessions;
 
   constructor(options: AdminAuthenticatorOptions) {
+    this.security = options.security;
+    this.cookie = options.cookie;
     this.#options = options;
     this.#sessions = new LoginSessions(options.clock, options.random);
   }
@@ -166,29 +170,6 @@ export class AdminAuthenticator {
     }
   }
 
-  /** Name of the cookie that holds the session of a page. */
-  get cookie(): string {
-    return this.#options.cookie;
-  }
-
-  get users(): readonly UserView[] {
-    return this.#options.security.users;
-  }
-
-  /** The setting `hosts`; null: any. */
-  get virtualHosts(): readonly string[] | null {
-    return this.#options.security.hosts;
-  }
-
-  /** Whether the passcode can be a token of an issuer. */
-  get acceptsTokens(): boolean {
-    return this.#options.security.acceptsTokens;
-  }
-
-  get failedLogins(): number {
-    return this.#options.security.failedLogins;
-  }
-
   /** Resolves with a text if the login is refused: the reason. */
   async accessOf({ authorization, cookie }: Credentials, from: AdminClient): Promise<Access | string> {
     if (this.isOpen) return this.#accessWithoutLogin();
@@ -197,7 +178,7 @@ export class AdminAuthenticator {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
       return this.#authenticate(login, passcode, from);
     }
-    if (scheme.toLowerCase() === 'bearer' && this.acceptsTokens && isToken(value))
+    if (scheme.toLowerCase() === 'bearer' && this.security.acceptsTokens && isToken(value))
       return this.#authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';

@@ -123,7 +123,7 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
     if (gate === null || gate.isOpen)
       return reply.send({ needed: false, tokens: false, user: null, administers: true });
     const access = await gate.accessOf(credentialsOf(request), clientOf(request));
-    const tokens = gate.acceptsTokens;
+    const tokens = gate.security.acceptsTokens;
     if (typeof access === 'string') return reply.send({ needed: true, tokens, user: null, administers: false });
     return reply.send({
       needed: true,

@@ -97,7 +97,7 @@ const usersSchema = {
 
 /** Adds `GET /api/v1/users`. The answer contains no password hashes. */
 export function addUserRoute(server: TypedServer, gate: AdminAuthenticator | null): void {
-  server.get('/api/v1/users', { schema: usersSchema }, () => gate?.users ?? []);
+  server.get('/api/v1/users', { schema: usersSchema }, () => gate?.security.users ?? []);
 }
 
 export type ReloadOutcome =
