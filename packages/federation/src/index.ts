@@ -36,7 +36,6 @@ export type { LinkFault } from './link/link-fault.ts';
 export type { LinkHello, LinkMessage } from './link/messages.ts';
 export type {
   BrokerLink,
-  BrokerLinks,
   BrokerLinksOptions,
   LinkRefusal,
   ConnectionHost,

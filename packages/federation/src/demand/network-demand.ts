@@ -1,5 +1,5 @@
 import { temporaryDestinationDemand } from '@lockstep/core';
-import type { DemandStamp } from '@lockstep/core';
+import type { DemandStamp, LocalDemand } from '@lockstep/core';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
@@ -169,6 +169,21 @@ export class NetworkDemand {
    */
   findRoute(destination: string, broker: string): FoundRoute | undefined {
     return this.#best.get(destination, broker);
+  }
+
+  /**
+   * Turns the demand of local clients into what other brokers learn. A new exclusive consumer comes after all known ones,
+   * whatever the clocks say. One that already holds messages comes first: it was exclusive under the previous master.
+   */
+  withClaim(local: LocalDemand | null, queue: string, nowMs: number): BrokerDemand | null {
+    if (local === null) return null;
+    const { exclusive, ...want } = local;
+    if (exclusive === undefined) return want;
+    const before = this.ownDemand(queue)?.exclusive;
+    if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
+    const known = this.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
+    const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
+    return { ...want, exclusive: { priority: exclusive.priority, sinceMs } };
   }
 
   /** The demand of this broker's own consumers for exactly that name. */

@@ -1,6 +1,6 @@
-import type { ForwardedMessage, RemoteBacklog } from '@lockstep/core';
+import type { ForwardedMessage } from '@lockstep/core';
 
-import type { LinkDetails, LinkInput, LinkOptions } from '../link/link-host.ts';
+import type { LinkOptions } from '../link/link-host.ts';
 import type { RefusedDestination } from '../link/refused-destinations.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import type { ReplayDelay } from '../routing/message-router.ts';
@@ -9,8 +9,8 @@ import type { ReplayDelay } from '../routing/message-router.ts';
  * All links of a logical broker, as their host on the master's node uses them. The host only makes connections:
  *
  *   const port = broker.master?.links;        // core's side; null unless this node is a master that can write
- *   // Once per mastership, which `broker.mastershipNumber` identifies:
- *   const links = new MasterLinks(port, options, host);
+ *   // Until it succeeds, once per mastership:
+ *   const links = MasterLinks.open(port, options, host);
  *   // For each configured link, also while running; and for each broker that connects, before `connected`:
  *   links.add({ name: 'north', connects: true, … });
  *   links.add({ name: 'remote-broker/south', connects: false, … });
@@ -88,44 +88,4 @@ export interface LostDemand {
   readonly broker: string;
   /** Brokers between that link and the broker. */
   readonly over: readonly string[];
-}
-
-export interface BrokerLinks {
-  /** Adds a link, or replaces one that has new options. */
-  add(link: BrokerLink): void;
-  /**
-   * Removes a link and closes its connection. Messages bound to it wait for a link of that name, or for `release`.
-   * `reason`: what the remote broker is told.
-   */
-  remove(link: string, reason: string): void;
-  /** Reports an event of the link's connection, or an operator's command. */
-  notify(link: string, input: LinkInput<ForwardedMessage>): void;
-  /** Does all work that is due. */
-  processTurn(): void;
-  /**
-   * Milliseconds until `flush` of the broker and `processTurn` are due even if nothing happens; 0: at once; Infinity:
-   * never.
-   */
-  readonly nextTurnInMs: number;
-  readonly details: readonly LinkDetails[];
-  /** Other brokers with demand for that queue. For operators; also below. */
-  remoteDemand(queue: string): readonly RemoteCapacity[];
-  /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
-  lostDemand(queue: string): readonly LostDemand[];
-  /** Messages that wait here because a linked broker refuses them. For operators. */
-  readonly refusals: readonly LinkRefusal[];
-  /** What this broker keeps for others that can't be reached. For operators. */
-  readonly awayBacklogs: readonly RemoteBacklog[];
-  /**
-   * Deletes what is kept for a broker that never returns, and ends its subscriptions. Returns false if the log accepts
-   * no proposals now.
-   */
-  discardBacklog(broker: string): boolean;
-  /**
-   * Takes back the messages bound to the link, for a remote broker that never returns. They may be delivered twice.
-   * Forgets the link if another broker opens it, until it connects again. Returns false if the log accepts no proposals
-   * now.
-   */
-  release(link: string): boolean;
-  close(): void;
 }

@@ -58,7 +58,7 @@ type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 /** Lists the brokers that take messages of the queue, and how many each takes now. */
 export function remoteCapacityFor(
   queue: string,
-  demand: NetworkDemand | null,
+  demand: NetworkDemand,
   links: Links,
   nowMs: number,
 ): readonly RemoteCapacity[] {
@@ -70,9 +70,11 @@ export function remoteCapacityFor(
     if (refusal === undefined) return { link, broker, room, isStatic, refusedForMs: null };
     return { link, broker, room: 0, isStatic, refusedForMs: Math.max(0, refusal.retryMs - nowMs) };
   };
-  const wanted = (demand?.routesFor(queue) ?? []).map(({ link, broker, route }) =>
-    capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
-  );
+  const wanted = demand
+    .routesFor(queue)
+    .map(({ link, broker, route }) =>
+      capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
+    );
   const statics = [...links.values()]
     .filter((link) => link.isStatic(queue))
     .map((link) => capacityOver(link.name, link.details.peer ?? '', link.windowAvailable(nowMs), true));

@@ -1,8 +1,7 @@
 import { temporaryDestinationDemand, isTemporary } from '@lockstep/core';
-import type { ForwardedMessage, LinkPort, LinkedBroker, LocalDemand, RemoteBacklog } from '@lockstep/core';
+import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog } from '@lockstep/core';
 import type { Random } from '@lockstep/kernel';
 
-import type { BrokerDemand } from '../demand/demand-route.ts';
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkAction } from '../link/messages.ts';
 import { Link } from '../link/link.ts';
@@ -13,7 +12,6 @@ import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './
 import { AwayBrokers } from './away-brokers.ts';
 import type {
   BrokerLink,
-  BrokerLinks,
   BrokerLinksOptions,
   ConnectionHost,
   LinkRefusal,
@@ -25,20 +23,8 @@ import { LinkOutbox } from './link-outbox.ts';
 import { CreditWatch } from './credit-watch.ts';
 import { TopicForwards } from './topic-forwards.ts';
 
-/** Interval in milliseconds between attempts while the links can't begin, or the log accepts no proposals. */
+/** Interval in milliseconds between attempts while the log accepts no proposals. */
 const retryMs = 100;
-
-/** State that exists once this broker's identity and its clients' demand are known. */
-interface StartedLinks {
-  readonly self: LinkedBroker;
-  readonly demand: NetworkDemand;
-  readonly router: MessageRouter;
-  readonly remoteDemand: RemoteDemandPort;
-  readonly creditWatch: CreditWatch;
-  readonly interests: InterestSynchronizer;
-  readonly forwards: TopicForwards<ForwardedMessage>;
-  readonly away: AwayBrokers;
-}
 
 export interface MasterLinksOptions extends BrokerLinksOptions {
   /** This logical broker's id. */
@@ -48,72 +34,126 @@ export interface MasterLinksOptions extends BrokerLinksOptions {
 
 type Input = LinkInput<ForwardedMessage>;
 
-/** All links of a logical broker for one mastership. `BrokerLinks` describes how a host uses it. */
-export class MasterLinks implements BrokerLinks {
+/** All links of a logical broker for one mastership. `broker-links.ts` describes how a host uses it. */
+export class MasterLinks {
   readonly #port: LinkPort;
-  readonly #options: MasterLinksOptions;
+  readonly #self: LinkedBroker;
+  readonly #random: Random;
   readonly #host: ConnectionHost;
   readonly #linkOptions = new Map<string, BrokerLink>();
   readonly #links = new Map<string, Link<ForwardedMessage>>();
   readonly #outboxes = new Map<string, LinkOutbox>();
-  /** Inputs that arrived before the links had started. */
-  readonly #earlyInputs: { readonly link: string; readonly input: Input }[] = [];
+  readonly #demand: NetworkDemand;
+  readonly #router: MessageRouter;
+  readonly #remoteDemand: RemoteDemandPort;
+  readonly #creditWatch: CreditWatch;
+  readonly #interests: InterestSynchronizer;
+  readonly #forwards: TopicForwards<ForwardedMessage>;
+  readonly #away: AwayBrokers;
   /** Proposals that the log has not accepted yet, in order. */
-  #proposals: (() => boolean)[] = [];
-  #started: StartedLinks | null = null;
+  readonly #proposals: (() => boolean)[] = [];
   readonly #startedMs: number;
   /** The dispatcher may have messages for links. */
   #isFlushDue = false;
 
-  constructor(port: LinkPort, options: MasterLinksOptions, host: ConnectionHost) {
+  /**
+   * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
+   * partial announcement for the end of the rest.
+   */
+  static open(port: LinkPort, options: MasterLinksOptions, host: ConnectionHost): MasterLinks | null {
+    const self = port.identify(options.broker);
+    return self === null || !port.isComplete ? null : new MasterLinks(port, self, options, host);
+  }
+
+  private constructor(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions, host: ConnectionHost) {
+    const { networkTtl, replayDelay, holdMs, random } = options;
     this.#port = port;
-    this.#options = options;
+    this.#self = self;
+    this.#random = random;
     this.#host = host;
     this.#startedMs = port.now();
+    const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
+    this.#demand = demand;
+    this.#router = new MessageRouter(demand, this.#links, replayDelay);
+    this.#remoteDemand = new RemoteDemandPort({
+      demand,
+      router: this.#router,
+      links: this.#links,
+      prefersLocal: (link) => this.#linkOptions.get(link)!.preferLocal,
+      now: () => port.now(),
+    });
+    this.#creditWatch = new CreditWatch(port, demand, this.#router, this.#remoteDemand);
+    this.#interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
+    this.#forwards = new TopicForwards(this.#router, this.#links);
+    this.#away = new AwayBrokers(port, this.#links, demand, this.#interests, this.#forwards);
+    this.#updateLocalDemand();
+    demand.setDemand(temporaryDestinationDemand, { credit: null, durable: false, selectors: null });
+    for (const topic of port.endedTopics()) if (port.demandFor(topic) === null) demand.endDemand(topic);
+    port.connect(this.#remoteDemand);
   }
 
+  /** Adds a link, or replaces one that has new options. */
   add(options: BrokerLink): void {
-    if (this.#linkOptions.has(options.name)) this.remove(options.name, 'the link was changed');
-    this.#linkOptions.set(options.name, options);
-    if (this.#started !== null) this.#openLink(options, this.#started);
+    const { name } = options;
+    this.remove(name, 'the link was changed');
+    this.#linkOptions.set(name, options);
+    this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#host.send(name, message)));
+    const store = this.#storeFor(name);
+    this.#links.set(
+      name,
+      new Link({ ...options, self: this.#self }, this.#demand, store, this.#random, this.#port.now()),
+    );
+    this.#announceStatics(options.statics);
   }
 
+  /** Closes the link with a reason for the remote broker. Its messages wait for a link of that name, or `release`. */
   remove(name: string, reason: string): void {
-    if (this.#links.has(name)) this.#step(name, { type: 'pause', reason });
-    const statics = this.#linkOptions.get(name)?.statics ?? [];
+    const options = this.#linkOptions.get(name);
+    if (options === undefined) return;
+    this.#step(name, { type: 'pause', reason });
     this.#linkOptions.delete(name);
     this.#links.delete(name);
     this.#outboxes.delete(name);
-    if (this.#started === null) return;
-    this.#started.creditWatch.close(name);
-    this.#announceStatics(statics);
+    this.#creditWatch.close(name);
+    this.#announceStatics(options.statics);
   }
 
-  notify(link: string, input: Input): void {
-    if (this.#started === null) this.#earlyInputs.push({ link, input });
-    else if (this.#links.has(link)) this.#handleInput(link, input, this.#started);
+  /** Reports an event of the link's connection, or an operator's command. */
+  notify(name: string, input: Input): void {
+    const state = this.#links.get(name)?.state;
+    if (state === undefined) return;
+    // The remote broker has given up the previous connection, even if this side has not noticed.
+    if (input.type === 'connected' && (state === 'open' || state === 'greeting'))
+      this.#step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
+    this.#step(name, input);
+    if (input.type !== 'received') return;
+    const { message } = input;
+    if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
+      this.#creditWatch.markReceived(name, message.account);
+    else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
+    else if (message.type === 'hello')
+      this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
   }
 
+  /** Does all work that is due. */
   processTurn(): void {
     this.#isFlushDue = false;
-    const started = this.#started ?? this.#start();
-    if (started === null) return;
     while (this.#proposals[0]?.() === true) this.#proposals.shift();
-    this.#updateLocalDemand(started);
-    for (const queue of this.#port.takeChangedCapacity()) started.creditWatch.markRoom(queue);
+    this.#updateLocalDemand();
+    for (const queue of this.#port.takeChangedCapacity()) this.#creditWatch.markRoom(queue);
     for (const name of [...this.#links.keys()]) this.#step(name, { type: 'tick' });
-    this.#applyRemoteDemand(started);
-    this.#forwardTopics(started);
-    started.away.advance();
-    if (this.#resumeQueues(started) || started.creditWatch.isBehind) this.#isFlushDue = true;
+    this.#applyRemoteDemand();
+    this.#forwardTopics();
+    this.#away.advance();
+    if (this.#resumeQueues() || this.#creditWatch.isBehind) this.#isFlushDue = true;
     for (const name of [...this.#outboxes.keys()]) this.#sendPending(name);
   }
 
+  /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
   get nextTurnInMs(): number {
     if (this.#isFlushDue) return 0;
-    if (this.#started === null || this.#proposals.length > 0) return retryMs;
-    const { interests, forwards } = this.#started;
-    let nextMs = Math.min(interests.nextMs, forwards.nextMs);
+    if (this.#proposals.length > 0) return retryMs;
+    let nextMs = Math.min(this.#interests.nextMs, this.#forwards.nextMs);
     for (const link of this.#links.values()) nextMs = Math.min(nextMs, link.nextMs);
     return Math.max(0, nextMs - this.#port.now());
   }
@@ -123,29 +163,37 @@ export class MasterLinks implements BrokerLinks {
     return [...[...this.#links.values()].map(({ details }) => details), ...absent];
   }
 
+  /** Other brokers with demand for that queue. */
   remoteDemand(queue: string): readonly RemoteCapacity[] {
-    return remoteCapacityFor(queue, this.#started?.demand ?? null, this.#links, this.#port.now());
+    return remoteCapacityFor(queue, this.#demand, this.#links, this.#port.now());
   }
 
+  /** Messages that wait here because a linked broker refuses them. */
   get refusals(): readonly LinkRefusal[] {
     return linkRefusals(this.#links, this.#port.now());
   }
 
+  /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */
   lostDemand(queue: string): readonly LostDemand[] {
-    return (this.#started?.demand.lostRoutesFor(queue) ?? []).map(({ link, broker, route }) => {
-      return { link, broker, over: route.path.slice(0, -1) };
-    });
+    const routes = this.#demand.lostRoutesFor(queue);
+    return routes.map(({ link, broker, route }) => ({ link, broker, over: route.path.slice(0, -1) }));
   }
 
+  /** What this broker keeps for others that can't be reached. */
   get awayBacklogs(): readonly RemoteBacklog[] {
-    return this.#started?.away.backlogs ?? [];
+    return this.#away.backlogs;
   }
 
+  /** See `AwayBrokers.discard`. */
   discardBacklog(broker: string): boolean {
     // Changes of interests take effect in the order of their proposals.
-    return this.#proposals.length === 0 && this.#started?.away.discard(broker) === true;
+    return this.#proposals.length === 0 && this.#away.discard(broker);
   }
 
+  /**
+   * Takes back the messages bound to the link, which may then be delivered twice. Forgets the link if another broker
+   * opens it, until it connects again. Returns false if the log accepts no proposals now.
+   */
   release(link: string): boolean {
     const series = this.#port.bound(link);
     if (series !== null) {
@@ -164,111 +212,67 @@ export class MasterLinks implements BrokerLinks {
     this.#port.close();
   }
 
-  /**
-   * Starts only when this broker's own demand is complete: other brokers would take a partial announcement for the end
-   * of the rest.
-   */
-  #start(): StartedLinks | null {
-    const { broker, networkTtl, replayDelay, holdMs } = this.#options;
-    const self = this.#port.identify(broker);
-    if (self === null || !this.#port.isComplete) return null;
-    const port = this.#port;
-    const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
-    const router = new MessageRouter(demand, this.#links, replayDelay);
-    const remoteDemand = new RemoteDemandPort({
-      demand,
-      router,
-      links: this.#links,
-      prefersLocal: (link) => this.#linkOptions.get(link)!.preferLocal,
-      now: () => port.now(),
-    });
-    const creditWatch = new CreditWatch(port, demand, router, remoteDemand);
-    const interests = new InterestSynchronizer(demand, port.interests(), holdMs, port.now());
-    const forwards = new TopicForwards(router, this.#links);
-    const away = new AwayBrokers(port, this.#links, demand, interests, forwards);
-    const started = { self, demand, router, remoteDemand, creditWatch, interests, forwards, away };
-    this.#started = started;
-    this.#updateLocalDemand(started);
-    demand.setDemand(temporaryDestinationDemand, { credit: null, durable: false, selectors: null });
-    for (const topic of port.endedTopics()) if (port.demandFor(topic) === null) demand.endDemand(topic);
-    port.connect(remoteDemand);
-    for (const options of this.#linkOptions.values()) this.#openLink(options, started);
-    for (const { link, input } of this.#earlyInputs.splice(0)) this.notify(link, input);
-    return started;
-  }
-
-  #updateLocalDemand({ demand, creditWatch }: StartedLinks): void {
+  #updateLocalDemand(): void {
     for (const destination of this.#port.takeChangedDemand()) {
-      const before = demand.ownDemand(destination);
-      const want = withClaim(this.#port.demandFor(destination), destination, demand, this.#port.now());
-      demand.setDemand(destination, want);
-      creditWatch.markChanged(destination, null);
+      const before = this.#demand.ownDemand(destination);
+      const want = this.#demand.withClaim(this.#port.demandFor(destination), destination, this.#port.now());
+      this.#demand.setDemand(destination, want);
+      this.#creditWatch.markChanged(destination, null);
       if (want?.exclusive !== before?.exclusive) this.#port.handleDemandChange([destination]);
     }
   }
 
   /** Lets the dispatcher and the other links use new credit. True: they need another turn. */
-  #resumeQueues({ remoteDemand, creditWatch }: StartedLinks): boolean {
+  #resumeQueues(): boolean {
     for (const [name, link] of this.#links)
       for (const account of link.takeResumed()) {
-        remoteDemand.resume(account, name);
-        creditWatch.markChanged(account, name);
+        this.#remoteDemand.resume(account, name);
+        this.#creditWatch.markChanged(account, name);
       }
-    const resumed = remoteDemand.takeResumed();
+    const resumed = this.#remoteDemand.takeResumed();
     return this.#port.handleNewCredit(resumed) || resumed.length > 0;
   }
 
   /** Applies changes in the demand of other brokers. */
-  #applyRemoteDemand({ demand, interests, creditWatch }: StartedLinks): void {
-    const demanded = demand.takeChanges();
-    const changes = interests.applyChanges(this.#port.now(), demanded);
+  #applyRemoteDemand(): void {
+    const demanded = this.#demand.takeChanges();
+    const changes = this.#interests.applyChanges(this.#port.now(), demanded);
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();
     for (const { destination } of demanded)
       if (destination !== '' && !isTopicDemand(destination)) queues.add(destination);
     if (queues.size === 0) return;
-    for (const queue of queues) creditWatch.markChanged(queue, null);
+    for (const queue of queues) this.#creditWatch.markChanged(queue, null);
     this.#port.handleDemandChange(queues);
     this.#isFlushDue = true;
   }
 
-  #forwardTopics({ forwards }: StartedLinks): void {
+  #forwardTopics(): void {
     for (const message of this.#port.takeUnstored()) this.#sendTransientTopic(message, message.path);
-    forwards.add(this.#port.takeForwards());
-    for (const [link, messages] of forwards.assignToLinks(this.#port.now()))
+    this.#forwards.add(this.#port.takeForwards());
+    for (const [link, messages] of this.#forwards.assignToLinks(this.#port.now()))
       this.#propose(() => this.#port.propose({ type: 'bindTopic', link, messages }));
   }
 
-  #openLink(options: BrokerLink, { self, demand, creditWatch, router }: StartedLinks): void {
-    const { name } = options;
-    this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#host.send(name, message)));
-    const store = this.#storeFor(name, router, creditWatch);
-    this.#links.set(name, new Link({ ...options, self }, demand, store, this.#options.random, this.#port.now()));
-    this.#announceStatics(options.statics);
-  }
-
-  /**
-   * These queues have no announced demand, so the dispatcher learns about them here, including those that exist
-   * already.
-   */
+  /** These queues have no announced demand, so the dispatcher learns about them here, also about existing ones. */
   #announceStatics(statics: readonly string[]): void {
     if (statics.length === 0) return;
     this.#port.handleDemandChange(statics);
     this.#isFlushDue = true;
   }
 
-  #storeFor(name: string, router: MessageRouter, creditWatch: CreditWatch): LinkStore<ForwardedMessage> {
+  #storeFor(name: string): LinkStore<ForwardedMessage> {
     const port = this.#port;
     return {
       bound: () => port.bound(name),
       received: (lane) => port.received(lane),
-      isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
+      isWanted: ({ destination }) => isAddressed(destination) || this.#router.isWanted(destination, name),
       refusalFor: (message) => port.refusalOf(message),
       availableCredit: (all) => {
-        if (all) creditWatch.open(name);
-        return creditWatch.availableFor(name, this.#links.get(name)!.peer);
+        if (all) this.#creditWatch.open(name);
+        return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
-      hasDetour: () => this.#hasDetour(name, router),
+      hasDetour: () => this.#forwards.hasDetour(port, name),
       isTwin: ({ broker, incarnation }) =>
         [...this.#links.values()].some(
           (other) => other.name !== name && other.peer === broker && other.peerIncarnation !== incarnation,
@@ -276,45 +280,12 @@ export class MasterLinks implements BrokerLinks {
     };
   }
 
-  #hasDetour(name: string, router: MessageRouter): boolean {
-    const series = this.#port.bound(name);
-    if (series === null) return false;
-    // Messages for the same brokers take the same route.
-    const checked = new Set<string>();
-    for (let number = Math.max(series.settled, this.#port.detouredTo(name)) + 1; number <= series.last; number++) {
-      const { forward, destination, size: bytes } = series.at(number)!;
-      if (forward === null) continue;
-      const brokers = forward.to.map(([broker]) => broker);
-      const key = `${destination} ${brokers.join()}`;
-      if (checked.has(key)) continue;
-      checked.add(key);
-      const message = { destination, path: forward.path, arrivedMs: -Infinity, bytes };
-      if (router.routeTopicMessage(message, brokers, this.#port.now()).byLink.size > 0) return true;
-    }
-    return false;
-  }
-
-  #handleInput(name: string, input: Input, { creditWatch }: StartedLinks): void {
-    const { state } = this.#links.get(name)!;
-    // The remote broker has given up the previous connection, even if this side has not noticed.
-    if (input.type === 'connected' && (state === 'open' || state === 'greeting'))
-      this.#step(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
-    this.#step(name, input);
-    if (input.type !== 'received') return;
-    const { message } = input;
-    if ((message.type === 'handOver' || message.type === 'pass') && message.account !== null)
-      creditWatch.markReceived(name, message.account);
-    else if (message.type === 'demand' && message.announcement.isComplete) this.#port.handleLinkUp(name);
-    else if (message.type === 'hello')
-      this.#port.handleDemandChange(message.formerClaims?.queues.map(([queue]) => queue) ?? []);
-  }
-
   #step(name: string, input: Input): void {
     if (input.type === 'connected' || input.type === 'disconnected') this.#outboxes.get(name)!.clear();
     const actions: LinkAction<ForwardedMessage>[] = [];
     const link = this.#links.get(name)!;
     link.step(input, this.#port.now(), actions);
-    if (link.state !== 'open') this.#started!.creditWatch.close(name);
+    if (link.state !== 'open') this.#creditWatch.close(name);
     for (const action of actions) this.#perform(name, action);
   }
 
@@ -346,7 +317,7 @@ export class MasterLinks implements BrokerLinks {
   }
 
   #forwardTransient(message: ForwardedMessage): void {
-    const { broker } = this.#options;
+    const { broker } = this.#self;
     if (!isAddressed(message.destination) || message.to.some(([name]) => name === broker)) {
       if (isTopicDemand(message.destination)) this.#port.deliverUnstored(message);
       else this.#propose(() => this.#port.enqueueUnnumbered(message));
@@ -365,7 +336,7 @@ export class MasterLinks implements BrokerLinks {
     const bytes = headerBlock.length + body.length;
     const routed = { destination, path: message.path, arrivedMs: nowMs, bytes };
     const brokers = to.map(([name]) => name);
-    for (const [link, reached] of this.#started!.router.routeTopicMessage(routed, brokers, nowMs).byLink) {
+    for (const [link, reached] of this.#router.routeTopicMessage(routed, brokers, nowMs).byLink) {
       this.#links.get(link)!.reserve(null, bytes, nowMs);
       const actions: LinkAction<ForwardedMessage>[] = [];
       const copy = { ...message, path, to: to.filter(([name]) => reached.includes(name)) };
@@ -387,26 +358,6 @@ export class MasterLinks implements BrokerLinks {
     this.#host.close(name, reason);
     this.#step(name, { type: 'disconnected', reason, refused: unreadable });
   }
-}
-
-/**
- * Turns the demand of local clients into what other brokers learn. A new exclusive consumer comes after all known ones,
- * whatever the clocks say. One that already holds messages comes first: it was exclusive under the previous master.
- */
-function withClaim(
-  local: LocalDemand | null,
-  queue: string,
-  demand: NetworkDemand,
-  nowMs: number,
-): BrokerDemand | null {
-  if (local === null) return null;
-  const { exclusive, ...want } = local;
-  if (exclusive === undefined) return want;
-  const before = demand.ownDemand(queue)?.exclusive;
-  if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
-  const known = demand.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
-  const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
-  return { ...want, exclusive: { priority: exclusive.priority, sinceMs } };
 }
 
 /**

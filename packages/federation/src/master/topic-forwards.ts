@@ -1,4 +1,4 @@
-import type { TopicForward, TopicBinding } from '@lockstep/core';
+import type { LinkPort, TopicForward, TopicBinding } from '@lockstep/core';
 
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
@@ -60,6 +60,25 @@ export class TopicForwards<M> {
       }
     }
     return assigned;
+  }
+
+  /** See `LinkStore.hasDetour`. */
+  hasDetour(port: LinkPort, link: string): boolean {
+    const series = port.bound(link);
+    if (series === null) return false;
+    // Messages for the same brokers take the same route.
+    const checked = new Set<string>();
+    for (let number = Math.max(series.settled, port.detouredTo(link)) + 1; number <= series.last; number++) {
+      const { forward, destination, size: bytes } = series.at(number)!;
+      if (forward === null) continue;
+      const brokers = forward.to.map(([broker]) => broker);
+      const key = `${destination} ${brokers.join()}`;
+      if (checked.has(key)) continue;
+      checked.add(key);
+      const message = { destination, path: forward.path, arrivedMs: -Infinity, bytes };
+      if (this.#router.routeTopicMessage(message, brokers, port.now()).byLink.size > 0) return true;
+    }
+    return false;
   }
 
   #bindFirst({ messages, head }: ForwardQueue, nowMs: number, assigned: Map<string, TopicBinding[]>): boolean {

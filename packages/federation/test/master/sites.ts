@@ -216,8 +216,8 @@ export class Site implements ConnectionHost {
     const port = this.broker.master!.links;
     if (port !== null && this.links === null) {
       const options = { broker: this.name, random, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
-      this.links = new MasterLinks(port, { ...options, holdMs: 600_000 }, this);
-      for (const plan of this.plans) this.links.add(plan);
+      this.links = MasterLinks.open(port, { ...options, holdMs: 600_000 }, this);
+      for (const plan of this.plans) this.links?.add(plan);
     }
     this.links?.processTurn();
     return !isQuiet || effects.length > 0 || this.links?.nextTurnInMs === 0;

@@ -1,9 +1,7 @@
 import { readMessage } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
-import type { LogPosition } from '@lockstep/kernel';
-import type { MemberQuestions } from '@lockstep/raft-log';
 
-import type { DeliveryRecordSource } from '../effect-delivery.ts';
+import type { LinkedNode } from './link-listener.ts';
 import type { NodeLinks } from './node-links.ts';
 
 /** What this broker keeps for another one that can't be reached. */
@@ -16,14 +14,6 @@ export type DiscardOutcome =
   | { readonly done: true; readonly messages: number }
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
 
-export interface BacklogServicePorts {
-  readonly questions: MemberQuestions;
-  readonly links: Pick<NodeLinks, 'awayBacklogs' | 'discardBacklog'>;
-  readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
-  /** See `BacklogPort.firstPosition`. */
-  readonly firstPosition: (broker: string) => LogPosition | null;
-}
-
 type BacklogQuestion = 'list' | { readonly discard: string };
 
 const noLeader: DiscardOutcome = {
@@ -35,11 +25,13 @@ const noLeader: DiscardOutcome = {
 
 /** Shows and deletes what is kept for brokers that are away, on whichever node operators ask. The master answers. */
 export class BacklogService {
-  readonly #ports: BacklogServicePorts;
+  readonly #node: LinkedNode;
+  readonly #links: NodeLinks;
 
-  constructor(ports: BacklogServicePorts) {
-    this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
+  constructor(node: LinkedNode, links: NodeLinks) {
+    this.#node = node;
+    this.#links = links;
+    node.questions.onQuestion(async (question, asLeader) => {
       if (!asLeader || typeof question !== 'object' || question === null || !('backlogs' in question)) return null;
       const asked = question.backlogs as BacklogQuestion;
       return asked === 'list' ? this.#views() : this.#discard(asked.discard);
@@ -48,7 +40,7 @@ export class BacklogService {
 
   /** The backlogs as this node knows them. Only the master knows any. */
   get own(): readonly RemoteBacklog[] {
-    return this.#ports.links.awayBacklogs;
+    return this.#links.awayBacklogs;
   }
 
   /** null: no master has answered. */
@@ -62,7 +54,7 @@ export class BacklogService {
   }
 
   async #askMaster(question: BacklogQuestion): Promise<unknown> {
-    return (await this.#ports.questions.askLeader({ backlogs: question }))?.answer ?? null;
+    return (await this.#node.questions.askLeader({ backlogs: question }))?.answer ?? null;
   }
 
   #views(): Promise<readonly RemoteBacklogView[]> {
@@ -72,22 +64,21 @@ export class BacklogService {
   }
 
   async #readFirstTime(broker: string): Promise<number | null> {
-    const { records, firstPosition } = this.#ports;
-    const position = firstPosition(broker);
+    const { log, broker: local } = this.#node;
+    const position = local.master?.links?.backlogs.firstPosition(broker) ?? null;
     if (position === null) return null;
-    const [record] = await records.readPayloads([position]);
+    const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
   }
 
   #discard(broker: string): DiscardOutcome {
-    const { links } = this.#ports;
     const found = this.own.find((backlog) => backlog.broker === broker);
     if (found === undefined) {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };
     }
-    if (links.discardBacklog(broker)) return { done: true, messages: found.messages };
+    if (this.#links.discardBacklog(broker)) return { done: true, messages: found.messages };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
 }

@@ -1,11 +1,12 @@
 import { ClientConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
-import type { BrokerAddress, Dial } from '@lockstep/client/connection';
+import type { BrokerAddress } from '@lockstep/client/connection';
 import type { ForwardedMessage } from '@lockstep/core';
 import { Bridge, BridgeMemory } from '@lockstep/federation';
 import type { DrainedQueue, LocalStore } from '@lockstep/federation';
 import { ResumedConnection, formatAddress, NetworkError } from '@lockstep/kernel';
-import type { Clock, Connection, Network, Random } from '@lockstep/kernel';
+import type { Clock, Connection, Random } from '@lockstep/kernel';
 
+import type { BrokerNodeOptions } from '../node-options.ts';
 import { BridgeConnection } from './bridge-connection.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import { bridgeOptions } from './link-options.ts';
@@ -124,24 +125,17 @@ export function wrapLockstepConnection(connection: Connection, clock: Clock): Es
 
 const connectTimeoutMs = 3000;
 
-export interface LinkDialPorts {
-  readonly network: Pick<Network, 'connect'>;
-  readonly clock: Clock;
-  readonly random: Random;
-  /** Opens connections that need more than TCP below STOMP, with the certificates of that link. */
-  readonly dialOf?: (link: LinkSettings) => Dial;
-}
-
 /**
  * Connects and logs in to the other broker. Tries each address of the link's URI once, or `only`. Rejects with an error
  * that tells operators why the last attempt failed.
  */
 export async function dialLink(
   link: LinkSettings,
-  ports: LinkDialPorts,
+  ports: Pick<BrokerNodeOptions, 'network' | 'clock' | 'random' | 'links'>,
   only?: BrokerAddress,
 ): Promise<ClientConnection> {
-  const { network, clock, dialOf } = ports;
+  const { network, clock } = ports;
+  const dialOf = ports.links?.dialOf;
   const options = {
     network,
     clock,

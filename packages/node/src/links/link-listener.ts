@@ -1,42 +1,49 @@
-import type { Connection, Logger, NodeId, ConnectionHandlers } from '@lockstep/kernel';
+import type { Broker } from '@lockstep/core';
+import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
+import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import type { IncomingLink } from '@lockstep/stomp-server';
 
-export interface LinkListenerPorts {
-  readonly logger: Logger;
-  readonly isMaster: () => boolean;
+import type { BrokerNodeOptions } from '../node-options.ts';
+import type { SessionHost } from '../session-host.ts';
+import type { NodeLinks } from './node-links.ts';
+
+export interface LinkedNode {
+  readonly options: BrokerNodeOptions;
+  readonly log: ReplicatedLog;
+  readonly broker: Broker;
+  readonly questions: MemberQuestions;
+  readonly host: SessionHost;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;
-  /** Opens a connection to the master's links. Rejects if that node is not the master or can't be reached. */
-  readonly dial: (master: NodeId) => Promise<Connection>;
-  /** Accepts the connection as the master. */
-  readonly accept: (connection: Connection) => void;
 }
 
 /**
  * Accepts links that other brokers open. They may connect to any node; a slave relays their connections to the master.
  */
 export class LinkListener {
-  readonly #ports: LinkListenerPorts;
-  readonly #links = new Set<IncomingLink>();
+  readonly #node: LinkedNode;
+  readonly #links: NodeLinks;
+  readonly #incoming = new Set<IncomingLink>();
 
-  constructor(ports: LinkListenerPorts) {
-    this.#ports = ports;
+  constructor(node: LinkedNode, links: NodeLinks) {
+    this.#node = node;
+    this.#links = links;
+    node.options.access?.onChange(() => this.#recheckAccess());
   }
 
   accept(incoming: IncomingLink): void {
-    const { isMaster, accept } = this.#ports;
-    this.#links.add(incoming);
-    incoming.onClosed = () => this.#links.delete(incoming);
-    if (isMaster()) accept(incoming.connection);
+    this.#incoming.add(incoming);
+    incoming.onClosed = () => this.#incoming.delete(incoming);
+    if (this.#node.broker.isMaster) this.#links.accept(incoming.connection);
     else void this.#relayToMaster(incoming);
   }
 
   /** Disconnects links whose users have lost the permission to act as a link. */
-  recheckAccess(): void {
-    for (const incoming of this.#links) {
+  #recheckAccess(): void {
+    for (const incoming of this.#incoming) {
       if (incoming.access.revoked === null && incoming.access.mayLink) continue;
-      this.#links.delete(incoming);
-      this.#ports.logger.info(`link ${incoming.link}: disconnected, because its user may no longer act as a link`, {
+      this.#incoming.delete(incoming);
+      this.#node.options.log.info(`link ${incoming.link}: disconnected, because its user may no longer act as a link`, {
         link: incoming.link,
       });
       incoming.connection.destroy();
@@ -44,14 +51,14 @@ export class LinkListener {
   }
 
   async #relayToMaster({ link, connection }: IncomingLink): Promise<void> {
-    const { master, dial, logger } = this.#ports;
+    const { master, log, options } = this.#node;
     const masterId = master();
     try {
       if (masterId === null) throw new Error('no master is known');
-      relayConnections(connection, await dial(masterId));
+      relayConnections(connection, await log.dialChannel(masterId, 'link'));
     } catch (error) {
       // The other broker will reconnect, perhaps to another node.
-      logger.info(`link ${link}: can't reach the master`, { link, reason: (error as Error).message });
+      options.log.info(`link ${link}: can't reach the master`, { link, reason: (error as Error).message });
       connection.start({ data() {}, drain() {}, end() {}, close() {} });
       connection.destroy();
     }

@@ -1,5 +1,5 @@
 import type { AdvisoryEvent } from '@lockstep/core';
-import type { BrokerLinks, LinkDetails } from '@lockstep/federation';
+import type { LinkDetails } from '@lockstep/federation';
 import type { Logger } from '@lockstep/kernel';
 
 /** What has been logged about a link since it last changed between up and down. */
@@ -40,7 +40,7 @@ export class LinkLogger {
     this.#isCheckDue = true;
   }
 
-  logChanges(links: Pick<BrokerLinks, 'details'>): void {
+  logChanges(links: { readonly details: readonly LinkDetails[] }): void {
     if (!this.#isCheckDue) return;
     this.#isCheckDue = false;
     for (const link of links.details) this.#logChange(link);

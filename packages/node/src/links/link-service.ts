@@ -1,9 +1,9 @@
 import { isIncomingLink } from '@lockstep/federation';
 import type { DrainedQueue, LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { withoutCredentials } from '@lockstep/kernel';
-import type { NodeId } from '@lockstep/kernel';
-import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
+import type { LinkConnector } from './link-connector.ts';
+import type { LinkedNode } from './link-listener.ts';
 import { describeObstacle } from './link-obstacle.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
@@ -32,27 +32,21 @@ export type LinkOutcome =
   | { readonly done: true }
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
 
-export interface LinkServicePorts {
-  readonly node: NodeId;
-  readonly questions: MemberQuestions;
-  /** All members of the cluster, including this node. */
-  readonly members: () => readonly LogMemberStatus[];
-  readonly links: NodeLinks;
-  /** Progress of the queues that the link drains. */
-  readonly drained: (link: LinkSettings) => readonly DrainedQueue[];
-}
-
 type LinkQuestion = 'list' | LinkCommandRequest;
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 
 /** Lets operators inspect and control links at any node. The master answers. */
 export class LinkService {
-  readonly #ports: LinkServicePorts;
+  readonly #node: LinkedNode;
+  readonly #links: NodeLinks;
+  readonly #connector: LinkConnector;
 
-  constructor(ports: LinkServicePorts) {
-    this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
+  constructor(node: LinkedNode, links: NodeLinks, connector: LinkConnector) {
+    this.#node = node;
+    this.#links = links;
+    this.#connector = connector;
+    node.questions.onQuestion(async (question, asLeader) => {
       if (typeof question !== 'object' || question === null || !('links' in question)) return null;
       return this.#answer(question.links as LinkQuestion, asLeader);
     });
@@ -65,22 +59,22 @@ export class LinkService {
 
   /** Destinations whose messages linked brokers refuse, as the master knows them. */
   get refusals(): readonly LinkRefusal[] {
-    return this.#ports.links.refusals;
+    return this.#links.refusals;
   }
 
   /** Why links to other products leave messages where they are, as the master knows it. */
   get obstacles(): readonly LinkObstacle[] {
-    return this.#ports.links.obstacles;
+    return this.#links.obstacles;
   }
 
   /** Like `own`, without the configuration. */
   get details(): readonly LinkDetails[] {
-    return this.#ports.links.details;
+    return this.#links.details;
   }
 
   /** Applies the links of a new configuration to this node. */
   reload(settings: readonly LinkSettings[]): void {
-    this.#ports.links.reload(settings);
+    this.#links.reload(settings);
   }
 
   /** null: no master has answered. */
@@ -92,15 +86,15 @@ export class LinkService {
     const outcome = ((await this.#askMaster(order)) as LinkOutcome | null) ?? noLeader;
     if (!outcome.done || order.type === 'release') return outcome;
     // Every member must know about it, because any of them may become the master.
-    const { node, members, questions } = this.#ports;
-    const others = members().filter(({ id, alive }) => id !== node && alive);
+    const { options, log, questions } = this.#node;
+    const others = log.status.members.filter(({ id, alive }) => id !== options.node && alive);
     await Promise.all(others.map(({ id }) => questions.ask(id, { links: order })));
     this.#applyPause(order);
     return outcome;
   }
 
   async #askMaster(question: LinkQuestion): Promise<unknown> {
-    return (await this.#ports.questions.askLeader({ links: question }))?.answer ?? null;
+    return (await this.#node.questions.askLeader({ links: question }))?.answer ?? null;
   }
 
   #answer(question: LinkQuestion, asLeader: boolean): readonly LinkView[] | LinkOutcome | null {
@@ -118,17 +112,17 @@ export class LinkService {
       const reason = `link ${link} is up and sends the messages that are bound to it, so there is nothing to release`;
       return { done: false, why: 'refused', reason };
     }
-    if (this.#ports.links.release(link)) return { done: true };
+    if (this.#links.release(link)) return { done: true };
     return { done: false, why: 'refused', reason: 'the log accepts no entries now; try again' };
   }
 
   #applyPause({ type, link }: LinkCommandRequest): LinkOutcome {
-    if (type !== 'release') this.#ports.links.pause(link, type === 'pause');
+    if (type !== 'release') this.#links.pause(link, type === 'pause');
     return { done: true };
   }
 
   #views(): readonly LinkView[] {
-    const { links, drained } = this.#ports;
+    const links = this.#links;
     return links.details.map((details): LinkView => {
       const settings = links.settingsOf(details.name);
       if (settings !== undefined) {
@@ -141,7 +135,7 @@ export class LinkService {
           });
         return {
           ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
-          ...(drains.length === 0 ? {} : { drained: drained(settings) }),
+          ...(drains.length === 0 ? {} : { drained: this.#connector.drainProgress(settings) }),
           ...(obstacles.length === 0 ? {} : { obstacles }),
         };
       }

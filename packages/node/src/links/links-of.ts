@@ -1,32 +1,13 @@
 import type { Broker } from '@lockstep/core';
 import { MasterLinks } from '@lockstep/federation';
-import type {
-  BrokerLinks,
-  BrokerLinksOptions,
-  ConnectionHost,
-  LocalStore,
-  MasterLinksOptions,
-} from '@lockstep/federation';
-import type { NodeId } from '@lockstep/kernel';
-import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
+import type { LocalStore } from '@lockstep/federation';
 
-import type { SessionHost } from '../session-host.ts';
-import type { BrokerNodeOptions } from '../node-options.ts';
 import { BacklogService } from './backlog-service.ts';
 import { dialLink, LinkConnector } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
 import { LinkListener } from './link-listener.ts';
+import type { LinkedNode } from './link-listener.ts';
 import { NodeLinks } from './node-links.ts';
-
-export interface LinkedNode {
-  readonly options: BrokerNodeOptions;
-  readonly log: ReplicatedLog;
-  readonly broker: Broker;
-  readonly questions: MemberQuestions;
-  readonly host: SessionHost;
-  /** The master as this node knows it; null: none. */
-  readonly master: () => NodeId | null;
-}
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
@@ -36,27 +17,24 @@ export interface NodeLinking {
   readonly backlogs: BacklogService;
 }
 
-export function createNodeLinking({ options, log, broker, questions, host, master }: LinkedNode): NodeLinking {
-  const { node, clock, random, network, log: logger, links: linkOptions, access } = options;
-  const ports = {
-    network,
-    clock,
-    random,
-    ...(linkOptions?.dialOf === undefined ? {} : { dialOf: linkOptions.dialOf }),
-  };
+export function createNodeLinking(node: LinkedNode): NodeLinking {
+  const { options, broker, host } = node;
+  const { clock, random, log: logger } = options;
   const connector = new LinkConnector({
     broker: options.broker,
     clock,
-    dial: (link, address) => dialLink(link, ports, address),
+    dial: (link, address) => dialLink(link, options, address),
     storeOf: (link) => localStore(broker, link),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
   });
-  const links: NodeLinks = new NodeLinks(linkOptions?.settings ?? [], {
+  const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
     clock,
     logger,
-    open: (networkOptions, connections) =>
-      openLinks(broker, { broker: options.broker, random }, networkOptions, connections),
+    open: (networkOptions, connections) => {
+      const port = broker.master?.links ?? null;
+      return port && MasterLinks.open(port, { ...networkOptions, broker: options.broker, random }, connections);
+    },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
     dial: (link) => connector.connect(link),
@@ -66,28 +44,12 @@ export function createNodeLinking({ options, log, broker, questions, host, maste
     wake: () => host.wakeFor(links),
   });
   host.setLinks(links);
-  const listener = new LinkListener({
-    logger,
-    master,
-    isMaster: () => broker.isMaster,
-    dial: (masterId) => log.dialChannel(masterId, 'link'),
-    accept: (connection) => links.accept(connection),
-  });
-  access?.onChange(() => listener.recheckAccess());
-  const linkService = new LinkService({
-    node,
-    questions,
+  return {
     links,
-    members: () => log.status.members,
-    drained: (link) => connector.drainProgress(link),
-  });
-  const backlogs = new BacklogService({
-    questions,
-    links,
-    records: log,
-    firstPosition: (name) => broker.master?.links?.backlogs.firstPosition(name) ?? null,
-  });
-  return { links, listener, linkService, backlogs };
+    listener: new LinkListener(node, links),
+    linkService: new LinkService(node, links, connector),
+    backlogs: new BacklogService(node, links),
+  };
 }
 
 function localStore(broker: Broker, link: string): LocalStore {
@@ -99,14 +61,4 @@ function localStore(broker: Broker, link: string): LocalStore {
     },
     refusalOf: (destination, size) => broker.master?.links?.limits.refusalOfReceived({ destination, size }) ?? null,
   };
-}
-
-function openLinks(
-  broker: Broker,
-  self: Pick<MasterLinksOptions, 'broker' | 'random'>,
-  options: BrokerLinksOptions,
-  host: ConnectionHost,
-): BrokerLinks | null {
-  const port = broker.master?.links ?? null;
-  return port === null ? null : new MasterLinks(port, { ...options, ...self }, host);
 }

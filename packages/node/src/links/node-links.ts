@@ -1,7 +1,7 @@
 import type { AdvisoryEvent, ForwardedMessage, RemoteBacklog, SeriesId } from '@lockstep/core';
 import { faultTexts, incomingLinkName } from '@lockstep/federation';
 import type {
-  BrokerLinks,
+  BrokerLink,
   BrokerLinksOptions,
   ConnectionHost,
   RemoteCapacity,
@@ -10,6 +10,8 @@ import type {
   LinkMessage,
   LinkRefusal,
   LostDemand,
+  LinkInput,
+  MasterLinks,
 } from '@lockstep/federation';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
@@ -24,13 +26,16 @@ import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
 import { openLinkConnection } from './link-transport.ts';
 
+/** The public members of `MasterLinks`. */
+export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
+
 export interface NodeLinksPorts {
   /** This logical broker's id. */
   readonly broker: string;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isMaster: () => boolean;
-  /** The links of this mastership; null: this node is not the master, or can't write yet. */
+  /** The links of this mastership; null: see `MasterLinks.open`. */
   readonly open: (options: BrokerLinksOptions, host: ConnectionHost) => BrokerLinks | null;
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
@@ -45,7 +50,8 @@ export interface NodeLinksPorts {
   readonly wake: () => void;
 }
 
-type LinkEvent = Parameters<BrokerLinks['notify']>[1];
+/** Interval between attempts to open the links of a mastership. */
+const openRetryMs = 100;
 
 /**
  * Time that other brokers have to reconnect to a new master, before it reports links without a connection to which
@@ -65,6 +71,8 @@ export class NodeLinks implements ConnectionHost {
   readonly #paused = new Set<string>();
   readonly #locator: MessageLocator;
   #links: BrokerLinks | null = null;
+  /** An attempt to open the links has failed. The master collects changes for them, so the attempts continue. */
+  #isOpening = false;
   readonly #connections = new Map<string, LinkTransport>();
   /** The link that each connection belongs to, once known. */
   readonly #linkNames = new WeakMap<LinkTransport, string>();
@@ -106,17 +114,17 @@ export class NodeLinks implements ConnectionHost {
     return this.#links?.details ?? [];
   }
 
-  /** See `BrokerLinks.remoteDemand`. */
+  /** See `MasterLinks.remoteDemand`. */
   remoteDemand(queue: string): readonly RemoteCapacity[] {
     return this.#links?.remoteDemand(queue) ?? [];
   }
 
-  /** See `BrokerLinks.lostDemand`. */
+  /** See `MasterLinks.lostDemand`. */
   lostDemand(queue: string): readonly LostDemand[] {
     return this.#links?.lostDemand(queue) ?? [];
   }
 
-  /** See `BrokerLinks.refusals`. Links to other products know the cause, and have `obstacles` instead. */
+  /** See `MasterLinks.refusals`. Links to other products know the cause, and have `obstacles` instead. */
   get refusals(): readonly LinkRefusal[] {
     return (this.#links?.refusals ?? []).filter(
       ({ link }) => (this.settingsOf(link)?.peer ?? 'lockstep') === 'lockstep',
@@ -127,12 +135,12 @@ export class NodeLinks implements ConnectionHost {
     return this.#ports.bridges.obstacles;
   }
 
-  /** See `BrokerLinks.awayBacklogs`. */
+  /** See `MasterLinks.awayBacklogs`. */
   get awayBacklogs(): readonly RemoteBacklog[] {
     return this.#links?.awayBacklogs ?? [];
   }
 
-  /** See `BrokerLinks.discardBacklog`. */
+  /** See `MasterLinks.discardBacklog`. */
   discardBacklog(broker: string): boolean {
     const done = this.#links?.discardBacklog(broker) ?? false;
     this.#ports.wake();
@@ -165,8 +173,7 @@ export class NodeLinks implements ConnectionHost {
       const previous = before.get(link.name);
       if (previous !== undefined && JSON.stringify(previous) === JSON.stringify(link)) continue;
       if (previous !== undefined) this.#removeLink(link.name, links);
-      links.add(outgoingLinkOptions(link, this.#ports.bridges));
-      if (this.#paused.has(link.name)) links.notify(link.name, { type: 'pause' });
+      this.#addLink(outgoingLinkOptions(link, this.#ports.bridges), links);
     }
     this.#ports.wake();
   }
@@ -180,14 +187,17 @@ export class NodeLinks implements ConnectionHost {
 
   /** A master with links has work in each turn of the event loop in which anything has happened. */
   get hasWork(): boolean {
-    if (this.#links !== null || this.#unnamed.size > 0) return true;
-    return this.#ports.isMaster() && (this.#settings.size > 0 || this.#ports.hasLinked());
+    return this.#isInUse || (this.#ports.isMaster() && (this.#settings.size > 0 || this.#ports.hasLinked()));
+  }
+
+  get #isInUse(): boolean {
+    return this.#links !== null || this.#isOpening || this.#unnamed.size > 0;
   }
 
   /** Runs after the broker's own work. */
   flush(): void {
     if (!this.#ports.isMaster()) {
-      if (this.#links !== null || this.#unnamed.size > 0) this.end('the master has changed');
+      if (this.#isInUse) this.end('the master has changed');
       return;
     }
     if (this.#links === null && this.hasWork) this.#openLinks();
@@ -210,6 +220,7 @@ export class NodeLinks implements ConnectionHost {
     this.#attempts.clear();
     this.#links?.close();
     this.#links = null;
+    this.#isOpening = false;
     this.#logger.reset();
   }
 
@@ -220,7 +231,7 @@ export class NodeLinks implements ConnectionHost {
     this.#reportEvent(name, { type: paused ? 'pause' : 'resume' });
   }
 
-  /** See `BrokerLinks.release`. */
+  /** See `MasterLinks.release`. */
   release(name: string): boolean {
     const done = this.#links?.release(name) ?? false;
     if (done) this.#incomingDirections.delete(name);
@@ -263,17 +274,20 @@ export class NodeLinks implements ConnectionHost {
   #openLinks(): void {
     const settings = [...this.#settings.values()];
     this.#links = this.#ports.open(networkOptions(settings), this);
-    if (this.#links === null) return;
+    this.#isOpening = this.#links === null;
+    if (this.#links === null) return this.#turnTimer.schedule(openRetryMs);
     this.#reconnectTimer = this.#ports.clock.setTimer(reconnectTimeMs, () => {
       this.#logger.endReconnectTime();
       this.#ports.wake();
     });
-    for (const link of settings) {
-      this.#links.add(outgoingLinkOptions(link, this.#ports.bridges));
-      if (this.#paused.has(link.name)) this.#links.notify(link.name, { type: 'pause' });
-    }
+    for (const link of settings) this.#addLink(outgoingLinkOptions(link, this.#ports.bridges), this.#links);
     for (const [connection, hello] of [...this.#unnamed])
       if (hello !== null) this.#openIncomingLink(connection, hello, this.#links);
+  }
+
+  #addLink(link: BrokerLink, links: BrokerLinks): void {
+    links.add(link);
+    if (this.#paused.has(link.name)) links.notify(link.name, { type: 'pause' });
   }
 
   #removeLink(name: string, links: BrokerLinks): void {
@@ -282,7 +296,7 @@ export class NodeLinks implements ConnectionHost {
     this.close(name, reason);
   }
 
-  #reportEvent(name: string, input: LinkEvent): void {
+  #reportEvent(name: string, input: LinkInput<ForwardedMessage>): void {
     this.#links?.notify(name, input);
     this.#logger.scheduleCheck();
     this.#ports.wake();
@@ -335,9 +349,8 @@ export class NodeLinks implements ConnectionHost {
       previous.close('replaced by a new connection');
     }
     if (this.#incomingDirections.get(name) !== directions) {
-      links.add(incomingLinkOptions(hello));
+      this.#addLink(incomingLinkOptions(hello), links);
       this.#incomingDirections.set(name, directions);
-      if (this.#paused.has(name)) links.notify(name, { type: 'pause' });
     }
     this.#attach(name, connection);
     this.#locator.handleHello(name, hello.locates === true);

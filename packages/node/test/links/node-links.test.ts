@@ -1,11 +1,12 @@
 import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
-import type { BrokerLinks, ConnectionHost, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
+import type { ConnectionHost, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
 import t from 'tap';
 
 import type { LinkSettings } from '../../src/links/link-settings.ts';
 import { wrapLockstepConnection } from '../../src/links/link-connector.ts';
 import { NodeLinks } from '../../src/links/node-links.ts';
+import type { BrokerLinks } from '../../src/links/node-links.ts';
 import { FakeConnection } from './fake-connection.ts';
 
 const hello = { type: 'hello', broker: 'lyon', incarnation: 3, link: 'hub', sends: true, takes: false } as const;
@@ -102,6 +103,7 @@ class Bench {
   readonly dials: (Connection | Error)[] = [];
   readonly links: NodeLinks;
   host: ConnectionHost | null = null;
+  canOpen = true;
   #isMaster = false;
 
   constructor(settings: readonly LinkSettings[]) {
@@ -112,6 +114,7 @@ class Bench {
       clock: frozenClock,
       logger: { debug: line, info: line, warn: line, error: line },
       open: (_options, host) => {
+        if (!this.canOpen) return null;
         this.host = host;
         this.masterships.push(new FakeLinks());
         return this.masterships.at(-1)!;
@@ -256,4 +259,29 @@ t.test('a paused link stays paused when another node becomes the master', async 
   bench.links.pause('north', false);
   bench.turn(true);
   t.same(bench.calls, ['add north']);
+});
+
+t.test('a broker that connects before the links of the mastership can open waits for them', async (t) => {
+  const bench = new Bench([]);
+  const connection = new FakeConnection();
+  bench.canOpen = false;
+  bench.links.accept(connection);
+  connection.receive(saidHello);
+  bench.turn(true);
+  t.same([bench.masterships, connection.ended], [[], false]);
+  bench.canOpen = true;
+  bench.turn(true);
+  t.match(bench.links.details, [{ state: 'open' }]);
+});
+
+t.test('the attempts to open the links end only with the mastership', async (t) => {
+  const bench = new Bench([]);
+  const connection = new FakeConnection();
+  bench.canOpen = false;
+  bench.links.accept(connection);
+  bench.turn(true);
+  connection.break();
+  t.equal(bench.links.hasWork, true);
+  bench.turn(false);
+  t.equal(bench.links.hasWork, false);
 });
