@@ -20,20 +20,15 @@ export { BridgeMemory } from './bridge/bridge-memory.ts';
 export { bridgeWindowBytes } from './bridge/sent-messages.ts';
 export type { DrainedQueue } from './bridge/bridge-memory.ts';
 export { linkFrameLimits, LinkConnection } from './connection/link-connection.ts';
-export type { LinkConnectionEvents, LinkHeartBeats } from './connection/link-connection.ts';
 export { NetworkDemand, isTopicDemand } from './demand/network-demand.ts';
-export type { DemandChange, NetworkDemandOptions } from './demand/network-demand.ts';
-export type { FoundRoute } from './demand/best-routes.ts';
 export { LinkFilter, passAll } from './demand/link-filter.ts';
 export type { LinkFilterOptions } from './demand/link-filter.ts';
 export { presenceDestination } from './demand/demand-route.ts';
-export type { DemandAnnouncement, BrokerAnnouncement, DemandRoute, BrokerDemand } from './demand/demand-route.ts';
-export type { LinkAction } from './link/messages.ts';
+export type { BrokerDemand } from './demand/demand-route.ts';
+export type { LinkAction, LinkHello, LinkMessage } from './link/messages.ts';
 export { Link } from './link/link.ts';
 export type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link/link-host.ts';
 export { faultTexts } from './link/link-fault.ts';
-export type { LinkFault } from './link/link-fault.ts';
-export type { LinkHello, LinkMessage } from './link/messages.ts';
 export type {
   BrokerLink,
   BrokerLinksOptions,
@@ -44,17 +39,6 @@ export type {
 } from './master/broker-links.ts';
 export { incomingLinkName, isIncomingLink } from './master/link-status.ts';
 export { MasterLinks } from './master/master-links.ts';
-export type { MasterLinksOptions } from './master/master-links.ts';
-export type { ReceivingStore } from './link/incoming-messages.ts';
-export type { BoundMessage, SendingStore } from './link/outgoing-messages.ts';
-export type { ReconnectDelay } from './link/reconnect-timer.ts';
 export { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 export { MessageRouter } from './routing/message-router.ts';
-export type {
-  ChosenLink,
-  LinkCapacity,
-  ReplayDelay,
-  TopicRoutes,
-  RoutedMessage,
-  WaitingMessage,
-} from './routing/message-router.ts';
+export type { LinkCapacity, WaitingMessage } from './routing/message-router.ts';

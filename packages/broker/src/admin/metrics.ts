@@ -1,10 +1,8 @@
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
-import type { MessageTotals, QueueStatus } from '@lockstep/core';
+import type { QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
-
 import type {
-  Alarm,
   ConnectionView,
   ListQuery,
   NodeStatus,
@@ -12,14 +10,13 @@ import type {
   RunningNode,
   TopicView,
   TrafficCounts,
+  DurationCounts,
+  TrafficTimes,
 } from '@lockstep/node';
-import { formatHistograms } from './format-histograms.ts';
-import type { ProcessTimes } from './format-histograms.ts';
-import type { TypedServer } from './typed-server.ts';
-import { createProcessRegistry } from './process-metrics.ts';
 
-/** The parts of a node that metrics use. They describe only this node and send no requests to others. */
-export type MeasuredNode = Pick<RunningNode, 'status' | 'queueAdmin' | 'clients' | 'links' | 'alarms' | 'measurements'>;
+import { createProcessRegistry } from './process-metrics.ts';
+import type { DelayHistogram } from './process-metrics.ts';
+import type { TypedServer } from './typed-server.ts';
 
 export interface MeasuredProcess {
   /** Total since the process started. */
@@ -49,221 +46,244 @@ const schema = {
   answers: { 200: z.string().meta({ contentMediaType: 'text/plain' }) },
 };
 
-/** Adds `GET /metrics` for Prometheus. Except for durations, values are read from the node when they are requested. */
-export function addMetricsRoute(server: TypedServer, { failedLogins, refused, times }: MeasuredProcess): void {
-  const processRegistry = createProcessRegistry(times?.eventLoop.recent ?? null);
+/** The metrics of one request. Their names get the prefix `lockstep_`. */
+class Metrics {
+  readonly registry = new Registry();
+
+  gauge(name: string, help: string, ...labelNames: string[]): Gauge {
+    return new Gauge({ name: `lockstep_${name}`, help, labelNames, registers: [this.registry] });
+  }
+
+  counter(name: string, help: string, ...labelNames: string[]): Counter {
+    return new Counter({ name: `lockstep_${name}_total`, help, labelNames, registers: [this.registry] });
+  }
+
+  /** Returns a function that adds a gauge `LABEL_NAME` with a series for each row whose value is not null. */
+  gaugesOf<Row>(
+    label: string,
+    rows: readonly Row[],
+    labelOf: (row: Row) => string,
+  ): (name: string, help: string, valueOf: (row: Row) => number | boolean | null) => void {
+    return (name, help, valueOf) => {
+      const gauge = this.gauge(`${label}_${name}`, help, label);
+      for (const row of rows) {
+        const value = valueOf(row);
+        if (value !== null) gauge.set({ [label]: labelOf(row) }, Number(value));
+      }
+    };
+  }
+}
+
+/**
+ * Adds `GET /metrics` for Prometheus. Except for durations, values are read from the node when they are requested.
+ * They describe only this node, which asks no others.
+ */
+export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess): void {
+  const processRegistry = createProcessRegistry(measured.times?.eventLoop.recent ?? null);
   server.get('/metrics', { schema }, async ({ node }, reply) => {
-    const registry = createRegistry(node.status());
-    addQueues(registry, await node.queueAdmin.listOwn(largestFirst('depth')));
-    const { counts, times: ofNode, amounts, expired, refused: byNode } = node.measurements();
-    addAmounts(registry, amounts);
+    const metrics = new Metrics();
+    addStatus(metrics, node.status());
+    addQueues(metrics, await node.queueAdmin.listOwn(largestFirst('depth')));
+    const { counts, times, amounts, expired, refused } = node.measurements();
+    metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
+    metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
     const { connections, topics } = await node.clients.own(largestFirst('waitingMessages'));
-    addClients(registry, connections);
-    addTopics(registry, topics);
-    addLinks(registry, node.links.details);
-    addAlarms(registry, node.alarms.own);
-    addTraffic(registry, counts, expired);
-    addMembers(registry, node.status());
-    addFailedLogins(registry, failedLogins());
-    addRefused(registry, { ...refused(), ...byNode });
-    const texts = [await registry.metrics(), formatHistograms(ofNode, times), await processRegistry.metrics()];
+    addClients(metrics, connections);
+    addTopics(metrics, topics);
+    addLinks(metrics, node.links.details);
+    const alarms = metrics.gauge(
+      'alarms',
+      'Alarms raised by this node; /api/v1/alarms has the details.',
+      'code',
+      'severity',
+    );
+    for (const { code, severity } of node.alarms.own) alarms.inc({ code, severity });
+    addTraffic(metrics, counts, expired);
+    addMembers(metrics, node.status());
+    addRefused(metrics, measured, refused);
+    const { registry } = metrics;
+    const texts = [await registry.metrics(), formatHistograms(times, measured.times), await processRegistry.metrics()];
     return reply.type(registry.contentType).send(texts.join('\n'));
   });
 }
 
-function createRegistry(status: NodeStatus): Registry {
-  const registry = new Registry();
-  const registers = [registry];
-  const gauge = (name: string, help: string, value: number): void =>
-    new Gauge({ name: `lockstep_${name}`, help, registers }).set(value);
-  const { producers } = status;
-
-  const role = new Gauge({
-    name: 'lockstep_role',
-    help: '1 for the role of this node.',
-    labelNames: ['role'],
-    registers,
-  });
+function addStatus(metrics: Metrics, status: NodeStatus): void {
+  const { held, parkedBytes, holds, refused } = status.producers;
+  const role = metrics.gauge('role', '1 for the role of this node.', 'role');
   for (const one of roles) role.set({ role: one }, one === status.role ? 1 : 0);
-  gauge('term', 'Term of the replicated log.', status.term);
-  gauge('commit_index', 'Last committed entry of the replicated log.', status.commitIndex);
-  gauge('connections', 'Client connections of this node.', status.connections);
-  gauge('producers_held', 'Connections of this node that are blocked by flow control.', producers.held);
-  gauge(
-    'producers_parked_bytes',
-    'Size of frames that were read and are blocked by flow control.',
-    producers.parkedBytes,
-  );
-
-  const counter = (name: string, help: string, value: number): void =>
-    new Counter({ name: `lockstep_${name}`, help, registers }).inc(value);
-  counter(
-    'producer_holds_total',
-    'Number of times that flow control blocked a connection of this node.',
-    producers.holds,
-  );
-  counter(
-    'dropped_replies_total',
-    'Messages dropped because the client of their temporary queue had disconnected.',
-    status.droppedReplies,
-  );
-  const refused = new Counter({
-    name: 'lockstep_sends_refused_total',
-    help: 'SEND and COMMIT frames that this node refused, by reason.',
-    labelNames: ['reason'],
-    registers,
-  });
-  for (const [reason, count] of Object.entries(producers.refused)) refused.inc({ reason }, count);
-  return registry;
+  metrics.gauge('term', 'Term of the replicated log.').set(status.term);
+  metrics.gauge('commit_index', 'Last committed entry of the replicated log.').set(status.commitIndex);
+  metrics.gauge('connections', 'Client connections of this node.').set(status.connections);
+  metrics.gauge('producers_held', 'Connections of this node that are blocked by flow control.').set(held);
+  metrics
+    .gauge('producers_parked_bytes', 'Size of frames that were read and are blocked by flow control.')
+    .set(parkedBytes);
+  metrics.counter('producer_holds', 'Number of times that flow control blocked a connection of this node.').inc(holds);
+  metrics
+    .counter('dropped_replies', 'Messages dropped because the client of their temporary queue had disconnected.')
+    .inc(status.droppedReplies);
+  const sends = metrics.counter('sends_refused', 'SEND and COMMIT frames that this node refused, by reason.', 'reason');
+  for (const [reason, count] of Object.entries(refused)) sends.inc({ reason }, count);
 }
 
-/** Adds metrics of the links, which only the master has. */
-function addLinks(registry: Registry, links: readonly LinkDetails[]): void {
+/** Only the master has links. */
+function addLinks(metrics: Metrics, links: readonly LinkDetails[]): void {
   if (links.length === 0) return;
-  const registers = [registry];
-  const figure = (name: string, help: string): Gauge<'link'> =>
-    new Gauge({ name: `lockstep_link_${name}`, help, labelNames: ['link'], registers });
-  const up = figure(
+  const add = metrics.gaugesOf('link', links, (link) => link.name);
+  add(
     'up',
     '1 while the link to another broker is connected; all link metrics are reported by the master.',
+    (link) => link.state === 'open',
   );
-  const paused = figure('paused', '1 while the link is paused by an operator.');
-  const bound = figure('bound_messages', 'Messages for the remote broker that it has not confirmed yet.');
-  const sent = figure(
+  add('paused', '1 while the link is paused by an operator.', (link) => link.state === 'paused');
+  add('bound_messages', 'Messages for the remote broker that it has not confirmed yet.', (link) => link.bound);
+  add(
     'sent_messages',
     'Messages that the remote broker has confirmed since this node became the master.',
+    (link) => link.handedOver,
   );
-  const received = figure(
+  add(
     'taken_messages',
     'Messages received from the remote broker since this node became the master.',
+    (link) => link.taken,
   );
-  for (const { name: link, ...one } of links) {
-    up.set({ link }, one.state === 'open' ? 1 : 0);
-    paused.set({ link }, one.state === 'paused' ? 1 : 0);
-    bound.set({ link }, one.bound);
-    sent.set({ link }, one.handedOver);
-    received.set({ link }, one.taken);
-  }
-}
-
-/** Adds the alarms raised by this node. */
-function addAlarms(registry: Registry, alarms: readonly Alarm[]): void {
-  const gauge = new Gauge({
-    name: 'lockstep_alarms',
-    help: 'Alarms raised by this node; /api/v1/alarms has the details.',
-    labelNames: ['code', 'severity'],
-    registers: [registry],
-  });
-  for (const { code, severity } of alarms) gauge.inc({ code, severity });
-}
-
-function addFailedLogins(registry: Registry, count: number): void {
-  const help = 'Logins with a wrong passcode, over STOMP and the admin port.';
-  new Counter({ name: 'lockstep_failed_logins_total', help, registers: [registry] }).inc(count);
 }
 
 function addRefused(
-  registry: Registry,
-  count: ReturnType<MeasuredProcess['refused']> & ReturnType<MeasuredNode['measurements']>['refused'],
+  metrics: Metrics,
+  measured: MeasuredProcess,
+  byNode: ReturnType<RunningNode['measurements']>['refused'],
 ): void {
-  const registers = [registry];
-  const connections = new Counter({
-    name: 'lockstep_connections_refused_total',
-    help: 'Refused connections, by the exceeded limit.',
-    labelNames: ['reason'],
-    registers,
-  });
-  connections.inc({ reason: 'limits.connections' }, count.connections);
-  connections.inc({ reason: 'open-files' }, count.openFiles);
-  connections.inc({ reason: 'admin' }, count.admin);
+  const { openFiles, admin } = measured.refused();
+  metrics
+    .counter('failed_logins', 'Logins with a wrong passcode, over STOMP and the admin port.')
+    .inc(measured.failedLogins());
+  const connections = metrics.counter('connections_refused', 'Refused connections, by the exceeded limit.', 'reason');
+  connections.inc({ reason: 'limits.connections' }, byNode.connections);
+  connections.inc({ reason: 'open-files' }, openFiles);
+  connections.inc({ reason: 'admin' }, admin);
   const help = 'Frames refused because incomplete frames of all clients had reached limits.halfSentBytes.';
-  new Counter({ name: 'lockstep_half_sent_refused_total', help, registers }).inc(count.halfSent);
+  metrics.counter('half_sent_refused', help).inc(byNode.halfSent);
 }
 
 /** Adds the replication lag of the other members, which only the master knows. */
-function addMembers(registry: Registry, { role, members }: NodeStatus): void {
+function addMembers(metrics: Metrics, { role, members }: NodeStatus): void {
   if (role !== 'master') return;
-  const registers = [registry];
-  const figure = (name: string, help: string): Gauge<'member'> =>
-    new Gauge({ name: `lockstep_member_${name}`, help, labelNames: ['member'], registers });
-  const up = figure('up', '1 for a member that the master can reach; all member metrics are reported by the master.');
-  const lag = figure('lag_entries', 'Log entries that the member lacks.');
-  const match = figure('match_index', 'Last log entry that the member has on disk.');
-  for (const { id: member, alive, lagEntries, matchIndex } of members) {
-    up.set({ member }, alive === false ? 0 : 1);
-    if (lagEntries !== null) lag.set({ member }, lagEntries);
-    if (matchIndex !== null) match.set({ member }, matchIndex);
-  }
+  const add = metrics.gaugesOf('member', members, (member) => member.id);
+  add(
+    'up',
+    '1 for a member that the master can reach; all member metrics are reported by the master.',
+    (member) => member.alive !== false,
+  );
+  add('lag_entries', 'Log entries that the member lacks.', (member) => member.lagEntries);
+  add('match_index', 'Last log entry that the member has on disk.', (member) => member.matchIndex);
 }
 
-function addTraffic(registry: Registry, { received, delivered }: TrafficCounts, expired: number): void {
-  const registers = [registry];
-  const counter = (name: string, help: string, value: number): void =>
-    new Counter({ name: `lockstep_messages_${name}_total`, help, registers }).inc(value);
-  counter('received', 'Messages sent by clients of this node.', received);
-  counter('delivered', 'Messages delivered to clients of this node, including redeliveries.', delivered);
-  counter('expired', 'Expired messages that this node has removed as the master.', expired);
+function addTraffic(metrics: Metrics, { received, delivered }: TrafficCounts, expired: number): void {
+  metrics.counter('messages_received', 'Messages sent by clients of this node.').inc(received);
+  metrics
+    .counter('messages_delivered', 'Messages delivered to clients of this node, including redeliveries.')
+    .inc(delivered);
+  metrics.counter('messages_expired', 'Expired messages that this node has removed as the master.').inc(expired);
 }
 
-function addQueues(registry: Registry, { items: queues, matched }: Page<QueueStatus>): void {
-  const registers = [registry];
-  const figure = (name: string, help: string): Gauge<'queue'> =>
-    new Gauge({ name: `lockstep_queue_${name}`, help, labelNames: ['queue'], registers });
-  new Gauge({ name: 'lockstep_queues', help: 'Queues with messages or consumers.', registers }).set(matched);
-  const messages = figure('messages', `Messages in the queue; queue metrics cover the ${seriesMax} deepest queues.`);
-  const bytes = figure('bytes', 'Size of the headers and bodies of these messages.');
-  const consumers = figure('consumers', 'Consumers of the queue; reported by the master.');
-  const unsettled = figure('unsettled', 'Unacknowledged messages of consumers; reported by the master.');
-  const paused = figure('paused', '1 for a queue that an operator has paused; other queues are omitted.');
-  for (const { name: queue, ...one } of queues) {
-    messages.set({ queue }, one.depth);
-    bytes.set({ queue }, one.bytes);
-    consumers.set({ queue }, one.consumers);
-    unsettled.set({ queue }, one.unsettled);
-    if (one.paused) paused.set({ queue }, 1);
-  }
-}
-
-function addAmounts(registry: Registry, { messages, bytes }: MessageTotals): void {
-  const registers = [registry];
-  const help = 'Messages in all queues and durable subscriptions.';
-  new Gauge({ name: 'lockstep_messages', help, registers }).set(messages);
-  new Gauge({
-    name: 'lockstep_message_bytes',
-    help: 'Size of the headers and bodies of these messages.',
-    registers,
-  }).set(bytes);
+function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): void {
+  metrics.gauge('queues', 'Queues with messages or consumers.').set(matched);
+  const add = metrics.gaugesOf('queue', items, (queue) => queue.name);
+  add(
+    'messages',
+    `Messages in the queue; queue metrics cover the ${seriesMax} deepest queues.`,
+    (queue) => queue.depth,
+  );
+  add('bytes', 'Size of the headers and bodies of these messages.', (queue) => queue.bytes);
+  add('consumers', 'Consumers of the queue; reported by the master.', (queue) => queue.consumers);
+  add('unsettled', 'Unacknowledged messages of consumers; reported by the master.', (queue) => queue.unsettled);
+  add(
+    'paused',
+    '1 for a queue that an operator has paused; other queues are omitted.',
+    (queue) => queue.paused || null,
+  );
 }
 
 /** Adds totals of all clients. The console and `lockstep connections` show individual clients. */
-function addClients(registry: Registry, connections: readonly ConnectionView[]): void {
-  const registers = [registry];
+function addClients(metrics: Metrics, connections: readonly ConnectionView[]): void {
   const sum = (name: string, help: string, valueOf: (one: ConnectionView) => number): void =>
-    new Gauge({ name: `lockstep_clients_${name}`, help, registers }).set(
-      connections.reduce((total, one) => total + valueOf(one), 0),
-    );
+    metrics.gauge(`clients_${name}`, help).set(connections.reduce((total, one) => total + valueOf(one), 0));
   sum('subscriptions', 'Subscriptions of the clients of this node.', ({ subscriptions }) => subscriptions);
   sum('unsettled', 'Unacknowledged messages of the clients of this node.', ({ unsettled }) => unsettled);
   sum('unsent_bytes', 'Bytes that the clients of this node have not read yet.', ({ unsentBytes }) => unsentBytes);
 }
 
-function addTopics(registry: Registry, { items: topics, matched }: Page<TopicView>): void {
-  const registers = [registry];
-  const figure = (name: string, help: string): Gauge<'topic'> =>
-    new Gauge({ name: `lockstep_topic_${name}`, help, labelNames: ['topic'], registers });
-  const help = 'Topics and patterns that clients of this node have subscribed to.';
-  new Gauge({ name: 'lockstep_topics', help, registers }).set(matched);
-  const consumers = figure(
+function addTopics(metrics: Metrics, { items, matched }: Page<TopicView>): void {
+  metrics.gauge('topics', 'Topics and patterns that clients of this node have subscribed to.').set(matched);
+  const add = metrics.gaugesOf('topic', items, (topic) => topic.name);
+  add(
     'consumers',
     `Subscriptions on this node; topic metrics cover the ${seriesMax} topics with the most waiting messages.`,
+    (topic) => topic.consumers,
   );
-  const waiting = figure('waiting_messages', 'Messages that wait for subscribers.');
-  const bytes = figure('waiting_bytes', 'Size of the headers and bodies of these messages.');
-  const dropped = figure('dropped_messages', 'Messages dropped for current subscribers because too many waited.');
-  for (const { name: topic, ...one } of topics) {
-    consumers.set({ topic }, one.consumers);
-    waiting.set({ topic }, one.waitingMessages);
-    bytes.set({ topic }, one.waitingBytes);
-    dropped.set({ topic }, one.droppedMessages);
+  add('waiting_messages', 'Messages that wait for subscribers.', (topic) => topic.waitingMessages);
+  add('waiting_bytes', 'Size of the headers and bodies of these messages.', (topic) => topic.waitingBytes);
+  add(
+    'dropped_messages',
+    'Messages dropped for current subscribers because too many waited.',
+    (topic) => topic.droppedMessages,
+  );
+}
+
+/** Times measured since the process started. */
+export interface ProcessTimes {
+  /** Duration of fsync. */
+  readonly sync: DurationCounts;
+  /** See `EventLoopDelay`. */
+  readonly eventLoop: DurationCounts & { readonly recent: DelayHistogram };
+}
+
+/** Durations by label value; null for a histogram without a label. */
+type Series = readonly (readonly [label: string | null, durations: DurationCounts])[];
+
+/**
+ * Formats histograms for Prometheus. prom-client would have to observe each duration separately, which is too slow for
+ * every message.
+ */
+function formatHistograms({ receipt, endToEnd, replication }: TrafficTimes, process: ProcessTimes | null): string {
+  const nodeHistograms = [
+    histogram(
+      'receipt_seconds',
+      'Time from reading a SEND frame to writing its receipt, or to when a receipt would have been written.',
+      [[null, receipt]],
+    ),
+    histogram(
+      'end_to_end_seconds',
+      "Time from when the master accepted a message to writing it to a client of this node, by the broker's clock; includes waiting for a consumer.",
+      [[null, endToEnd]],
+    ),
+    histogram(
+      'replication_seconds',
+      'Time from when the master appended entries to the log until the member had them on disk; reported by the master.',
+      [...replication],
+      'member',
+    ),
+  ];
+  if (process === null) return nodeHistograms.join('\n');
+  const processHistograms = [
+    histogram('fsync_seconds', 'Duration of fsync.', [[null, process.sync]]),
+    histogram('event_loop_delay_seconds', 'Delay of due timers in the event loop.', [[null, process.eventLoop]]),
+  ];
+  return [...nodeHistograms, ...processHistograms].join('\n');
+}
+
+function histogram(shortName: string, help: string, series: Series, labelName: string = ''): string {
+  const name = `lockstep_${shortName}`;
+  const lines = [`# HELP ${name} ${help}`, `# TYPE ${name} histogram`];
+  for (const [value, durations] of series) {
+    const label = value === null ? '' : `${labelName}=${JSON.stringify(value)}`;
+    const labels = label === '' ? '' : `{${label}}`;
+    for (const { uptoMs, count } of durations.buckets) {
+      const le = uptoMs === Infinity ? '+Inf' : uptoMs / 1000;
+      lines.push(`${name}_bucket{${label === '' ? '' : `${label},`}le="${le}"} ${count}`);
+    }
+    lines.push(`${name}_sum${labels} ${durations.sumMs / 1000}`, `${name}_count${labels} ${durations.count}`);
   }
+  return `${lines.join('\n')}\n`;
 }

@@ -22,6 +22,7 @@ const CHANGE_LIMITS: SilenceLimits = { pauseMs: 1000, silenceMs: 10_000 };
 
 export interface AdminFlags extends LoginFlags {
   readonly admin?: string;
+  readonly json?: boolean;
 }
 
 /** URL of an admin port, with user and passcode if they are given. */

@@ -8,3 +8,13 @@ export function withAdmin(command: Command): Command {
     .option('--passcode-file <file>', 'file with the passcode (LOCKSTEP_PASSCODE contains the passcode itself)')
     .option('--ca <file>', 'PEM file with the trusted authorities of an admin port with HTTPS');
 }
+
+/** Adds a command that uses the admin port, and can print its answer as JSON. */
+export function addJsonCommand(program: Command, name: string, description: string): Command {
+  return withAdmin(program.command(name).description(description)).option('--json', 'print one line of JSON');
+}
+
+/** Like `addJsonCommand`, for a command that only reads and can repeat that. */
+export function addWatchCommand(program: Command, name: string, description: string): Command {
+  return addJsonCommand(program, name, description).option('--watch', 'refresh every second');
+}

@@ -38,10 +38,7 @@ export interface DataOwner {
  * @throws CommandError when the owner file is damaged, DiskError when it cannot be read
  */
 export function readDataOwner(directory: string): DataOwner | null {
-  return readOwner(join(directory, ownerName));
-}
-
-function readOwner(path: string): DataOwner | null {
+  const path = join(directory, ownerName);
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -101,7 +98,7 @@ export async function claimDataDirectory(
     throw new CommandError(exitCodes.usage, `data: ${directory} cannot be used: ${why}`, error);
   }
   try {
-    const found = readOwner(join(directory, ownerName));
+    const found = readDataOwner(directory);
     if (found === null) {
       await writeOwner(directory, owner);
     } else if (found.broker !== owner.broker || found.node !== owner.node) {

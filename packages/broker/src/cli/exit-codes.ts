@@ -10,3 +10,10 @@ export class CommandError extends Error {
     this.exitCode = exitCode;
   }
 }
+
+/** Parses the value of a flag such as `--count`. @throws CommandError */
+export function parseWholeNumber(flag: string, text: string, min: number): number {
+  const value = Number(text);
+  if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
+  throw new CommandError(exitCodes.usage, `${flag}: '${text}': must be a whole number of at least ${min}`);
+}

@@ -1,8 +1,9 @@
 import { Command, CommanderError } from 'commander';
 
 import { ConfigError } from '../config/config-error.ts';
+import type { AdminFlags } from './admin-client.ts';
 import { addOfflineCommands } from './offline/commands.ts';
-import { withAdmin } from './admin-options.ts';
+import { addJsonCommand, addWatchCommand } from './admin-options.ts';
 import type { ClusterFlags } from './cluster.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { fileErrorText } from './file-errors.ts';
@@ -10,12 +11,12 @@ import { addMemberCommands, addOperatingCommands, addQueueCommands } from './adm
 import { reloadSignal } from './reload-signal.ts';
 import { addSettingsCommands } from './admin/settings-commands.ts';
 import { printError, watchStandardOutput } from './standard-output.ts';
-import type { ExplainFlags, StatusFlags } from './admin/status.ts';
+import type { StatusFlags } from './admin/status.ts';
 import type { BenchFlags } from './client/bench.ts';
 import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
 import type { ConvertFlags } from './convert/convert.ts';
 import type { SendFlags } from './client/send.ts';
-import type { StartNode } from './host/start.ts';
+import type { StartNode } from './host/node-host.ts';
 import { programVersion } from './program-files.ts';
 
 interface StartFlags {
@@ -33,7 +34,7 @@ function collectValues(value: string, before: string[] | undefined): string[] {
   return [...(before ?? []), value];
 }
 
-function addStart(program: Command, startNode: StartNode | null): void {
+function addStart(program: Command, startNode: StartNode | undefined): void {
   program
     .command('start')
     .description('run one node of a broker in the foreground')
@@ -74,14 +75,9 @@ function addStart(program: Command, startNode: StartNode | null): void {
       reloadSignal.watch();
       await loadPackages();
       const { start } = await import('./host/start.ts');
-      const environment = process.env;
-      await start({
-        config: flags.config ?? environment['LOCKSTEP_CONFIG'],
-        flags: flagTexts(flags),
-        anonymous: flags.anonymous ?? environment['LOCKSTEP_ANONYMOUS'] === 'true',
-        environment,
-        startNode: startNode ?? (await import('./host/start.ts')).startNode,
-      });
+      const config = flags.config ?? process.env['LOCKSTEP_CONFIG'];
+      const anonymous = flags.anonymous ?? process.env['LOCKSTEP_ANONYMOUS'] === 'true';
+      await start(config, flagTexts(flags), anonymous, startNode);
     });
 }
 
@@ -102,10 +98,9 @@ function addConfigCommands(program: Command): void {
     .command('check-config <file>')
     .description('check the file of a node or the settings of a broker, and explain each error')
     .option('--node <id>', 'check it for this node, if several nodes share the file')
-    .action(async (file: string, flags: { readonly node?: string }) => {
-      const { checkConfig } = await import('./check-config.ts');
-      await checkConfig(file, flags);
-    });
+    .action(async (file: string, flags: { readonly node?: string }) =>
+      (await import('./check-config.ts')).checkConfig(file, flags),
+    );
   program
     .command('convert')
     .description("write a node's configuration and the broker's settings from the files of ActiveMQ or RabbitMQ")
@@ -125,10 +120,9 @@ function addConfigCommands(program: Command): void {
     .command('passwd <user>')
     .description('print the hash of a password for the configuration file')
     .option('--password <password>', 'the password (default: prompt for it, or read standard input)')
-    .action(async (user: string, flags: { readonly password?: string }) => {
-      const { passwd } = await import('./passwd.ts');
-      await passwd(user, flags.password);
-    });
+    .action(async (user: string, flags: { readonly password?: string }) =>
+      (await import('./passwd.ts')).passwd(user, flags.password),
+    );
   program
     .command('schema')
     .description('print the JSON Schema of the configuration, for editors')
@@ -160,10 +154,9 @@ function addClientCommands(program: Command): void {
     .option('--count <n>', 'how often to send each body (default: 1)')
     .option('--file <file>', 'read the body from this file; - is standard input')
     .option('--lines', 'send a message for each line of standard input or of --file, as the lines arrive')
-    .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) => {
-      const commands = await import('./client/send.ts');
-      await commands.send(uri, destination, bodies, flags);
-    });
+    .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) =>
+      (await import('./client/send.ts')).send(uri, destination, bodies, flags),
+    );
   const receive = program
     .command('receive')
     .description('receive messages and print their bodies, each followed by a newline')
@@ -177,10 +170,9 @@ function addClientCommands(program: Command): void {
       'client',
     )
     .option('--header <name:value>', 'a header of the SUBSCRIBE frame, may be repeated', collectValues, [])
-    .action(async (uri: string, destination: string, flags: ReceiveFlags) => {
-      const commands = await import('./client/receive.ts');
-      await commands.receive(uri, destination, flags);
-    });
+    .action(async (uri: string, destination: string, flags: ReceiveFlags) =>
+      (await import('./client/receive.ts')).receive(uri, destination, flags),
+    );
   const browse = program
     .command('browse')
     .description('print the bodies of the messages in a queue, each followed by a newline, without removing them')
@@ -193,10 +185,9 @@ function addClientCommands(program: Command): void {
       collectValues,
       [],
     )
-    .action(async (uri: string, destination: string, flags: BrowseFlags) => {
-      const commands = await import('./client/receive.ts');
-      await commands.browse(uri, destination, flags);
-    });
+    .action(async (uri: string, destination: string, flags: BrowseFlags) =>
+      (await import('./client/receive.ts')).browse(uri, destination, flags),
+    );
   const bench = program
     .command('bench')
     .description('measure throughput and latency, at full speed or at a given rate')
@@ -234,27 +225,16 @@ function addClusterCommands(program: Command): void {
       '\nPrints `ready failover:(…)` when the broker has a master. In a terminal, the keys k, p, r, s and q kill the master,' +
         '\npause the master, revive nodes that are down, send a few messages, and quit.',
     )
-    .action(async (flags: ClusterFlags) => {
-      const commands = await import('./cluster.ts');
-      await commands.cluster(flags);
-    });
-  withAdmin(program.command('status').description('show the nodes of a broker, as seen by one of them'))
-    .option('--json', 'print one line of JSON')
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => {
-      const commands = await import('./admin/status.ts');
-      await commands.showNodeStatus(flags);
-    });
-  withAdmin(program.command('explain').description('explain why a destination or a message is stuck'))
+    .action(async (flags: ClusterFlags) => (await import('./cluster.ts')).cluster(flags));
+  addWatchCommand(program, 'status', 'show the nodes of a broker, as seen by one of them').action(
+    async (flags: StatusFlags) => (await import('./admin/status.ts')).showNodeStatus(flags),
+  );
+  addJsonCommand(program, 'explain', 'explain why a destination or a message is stuck')
     .argument('<destination|message-id>', '/queue/NAME, /topic/NAME, NAME (a queue), or the message-id of a MESSAGE')
-    .option('--json', 'print one line of JSON')
-    .action(async (subject: string, flags: ExplainFlags) => {
-      const commands = await import('./admin/status.ts');
-      await commands.explain(subject, flags);
-    });
+    .action(async (subject: string, flags: AdminFlags) => (await import('./admin/status.ts')).explain(subject, flags));
 }
 
-function makeProgram(startNode: StartNode | null): Command {
+function makeProgram(startNode: StartNode | undefined): Command {
   const program = new Command('lockstep')
     .description('Lockstep, a STOMP message broker whose master and slaves hold the same messages')
     .version(programVersion(), '-V, --version', 'print the version')
@@ -288,7 +268,7 @@ function makeProgram(startNode: StartNode | null): Command {
  * Runs one command and resolves with its exit code; never rejects. `args` excludes `node` and the script. `startNode`
  * replaces the function that starts a real node.
  */
-export async function runCommand(args: readonly string[], startNode: StartNode | null = null): Promise<number> {
+export async function runCommand(args: readonly string[], startNode?: StartNode): Promise<number> {
   try {
     await makeProgram(startNode).parseAsync(args, { from: 'user' });
     return exitCodes.fine;
@@ -298,7 +278,7 @@ export async function runCommand(args: readonly string[], startNode: StartNode |
 }
 
 /** Runs the program like `runCommand`, and sets the exit code of the process. */
-export async function run(args: readonly string[], startNode: StartNode | null = null): Promise<void> {
+export async function run(args: readonly string[], startNode?: StartNode): Promise<void> {
   watchStandardOutput();
   const exitCode = await runCommand(args, startNode);
   if (exitCode === exitCodes.fine) return;

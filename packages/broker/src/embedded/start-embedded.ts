@@ -5,7 +5,6 @@ import { resolve } from 'node:path';
 import { BrokerNode } from '@lockstep/node';
 
 import type { NodeSettings } from '../config/load-config.ts';
-import { CommandError } from '../cli/exit-codes.ts';
 import { startFailure } from '../cli/host/failures.ts';
 import { logOutput } from '../cli/host/log-output.ts';
 import type { LogOutput } from '../cli/host/log-output.ts';
@@ -52,7 +51,7 @@ async function startNode(
     return new EmbeddedNode(host, hosted, cleanUp);
   } catch (error) {
     await host?.close();
-    const failure = error instanceof CommandError ? error : startFailure(error, settings, 'keys');
+    const failure = startFailure(error, settings, 'keys');
     throw new BrokerError(`createBroker: ${failure.message}`, { cause: error });
   }
 }

@@ -40,48 +40,26 @@ export interface AdminServices {
 }
 
 /** Creates the services of a node. */
-export function createAdminServices({
-  options,
-  log: records,
-  broker,
-  questions,
-  host,
-  appliedSettings,
-}: AdminServicesHost): AdminServices {
+export function createAdminServices(parts: AdminServicesHost): AdminServices {
+  const { options, log: records, broker, questions, host, appliedSettings: applied } = parts;
   const { node, clock } = options;
-  const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
   const pager = new Pager(clock);
-  const queueService = new QueueService({ node, clock, broker, records, questions, work, pager });
-  const clients = new ClientService({
-    node,
-    questions,
+  const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
+  const common = {
+    ...{ node, clock, broker, records, questions, pager, work, replica: broker.replica },
     members: () => records.status.members,
-    ...{ clock, pager },
+    isMaster: () => broker.isMaster,
+    wake: () => host.wake(),
+  };
+  const clients = new ClientService({
+    ...common,
     connections: () => host.sessions.connections(),
     subscriptions: () => broker.edge.eachSubscription(null),
     close: (session) => host.sessions.close(session),
   });
-  const backups = new BackupService({
-    node,
-    questions,
-    clock,
-    replica: broker.replica,
-    records,
-    id: options.broker,
-    members: () => records.status.members,
-    isMaster: () => broker.isMaster,
-  });
-  const clocks = new ClockService({
-    node,
-    questions,
-    clock,
-    broker,
-    members: () => records.status.members,
-    wake: () => host.wake(),
-  });
-  const jobs = new JobService({ clock, broker, records, questions, wake: () => host.wake() });
+  const backups = new BackupService({ ...common, id: options.broker });
   const imports = new ImportService({
-    ...{ clock, broker, questions },
+    ...common,
     limits: {
       commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,
       storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
@@ -89,14 +67,12 @@ export function createAdminServices({
     },
     sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
   });
-  const settings = new SettingsService({
-    ...{ node, questions, clock, work, applied: appliedSettings, replica: broker.replica },
-    isMaster: () => broker.isMaster,
-    members: () => records.status.members,
-    level: () => records.level,
-  });
   return {
-    ...{ work, queueService, clients, backups, clocks, jobs, imports, settings },
+    ...{ work, clients, backups, imports },
+    queueService: new QueueService(common),
+    clocks: new ClockService(common),
+    jobs: new JobService(common),
+    settings: new SettingsService({ ...common, applied, level: () => records.level }),
     close() {
       pager.close();
       backups.close();

@@ -8,10 +8,6 @@ import { formatCount } from '../offline/texts.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { isStandardOutput, jsonText, printError, printText, writeOutput, writeOutputFile } from '../standard-output.ts';
 
-export interface BackupFlags extends AdminFlags {
-  readonly json?: boolean;
-}
-
 const bufferCharactersMax = 1024 * 1024;
 
 /**
@@ -19,7 +15,7 @@ const bufferCharactersMax = 1024 * 1024;
  * file.
  * @throws CommandError
  */
-export async function backup(file: string, flags: BackupFlags): Promise<void> {
+export async function backup(file: string, flags: AdminFlags): Promise<void> {
   if (isStandardOutput(file)) return backupToOutput(flags);
   const path = resolve(file);
   if (existsSync(path)) throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);
@@ -31,7 +27,7 @@ export async function backup(file: string, flags: BackupFlags): Promise<void> {
   else printText(`${formatCount(messages, 'message')} written to ${path}, from node ${from}`);
 }
 
-async function backupToOutput(flags: BackupFlags): Promise<void> {
+async function backupToOutput(flags: AdminFlags): Promise<void> {
   const { body, from } = await requestBackup(flags);
   let messages: number;
   try {
@@ -43,7 +39,7 @@ async function backupToOutput(flags: BackupFlags): Promise<void> {
   else printError(`${formatCount(messages, 'message')} written to standard output, from node ${from}`);
 }
 
-async function requestBackup(flags: BackupFlags): Promise<{ body: AsyncIterable<Uint8Array>; from: string }> {
+async function requestBackup(flags: AdminFlags): Promise<{ body: AsyncIterable<Uint8Array>; from: string }> {
   const { headers, body } = await readAdmin(adminUrlOf(flags), '/api/v1/backup');
   return { body, from: headers.get('lockstep-from') ?? '' };
 }

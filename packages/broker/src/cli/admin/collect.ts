@@ -14,7 +14,6 @@ import { formatBytes } from '../offline/texts.ts';
 import { isStandardOutput, jsonText, printError, printText, writeOutput } from '../standard-output.ts';
 
 export interface CollectFlags extends AdminFlags {
-  readonly json?: boolean;
   /** Duration of the CPU profile. */
   readonly seconds: string;
 }

@@ -1,38 +1,32 @@
 import type { Command } from 'commander';
 
-import { withAdmin } from '../admin-options.ts';
-import type { BackupFlags } from './backup.ts';
+import type { AdminFlags } from '../admin-client.ts';
+import { addJsonCommand, addWatchCommand, withAdmin } from '../admin-options.ts';
 import type { ClockFlags } from './lists.ts';
 import type { CollectFlags } from './collect.ts';
 import type { ChangeFlags } from './members.ts';
-import type { QueueAdminFlags, DeleteFlags, MoveFlags } from './queues.ts';
+import type { DeleteFlags, MoveFlags } from './queues.ts';
 import type { RecoverFlags } from '../recover.ts';
 import type { StatusFlags } from './status.ts';
 
 const QUEUE = 'NAME or /queue/NAME';
 const QUEUE_OR_LINK = '/queue/NAME, or a link as shown by `lockstep links`; any other NAME is a queue';
 
-function withAdminAndJson(command: Command): Command {
-  return withAdmin(command).option('--json', 'print one line of JSON');
-}
-
 function addClientCommands(program: Command): void {
-  withAdminAndJson(
-    program.command('alarms').description('show the problems that the nodes report, with their remedies'),
-  )
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./lists.ts')).showAlarms(flags));
-  withAdminAndJson(program.command('topics').description('show the topics that have subscribers'))
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./lists.ts')).topics(flags));
-  withAdminAndJson(program.command('consumers').description('show the subscriptions on all nodes'))
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./lists.ts')).consumers(flags));
-  const connections = withAdminAndJson(
-    program.command('connections').description('show the client connections on all nodes, or close one'),
-  )
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./lists.ts')).connections(flags));
+  addWatchCommand(program, 'alarms', 'show the problems that the nodes report, with their remedies').action(
+    async (flags: StatusFlags) => (await import('./lists.ts')).showAlarms(flags),
+  );
+  addWatchCommand(program, 'topics', 'show the topics that have subscribers').action(async (flags: StatusFlags) =>
+    (await import('./lists.ts')).topics(flags),
+  );
+  addWatchCommand(program, 'consumers', 'show the subscriptions on all nodes').action(async (flags: StatusFlags) =>
+    (await import('./lists.ts')).consumers(flags),
+  );
+  const connections = addWatchCommand(
+    program,
+    'connections',
+    'show the client connections on all nodes, or close one',
+  ).action(async (flags: StatusFlags) => (await import('./lists.ts')).connections(flags));
   connections
     .command('close')
     .description('close a connection; its unacknowledged messages go to other consumers')
@@ -42,50 +36,49 @@ function addClientCommands(program: Command): void {
     );
 }
 
-async function pauseOrResume(name: string, on: boolean, flags: QueueAdminFlags): Promise<void> {
+async function pauseOrResume(name: string, on: boolean, flags: AdminFlags): Promise<void> {
   const links = await import('./links.ts');
   if (await links.isLink(name, flags)) return links.controlLink(on ? 'pause' : 'resume', name, flags);
   return (await import('./queues.ts')).pauseQueue(name, on, flags);
 }
 
 function addLinkCommands(program: Command): void {
-  const links = withAdminAndJson(
-    program.command('links').description('show the links to other brokers, and what waits for brokers that are away'),
-  )
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./links.ts')).links(flags));
+  const links = addWatchCommand(
+    program,
+    'links',
+    'show the links to other brokers, and what waits for brokers that are away',
+  ).action(async (flags: StatusFlags) => (await import('./links.ts')).links(flags));
   links
     .command('release')
     .description(
       'return messages that wait for a permanently lost broker to their queues; if it received them, they are delivered twice',
     )
     .argument('<link>', 'name of the link, as shown by `lockstep links`')
-    .action(async (link: string, _flags: QueueAdminFlags, command: Command) =>
-      (await import('./links.ts')).controlLink('release', link, command.optsWithGlobals<QueueAdminFlags>()),
+    .action(async (link: string, _flags: AdminFlags, command: Command) =>
+      (await import('./links.ts')).controlLink('release', link, command.optsWithGlobals<AdminFlags>()),
     );
   links
     .command('discard')
     .description('delete the messages of topics that wait for a permanently lost broker, and end its subscriptions')
     .argument('<broker>', 'id of the broker, as shown by `lockstep links`')
-    .action(async (broker: string, _flags: QueueAdminFlags, command: Command) =>
-      (await import('./links.ts')).discardBacklog(broker, command.optsWithGlobals<QueueAdminFlags>()),
+    .action(async (broker: string, _flags: AdminFlags, command: Command) =>
+      (await import('./links.ts')).discardBacklog(broker, command.optsWithGlobals<AdminFlags>()),
     );
 }
 
 /** Adds commands that show queues, clients and links, and operate on them. */
 export function addQueueCommands(program: Command): void {
-  withAdminAndJson(program.command('queues').description('show the queues and the number of their messages'))
+  addWatchCommand(program, 'queues', 'show the queues and the number of their messages')
     .argument('[queue]', 'show only this queue, with its policy')
-    .option('--watch', 'refresh every second')
     .action(async (queue: string | undefined, flags: StatusFlags) =>
       (await import('./queues.ts')).queues(queue, flags),
     );
   addClientCommands(program);
   addLinkCommands(program);
-  withAdminAndJson(program.command('purge').description('delete the messages of a queue, except unacknowledged ones'))
+  addJsonCommand(program, 'purge', 'delete the messages of a queue, except unacknowledged ones')
     .argument('<queue>', QUEUE)
-    .action(async (queue: string, flags: QueueAdminFlags) => (await import('./queues.ts')).purgeQueue(queue, flags));
-  withAdminAndJson(program.command('move').description('move messages to another queue, except unacknowledged ones'))
+    .action(async (queue: string, flags: AdminFlags) => (await import('./queues.ts')).purgeQueue(queue, flags));
+  addJsonCommand(program, 'move', 'move messages to another queue, except unacknowledged ones')
     .argument('<queue>', QUEUE)
     .argument('<to>', 'the target queue')
     .option('--selector <selector>', 'move only messages that match, as in SUBSCRIBE')
@@ -93,22 +86,22 @@ export function addQueueCommands(program: Command): void {
     .action(async (queue: string, to: string, flags: MoveFlags) =>
       (await import('./queues.ts')).moveMessages(queue, to, flags),
     );
-  withAdminAndJson(program.command('retry').description('return dead letters to their original queues'))
+  addJsonCommand(program, 'retry', 'return dead letters to their original queues')
     .argument('[queue]', 'only dead letters that came from this queue, or are in it')
-    .action(async (queue: string | undefined, flags: QueueAdminFlags) =>
+    .action(async (queue: string | undefined, flags: AdminFlags) =>
       (await import('./queues.ts')).retryDeadLetters(queue, flags),
     );
-  withAdminAndJson(
-    program
-      .command('pause')
-      .description('stop deliveries from a queue or over a link; consumers keep their unacknowledged messages'),
+  addJsonCommand(
+    program,
+    'pause',
+    'stop deliveries from a queue or over a link; consumers keep their unacknowledged messages',
   )
     .argument('<queue|link>', QUEUE_OR_LINK)
-    .action(async (name: string, flags: QueueAdminFlags) => pauseOrResume(name, true, flags));
-  withAdminAndJson(program.command('resume').description('resume a paused queue or link'))
+    .action(async (name: string, flags: AdminFlags) => pauseOrResume(name, true, flags));
+  addJsonCommand(program, 'resume', 'resume a paused queue or link')
     .argument('<queue|link>', QUEUE_OR_LINK)
-    .action(async (name: string, flags: QueueAdminFlags) => pauseOrResume(name, false, flags));
-  withAdminAndJson(program.command('delete').description('delete a queue with all its messages'))
+    .action(async (name: string, flags: AdminFlags) => pauseOrResume(name, false, flags));
+  addJsonCommand(program, 'delete', 'delete a queue with all its messages')
     .argument('<queue>', QUEUE)
     .option('--force', 'delete it even if it has consumers, with their unacknowledged messages')
     .action(async (queue: string, flags: DeleteFlags) => (await import('./queues.ts')).deleteQueue(queue, flags));
@@ -116,12 +109,9 @@ export function addQueueCommands(program: Command): void {
 
 /** Adds commands that change the members of a broker and its master. */
 export function addMemberCommands(program: Command): void {
-  const members = withAdmin(
-    program.command('members').description('show the members of a broker, or add and remove members'),
-  )
-    .option('--json', 'print one line of JSON')
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => (await import('./members.ts')).members(flags));
+  const members = addWatchCommand(program, 'members', 'show the members of a broker, or add and remove members').action(
+    async (flags: StatusFlags) => (await import('./members.ts')).members(flags),
+  );
   const change = (name: string, argument: string, about: string, text: string): Command =>
     members.command(name).description(text).argument(argument, about);
   change(
@@ -160,24 +150,19 @@ export function addMemberCommands(program: Command): void {
 
 /** Adds commands that operate on a running broker as a whole. */
 export function addOperatingCommands(program: Command): void {
-  withAdmin(
-    program
-      .command('backup')
-      .description('write all messages of a running broker to a file, in the format of `export`'),
-  )
+  addJsonCommand(program, 'backup', 'write all messages of a running broker to a file, in the format of `export`')
     .argument('<file>', 'the new file, which `lockstep import` reads; - for standard output')
-    .option('--json', 'print one line of JSON')
-    .action(async (file: string, flags: BackupFlags) => (await import('./backup.ts')).backup(file, flags));
+    .action(async (file: string, flags: AdminFlags) => (await import('./backup.ts')).backup(file, flags));
   withAdmin(program.command('collect').description('collect diagnostic data of a node in an archive, without secrets'))
     .argument('<file>', 'the new archive (.tar.gz); - for standard output')
     .option('--seconds <n>', 'duration of the CPU profile', '5')
     .option('--json', 'print one line of JSON')
     .action(async (file: string, flags: CollectFlags) => (await import('./collect.ts')).collect(file, flags));
-  const clocks = withAdmin(
-    program.command('clocks').description("show the nodes' clocks and the broker's time, or correct the broker's time"),
-  )
-    .option('--json', 'print one line of JSON')
-    .action(async (flags: ClockFlags) => (await import('./lists.ts')).clocks(flags));
+  const clocks = addJsonCommand(
+    program,
+    'clocks',
+    "show the nodes' clocks and the broker's time, or correct the broker's time",
+  ).action(async (flags: ClockFlags) => (await import('./lists.ts')).clocks(flags));
   clocks
     .command('set')
     .description("set the broker's time to the clock of the master, at once")
@@ -185,11 +170,9 @@ export function addOperatingCommands(program: Command): void {
     .action(async (_flags: ClockFlags, command: Command) =>
       (await import('./lists.ts')).setTime(command.optsWithGlobals<ClockFlags>()),
     );
-  const jobs = withAdmin(
-    program.command('jobs').description('list the jobs that send a message repeatedly, or remove one'),
-  )
-    .option('--json', 'print one line of JSON')
-    .action(async (flags: StatusFlags) => (await import('./lists.ts')).jobs(flags));
+  const jobs = addJsonCommand(program, 'jobs', 'list the jobs that send a message repeatedly, or remove one').action(
+    async (flags: StatusFlags) => (await import('./lists.ts')).jobs(flags),
+  );
   jobs
     .command('remove')
     .description('remove a job, so that it sends no more messages')

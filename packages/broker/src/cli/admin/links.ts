@@ -1,9 +1,8 @@
 import type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
 import { formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
-import type { AdminUrl } from '../admin-client.ts';
+import type { AdminUrl, AdminFlags } from '../admin-client.ts';
 import { CommandError } from '../exit-codes.ts';
-import type { QueueAdminFlags } from './queues.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 import { textTable, jsonText, printText } from '../standard-output.ts';
@@ -77,7 +76,7 @@ async function readBacklogs(url: AdminUrl): Promise<readonly RemoteBacklogView[]
 }
 
 /** @throws CommandError */
-export async function discardBacklog(broker: string, flags: QueueAdminFlags): Promise<void> {
+export async function discardBacklog(broker: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as Extract<DiscardOutcome, { done: true }>;
   const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted, and its subscriptions here have ended`;
@@ -94,18 +93,14 @@ const confirmations = {
 } as const;
 
 /** @throws CommandError */
-export async function controlLink(
-  type: keyof typeof confirmations,
-  link: string,
-  flags: QueueAdminFlags,
-): Promise<void> {
+export async function controlLink(type: keyof typeof confirmations, link: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/links/${encodeURIComponent(link)}/${type}`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkOutcome;
   printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
 }
 
 /** Returns whether the name, which may also be a queue's, is a link's. */
-export async function isLink(name: string, flags: QueueAdminFlags): Promise<boolean> {
+export async function isLink(name: string, flags: AdminFlags): Promise<boolean> {
   if (name.startsWith('/')) return false;
   try {
     const known = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/links')) as readonly LinkView[];

@@ -5,7 +5,7 @@ import type { MembersAnswer, MemberWithRole } from '@lockstep/node';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
-import { aliveText, showOrWatch } from './status.ts';
+import { memberColumns, memberRow, showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 import { textTable, jsonText, printText } from '../standard-output.ts';
 
@@ -13,25 +13,12 @@ export interface ChangeFlags extends AdminFlags {
   readonly witness?: boolean;
 }
 
-function partText({ part, role }: MemberWithRole): string {
-  if (part === 'joining') return `${role}, will vote`;
-  return part === 'leaving' ? `${role}, leaving` : role;
-}
+const remarks: Partial<Record<MemberWithRole['part'], string>> = { joining: ', will vote', leaving: ', leaving' };
 
 /** For people. */
 export function showMembers({ by, confirmed, members }: MembersAnswer): string {
-  const table = textTable(
-    ['node', 'role', 'peer address', 'entries', 'behind', 'alive', 'version'],
-    members.map((member) => [
-      member.id,
-      partText(member),
-      member.address,
-      member.matchIndex === null ? '–' : String(member.matchIndex),
-      member.lagEntries === null ? '–' : String(member.lagEntries),
-      aliveText(member),
-      member.version ?? '–',
-    ]),
-  );
+  const rows = members.map((member) => [...memberRow(member, remarks[member.part]), member.version ?? '–']);
+  const table = textTable([...memberColumns, 'version'], rows);
   const obstacles = members.flatMap(({ id, obstacle }) => (obstacle === undefined ? [] : [`node ${id}: ${obstacle}`]));
   const known = [table, ...obstacles].join('\n');
   return confirmed ? known : `${known}\n\nThis is what node ${by} last knew: no master has confirmed it.`;

@@ -6,31 +6,23 @@ import { formatByteCount, parseDestination } from '@lockstep/node';
 import type { PolicyInForce } from '../../admin/policy-in-force.ts';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags, AdminUrl } from '../admin-client.ts';
-import { CommandError, exitCodes } from '../exit-codes.ts';
+import { CommandError, exitCodes, parseWholeNumber } from '../exit-codes.ts';
+import { formatCount } from '../offline/texts.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 import { textTable, jsonText, printError, printText } from '../standard-output.ts';
 
-export interface QueueAdminFlags extends AdminFlags {
-  readonly json?: boolean;
-}
-
-export interface MoveFlags extends QueueAdminFlags {
+export interface MoveFlags extends AdminFlags {
   readonly selector?: string;
   readonly count?: string;
 }
 
-export interface DeleteFlags extends QueueAdminFlags {
+export interface DeleteFlags extends AdminFlags {
   readonly force?: boolean;
 }
 
 /** Timeout of an operation. It can affect millions of messages. */
 const operationMs = 280_000;
-
-/** Example: `3,412 messages`. */
-function messagesText(count: number, noun = 'message'): string {
-  return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
-}
 
 /** Formats queues as a table, the deepest first. */
 function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
@@ -102,7 +94,7 @@ function pathOf(queue: string, rest = ''): string {
 }
 
 async function runOperation(
-  flags: QueueAdminFlags,
+  flags: AdminFlags,
   { method, path, body }: { readonly method: 'POST' | 'DELETE'; readonly path: string; readonly body?: object },
   resultText: (messages: number) => string,
 ): Promise<void> {
@@ -111,34 +103,32 @@ async function runOperation(
   if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
 }
 
-export async function purgeQueue(given: string, flags: QueueAdminFlags): Promise<void> {
+export async function purgeQueue(given: string, flags: AdminFlags): Promise<void> {
   const queue = parseQueue(given);
   await runOperation(
     flags,
     { method: 'DELETE', path: pathOf(queue, '/messages') },
-    (messages) => `${messagesText(messages)} purged from ${queue}`,
+    (messages) => `${formatCount(messages, 'message')} purged from ${queue}`,
   );
 }
 
 export async function moveMessages(given: string, target: string, flags: MoveFlags): Promise<void> {
   const [queue, to] = [parseQueue(given), parseQueue(target)];
-  const { selector = null, count } = flags;
-  if (count !== undefined && !/^[1-9]\d{0,14}$/.test(count)) {
-    throw new CommandError(exitCodes.usage, `--count: '${count}': must be a whole number of at least 1`);
-  }
+  const { selector = null } = flags;
+  const count = flags.count === undefined ? null : parseWholeNumber('--count', flags.count, 1);
   const error = selector === null || selector.trim() === '' ? null : parseSelector(selector);
   if (error !== null && !(error instanceof Selector)) {
     throw new CommandError(exitCodes.usage, `--selector: ${explainSelectorError(selector!, error)}`);
   }
-  const body = { to, selector, count: count === undefined ? null : Number(count) };
+  const body = { to, selector, count };
   await runOperation(
     flags,
     { method: 'POST', path: pathOf(queue, '/move'), body },
-    (messages) => `${messagesText(messages)} moved from ${queue} to ${to}`,
+    (messages) => `${formatCount(messages, 'message')} moved from ${queue} to ${to}`,
   );
 }
 
-export async function retryDeadLetters(given: string | undefined, flags: QueueAdminFlags): Promise<void> {
+export async function retryDeadLetters(given: string | undefined, flags: AdminFlags): Promise<void> {
   const queue = given === undefined ? null : parseQueue(given);
   const path = queue === null ? '/api/v1/retry' : pathOf(queue, '/retry');
   const which = queue === null ? '' : ` of ${queue}`;
@@ -146,11 +136,11 @@ export async function retryDeadLetters(given: string | undefined, flags: QueueAd
     flags,
     { method: 'POST', path },
     (messages) =>
-      `${messagesText(messages, 'dead letter')}${which} returned to ${messages === 1 ? 'its original queue' : 'their original queues'}`,
+      `${formatCount(messages, 'dead letter')}${which} returned to ${messages === 1 ? 'its original queue' : 'their original queues'}`,
   );
 }
 
-export async function pauseQueue(given: string, on: boolean, flags: QueueAdminFlags): Promise<void> {
+export async function pauseQueue(given: string, on: boolean, flags: AdminFlags): Promise<void> {
   const queue = parseQueue(given);
   const resultText = on
     ? `${queue} is paused: its messages are not delivered until \`lockstep resume ${queue}\``
@@ -164,6 +154,6 @@ export async function deleteQueue(given: string, flags: DeleteFlags): Promise<vo
   await runOperation(
     flags,
     { method: 'DELETE', path },
-    (messages) => `${queue} deleted, with ${messagesText(messages)}`,
+    (messages) => `${queue} deleted, with ${formatCount(messages, 'message')}`,
   );
 }

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { withAdmin } from '../admin-options.ts';
+import { addJsonCommand } from '../admin-options.ts';
 import type * as entryCommands from './settings-entries.ts';
 import type * as documentCommands from './settings.ts';
 
@@ -15,10 +15,6 @@ function act(command: Command, run: (commands: Commands, flags: SettingsFlags, a
   });
 }
 
-function addGroup(program: Command, name: string, description: string): Command {
-  return withAdmin(program.command(name).description(description)).option('--json', 'print one line of JSON');
-}
-
 function addChange(group: Command, usage: string, description: string): Command {
   return group
     .command(usage)
@@ -31,7 +27,7 @@ const allowOpen = ['--allow-open', 'allow the removal of the last user, after wh
 const yes = ['--yes', 'do not ask'] as const;
 
 function addDocumentCommands(program: Command): void {
-  const settings = addGroup(
+  const settings = addJsonCommand(
     program,
     'settings',
     'show or change the users, permissions, policies, links and hosts of the whole broker',
@@ -69,7 +65,7 @@ function addDocumentCommands(program: Command): void {
 }
 
 function addUserCommands(program: Command): void {
-  const users = addGroup(program, 'users', 'list the users, or change those of the whole broker');
+  const users = addJsonCommand(program, 'users', 'list the users, or change those of the whole broker');
   const collect = (value: string, before: string[] = []): string[] => [...before, ...value.split(',').filter(Boolean)];
   const group = ['--group <name>', 'a group of the user, may be repeated', collect] as const;
   const link = ['--link', 'let other brokers log in as this user'] as const;
@@ -103,7 +99,7 @@ function addUserCommands(program: Command): void {
 
 function addPatternCommands(program: Command, name: 'policies' | 'permissions', noun: string, example: string): void {
   const section = name === 'policies' ? 'destinations' : name;
-  const group = addGroup(program, name, `list or change the ${name} of the whole broker`);
+  const group = addJsonCommand(program, name, `list or change the ${name} of the whole broker`);
   if (name === 'policies') {
     group.addHelpText(
       'after',

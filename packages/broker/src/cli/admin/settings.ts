@@ -14,7 +14,6 @@ import { readYamlFile } from '../read-config.ts';
 import { jsonText, printError, printText, textTable } from '../standard-output.ts';
 
 export interface SettingsFlags extends AdminFlags {
-  readonly json?: boolean;
   readonly revision?: string;
   readonly baseRevision?: string;
   readonly dryRun?: boolean;

@@ -10,12 +10,17 @@ import { jsonText, onOutputEnd, printText, textTable } from '../standard-output.
 const WATCH_MS = 1000;
 
 export interface StatusFlags extends AdminFlags {
-  readonly json?: boolean;
   readonly watch?: boolean;
 }
 
-export function aliveText({ alive: isAlive }: ClusterMemberStatus): string {
-  return isAlive === null ? '–' : isAlive ? 'yes' : 'NO';
+export const memberColumns = ['node', 'role', 'peer address', 'entries', 'behind', 'alive'] as const;
+
+export function memberRow(
+  { id, role, address, matchIndex, lagEntries, alive }: ClusterMemberStatus,
+  remark = '',
+): readonly string[] {
+  const aliveText = alive === null ? '–' : alive ? 'yes' : 'NO';
+  return [id, role + remark, address, String(matchIndex ?? '–'), String(lagEntries ?? '–'), aliveText];
 }
 
 function roleText({ role, master, waiting }: NodeStatus): string {
@@ -42,17 +47,7 @@ function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
 /** Formats the status as text. */
 function showStatus(status: NodeStatus): string {
   const { broker, node, term, commitIndex, lastIndex, connections, members, version } = status;
-  const table = textTable(
-    ['node', 'role', 'peer address', 'entries', 'behind', 'alive'],
-    members.map((member) => [
-      member.id,
-      member.role,
-      member.address,
-      member.matchIndex === null ? '–' : String(member.matchIndex),
-      member.lagEntries === null ? '–' : String(member.lagEntries),
-      aliveText(member),
-    ]),
-  );
+  const rows = members.map((member) => memberRow(member));
   return [
     `broker ${broker}: node ${node} ${roleText(status)} (term ${term}, Lockstep ${version})`,
     `${commitIndex} of ${lastIndex} entries committed; ${formatQuantity(connections, 'client connection')} on this node`,
@@ -60,7 +55,7 @@ function showStatus(status: NodeStatus): string {
     ...droppedLines(status),
     `clients connect to ${status.failover}`,
     '',
-    table,
+    textTable(memberColumns, rows),
   ].join('\n');
 }
 
@@ -100,10 +95,6 @@ export async function showOrWatch(flags: StatusFlags, show: () => Promise<string
   }
 }
 
-export interface ExplainFlags extends AdminFlags {
-  readonly json?: boolean;
-}
-
 /** Formats an explanation as text. */
 export function showExplanation({ subject, by, confirmed, summary, reasons }: Explanation): string {
   const source = confirmed ? `according to the master, node ${by}` : `as last known by node ${by}, which has no master`;
@@ -111,7 +102,7 @@ export function showExplanation({ subject, by, confirmed, summary, reasons }: Ex
   return [escapeControls(`${subject}: ${summary} (${source})`), ...lines].join('\n');
 }
 
-export async function explain(subject: string, flags: ExplainFlags): Promise<void> {
+export async function explain(subject: string, flags: AdminFlags): Promise<void> {
   const url = adminUrlOf(flags);
   if (parseSubject(subject) === null) throw new CommandError(exitCodes.usage, `'${subject}': must be ${subjectForms}`);
   const path = `/api/v1/explain?subject=${encodeURIComponent(subject)}`;

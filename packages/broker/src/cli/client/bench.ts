@@ -1,8 +1,10 @@
+import { setTimeout as delay } from 'node:timers/promises';
+
 import type { AckMode } from '@lockstep/core';
 
 import { connectClient } from './client.ts';
 import type { LoginFlags } from '../credentials.ts';
-import { CommandError, exitCodes } from '../exit-codes.ts';
+import { CommandError, exitCodes, parseWholeNumber } from '../exit-codes.ts';
 import { Load, LoadFigures } from './bench-load.ts';
 import type { LoadPlan } from './bench-load.ts';
 import { LivePicture, resultText } from './bench-output.ts';
@@ -32,7 +34,8 @@ const pollMs = 20;
 /** Sends and receives messages for a while, and prints throughput and latency. @throws CommandError */
 export async function bench(uri: string, flags: BenchFlags): Promise<void> {
   const plan = parsePlan(flags);
-  const [durationMs, warmUpMs] = [1000 * parseNumber('duration', flags, 1), 1000 * parseNumber('warmUp', flags, 0)];
+  const durationMs = 1000 * parseWholeNumber('--duration', flags.duration, 1);
+  const warmUpMs = 1000 * parseWholeNumber('--warm-up', flags.warmUp, 0);
   let closed: unknown = null;
   let isInterrupted = false;
   // The first signal ends the measurement early and prints the results so far. The remaining messages are still
@@ -81,10 +84,6 @@ async function waitForRemaining(load: Load, { consumers, destinations }: LoadPla
   }
 }
 
-function delay(ms: number): Promise<void> {
-  return new Promise((resolve) => void setTimeout(resolve, ms));
-}
-
 function parsePlan(flags: BenchFlags): LoadPlan {
   const { destination, receipts, persistent } = flags;
   const ack = flags.ack as AckMode;
@@ -94,28 +93,17 @@ function parsePlan(flags: BenchFlags): LoadPlan {
   if (!/^\/(?:queue|topic)\/./.test(destination)) {
     throw new CommandError(exitCodes.usage, `--destination: '${destination}': must be /queue/NAME or /topic/NAME`);
   }
-  const count = parseNumber('destinations', flags, 1);
+  const count = parseWholeNumber('--destinations', flags.destinations, 1);
   const destinations = count === 1 ? [destination] : Array.from({ length: count }, (_, i) => `${destination}.${i + 1}`);
   return {
     destinations,
     receipts,
     persistent,
     ack,
-    producers: parseNumber('producers', flags, 0),
-    consumers: parseNumber('consumers', flags, 0),
-    bodyBytes: parseNumber('size', flags, 0),
-    rate: parseNumber('rate', flags, 0),
-    window: parseNumber('window', flags, 1),
+    producers: parseWholeNumber('--producers', flags.producers, 0),
+    consumers: parseWholeNumber('--consumers', flags.consumers, 0),
+    bodyBytes: parseWholeNumber('--size', flags.size, 0),
+    rate: parseWholeNumber('--rate', flags.rate, 0),
+    window: parseWholeNumber('--window', flags.window, 1),
   };
-}
-
-type NumberFlag = 'producers' | 'consumers' | 'size' | 'rate' | 'duration' | 'warmUp' | 'window' | 'destinations';
-
-/** @throws CommandError */
-function parseNumber(name: NumberFlag, flags: BenchFlags, min: number): number {
-  const text = flags[name];
-  const value = Number(text);
-  if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= min) return value;
-  const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  throw new CommandError(exitCodes.usage, `--${flag}: '${text}': must be a whole number of at least ${min}`);
 }

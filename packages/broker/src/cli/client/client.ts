@@ -5,7 +5,7 @@ import { WrongPortError } from '@lockstep/client/connection';
 import { toTlsError } from '../../ports/node-tls.ts';
 import { credentials, trustRemedy } from '../credentials.ts';
 import type { LoginFlags } from '../credentials.ts';
-import { CommandError, exitCodes } from '../exit-codes.ts';
+import { CommandError, exitCodes, parseWholeNumber } from '../exit-codes.ts';
 import { readConfigOrExit } from '../read-config.ts';
 
 /**
@@ -119,8 +119,5 @@ export function parseHeaders(texts: readonly string[]): readonly (readonly [stri
 
 /** @throws CommandError */
 export function parseCount(text: string | undefined, fallback: number): number {
-  if (text === undefined) return fallback;
-  const count = Number(text);
-  if (Number.isSafeInteger(count) && count >= 1 && /^\d+$/.test(text)) return count;
-  throw new CommandError(exitCodes.usage, `--count: '${text}': must be a whole number of at least 1`);
+  return text === undefined ? fallback : parseWholeNumber('--count', text, 1);
 }

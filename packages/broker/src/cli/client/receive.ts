@@ -1,10 +1,11 @@
 import { Lock } from '@rocicorp/lock';
-import type { ReceivedMessage } from '@lockstep/client';
+import type { ReceivedMessage, SubscribeOptions } from '@lockstep/client';
 
 import { clientFailure, connectClient, forEachMessage, parseCount, parseHeaders } from './client.ts';
 import type { LoginFlags } from '../credentials.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { onOutputEnd, printLine } from '../standard-output.ts';
+import type { ClientOptions } from './client.ts';
 
 export interface ReceiveFlags extends LoginFlags {
   readonly header: readonly string[];
@@ -69,19 +70,35 @@ export async function receive(uri: string, destination: string, flags: ReceiveFl
   const headers = parseHeaders(
     limitsPrefetch ? [...flags.header, `prefetch-count:${Math.min(countMax, 1000)}`] : flags.header,
   );
+  await consume({ uri, login: flags, patient: follow }, destination, { ack: mode, headers }, (finish) => {
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => finish(null));
+    const reception = new Reception(countMax, mode, finish);
+    return (message) => reception.take(message);
+  });
+}
+
+/**
+ * Subscribes, and returns when the client closes, the output ends or `finish` is called, with an error or null.
+ * `createHandler` is called once the client is connected.
+ */
+async function consume(
+  connection: ClientOptions,
+  destination: string,
+  subscription: SubscribeOptions,
+  createHandler: (finish: (error: unknown) => void) => (message: ReceivedMessage) => void,
+): Promise<void> {
   let finish: (error: unknown) => void = () => {};
   const finished = new Promise<unknown>((resolve) => (finish = resolve));
-  const reception = new Reception(countMax, mode, finish);
-  const client = await connectClient({ uri, login: flags, patient: follow, onClosed: finish });
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => finish(null));
+  const client = await connectClient({ ...connection, onClosed: finish });
+  const onMessage = createHandler(finish);
   onOutputEnd(() => finish(null));
   try {
-    const messages = await client.subscribe(destination, { ack: mode, headers, prefetch: null });
-    forEachMessage(messages, (message) => reception.take(message)).catch(finish);
+    const messages = await client.subscribe(destination, { ...subscription, prefetch: null });
+    forEachMessage(messages, onMessage).catch(finish);
     const error = await finished;
     if (error !== null) throw error as Error;
   } catch (error) {
-    throw clientFailure(error, uri);
+    throw clientFailure(error, connection.uri);
   } finally {
     await client.close();
   }
@@ -96,13 +113,9 @@ export interface BrowseFlags extends LoginFlags {
 export async function browse(uri: string, destination: string, flags: BrowseFlags): Promise<void> {
   const countMax = parseCount(flags.count, Infinity);
   const headers = [...parseHeaders(flags.header), ['browser', 'true'] as const];
-  let finish: (error: unknown) => void = () => {};
-  const finished = new Promise<unknown>((resolve) => (finish = resolve));
-  const client = await connectClient({ uri, login: flags, patient: false, onClosed: finish });
-  onOutputEnd(() => finish(null));
   let receivedCount = 0;
   const output = new Lock();
-  const onMessage = (message: ReceivedMessage): void => {
+  await consume({ uri, login: flags, patient: false }, destination, { headers }, (finish) => (message) => {
     const isEnd = message.headers.get('browser') === 'end';
     if (isEnd || receivedCount >= countMax) {
       void output.withLock(() => finish(null));
@@ -115,15 +128,5 @@ export async function browse(uri: string, destination: string, flags: BrowseFlag
       await message.ack();
     });
     shown.catch(finish);
-  };
-  try {
-    const messages = await client.subscribe(destination, { headers, prefetch: null });
-    forEachMessage(messages, onMessage).catch(finish);
-    const error = await finished;
-    if (error !== null) throw error as Error;
-  } catch (error) {
-    throw clientFailure(error, uri);
-  } finally {
-    await client.close();
-  }
+  });
 }

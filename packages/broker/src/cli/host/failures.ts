@@ -51,38 +51,24 @@ function findPortSetting(message: string, settings: NodeSettings, names: Setting
 export function startFailure(error: unknown, settings: NodeSettings, names: SettingNames = 'flags'): CommandError {
   if (error instanceof CommandError) return error;
   const message = fileErrorText(error, settings.data) ?? (error as Error).message;
-  if (error instanceof NetworkError) {
-    const setting = findPortSetting(message, settings, names);
-    const address = /listen (\S+):/.exec(message)?.[1] ?? message;
-    if (error.code === 'in-use' && setting !== null) {
-      const selector = names === 'flags' ? `${setting} (or the configuration)` : setting;
-      const hint = `${selector} selects another port; port 0 selects a free one`;
-      return new CommandError(
-        exitCodes.failed,
-        `${setting} ${address}: the port is in use by another program: ${hint}`,
-        error,
-      );
-    }
-    if (setting !== null && message.includes('EADDRNOTAVAIL')) {
-      const hint = 'this machine does not have that address; 0.0.0.0 listens on all addresses';
-      return new CommandError(exitCodes.failed, `${setting} ${address}: ${hint}`, error);
-    }
-    if (error.code === 'unresolved' && setting !== null) {
-      const hint = 'check the name and the name servers; 0.0.0.0 listens on all addresses, and needs no lookup';
-      return new CommandError(
-        exitCodes.failed,
-        `${setting} ${address}: the lookup of the host name fails: ${hint}`,
-        error,
-      );
-    }
-    if (error.code === 'denied' && setting !== null) {
-      const hint = 'ports below 1024 need special permission; choose a higher one';
-      return new CommandError(
-        exitCodes.failed,
-        `${setting} ${address}: this user may not open the port: ${hint}`,
-        error,
-      );
-    }
+  const setting = error instanceof NetworkError ? findPortSetting(message, settings, names) : null;
+  const cause = setting === null ? null : explainPortError(error as NetworkError, setting, names);
+  const address = /listen (\S+):/.exec(message)?.[1] ?? message;
+  const text = cause === null ? `the node did not start: ${message}` : `${setting} ${address}: ${cause}`;
+  return new CommandError(exitCodes.failed, text, error);
+}
+
+/** Returns cause and remedy of the usual errors when a port is opened; null for others. */
+function explainPortError({ code, message }: NetworkError, setting: string, names: SettingNames): string | null {
+  if (code === 'in-use') {
+    const selector = names === 'flags' ? `${setting} (or the configuration)` : setting;
+    return `the port is in use by another program: ${selector} selects another port; port 0 selects a free one`;
   }
-  return new CommandError(exitCodes.failed, `the node did not start: ${message}`, error);
+  if (message.includes('EADDRNOTAVAIL'))
+    return 'this machine does not have that address; 0.0.0.0 listens on all addresses';
+  if (code === 'unresolved')
+    return 'the lookup of the host name fails: check the name and the name servers; 0.0.0.0 listens on all addresses, and needs no lookup';
+  if (code === 'denied')
+    return 'this user may not open the port: ports below 1024 need special permission; choose a higher one';
+  return null;
 }

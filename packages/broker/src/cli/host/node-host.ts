@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { DestinationPolicies, DurationCounts } from '@lockstep/node';
-import type { RunningNode } from '@lockstep/node';
+import type { BrokerNodeOptions, RunningNode } from '@lockstep/node';
 
 import { AdminAuthenticator } from '../../admin/login/admin-authenticator.ts';
 import type { AdminAuthenticatorOptions, SettingsKnowledge } from '../../admin/login/admin-authenticator.ts';
@@ -42,10 +42,11 @@ import { programVersion } from '../program-files.ts';
 import { readSecret, readStoredDocument } from '../read-config.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
-import type { StartNode } from './start.ts';
 
 /** Time from the start of the node until the admin server is loaded, if no request needs it before. */
 const adminLoadDelayMs = 500;
+
+export type StartNode = (options: BrokerNodeOptions) => Promise<RunningNode>;
 
 interface HostResources {
   readonly secret: Uint8Array | null;

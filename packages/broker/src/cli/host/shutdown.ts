@@ -1,6 +1,6 @@
-import type { ProgramLog } from '../../logging/program-log.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { adviceFor } from './failures.ts';
+import type { NodeHost } from './node-host.ts';
 
 /** Maximum duration of a clean stop. Ending earlier is safe: acknowledged messages are on disk. */
 const STOP_MS = 10_000;
@@ -10,24 +10,14 @@ const STOP_MS = 10_000;
  */
 const SAME_REQUEST_MS = 500;
 
-export interface ShutdownOptions {
-  readonly log: ProgramLog;
-  /** The data directory. */
-  readonly data: string;
-  /** Writes the buffered lines of the log before the process ends. */
-  readonly flush: () => void;
-  /** Steps of a clean stop. They run one after another. */
-  readonly steps: () => readonly (() => Promise<void>)[];
-}
-
 /** Stops the process of a running node, on request or after a failure. */
 export class Shutdown {
-  readonly #options: ShutdownOptions;
+  readonly #host: NodeHost;
   #isStopping = false;
   #stopRequestedAtMs = 0;
 
-  constructor(options: ShutdownOptions) {
-    this.#options = options;
+  constructor(host: NodeHost) {
+    this.#host = host;
   }
 
   get isStopping(): boolean {
@@ -52,7 +42,7 @@ export class Shutdown {
 
   /** The first call stops the node cleanly, a second one at once. */
   stop(why: string): void {
-    const { log, steps } = this.#options;
+    const { log, closingSteps } = this.#host;
     if (this.#isStopping) {
       if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
       log.warn('received a second request to stop: stopping at once');
@@ -66,7 +56,7 @@ export class Shutdown {
       this.#exit(exitCodes.failed);
     }, STOP_MS).unref();
     const stopping = async (): Promise<void> => {
-      for (const step of steps()) await step();
+      for (const step of closingSteps) await step();
       log.info('stopped');
       this.#exit(exitCodes.fine);
     };
@@ -75,22 +65,22 @@ export class Shutdown {
 
   /** Releases all resources after a failed start. The caller reports the reason. */
   async undoStart(): Promise<void> {
-    for (const step of this.#options.steps()) await step();
-    this.#options.log.finish();
-    this.#options.flush();
+    for (const step of this.#host.closingSteps) await step();
+    this.#host.log.finish();
+    this.#host.logs.flush();
   }
 
   /** Ends the process after a failure. Its state is no longer reliable; the data on disk is. */
   fail(error: unknown): void {
     const { message, stack } = error instanceof Error ? error : new Error(String(error));
     this.#isStopping = true;
-    this.#options.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#options.data), stack });
+    this.#host.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#host.settings.data), stack });
     this.#exit(exitCodes.failed);
   }
 
   #exit(code: number): never {
-    this.#options.log.finish();
-    this.#options.flush();
+    this.#host.log.finish();
+    this.#host.logs.flush();
     process.exit(code);
   }
 }

@@ -5,40 +5,43 @@ import type { ListenerKind, RunningNode, BrokerNodeOptions } from '@lockstep/nod
 
 import type { ReloadOutcome } from '../../admin/routes/process.ts';
 import { endsWithStdin } from '../../cluster/node-process.ts';
+import type { NodeSettings } from '../../config/load-config.ts';
 import type { Texts } from '../../config/sources.ts';
 import type { AuditEvent } from '../../logging/audit-trail.ts';
-import type { ProgramLog } from '../../logging/program-log.ts';
 import { enlargeHeapSteps } from '../../ports/heap-growth.ts';
 import { startFailure } from './failures.ts';
 import { logOutput } from './log-output.ts';
 import { NodeHost } from './node-host.ts';
-import type { HostedNode } from './node-host.ts';
+import type { HostedNode, StartNode } from './node-host.ts';
 import { readConfig } from '../read-config.ts';
 import { reloadSignal } from '../reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 
-export interface StartInputs {
-  readonly config: string | undefined;
-  readonly flags: Texts;
-  readonly anonymous: boolean;
-  readonly environment: Texts;
-  readonly startNode: StartNode;
+async function startBrokerNode(options: BrokerNodeOptions): Promise<RunningNode> {
+  enlargeHeapSteps();
+  return BrokerNode.start(options);
 }
 
 /**
  * Starts a node, and resolves when it is ready. The node runs until it is told to stop.
  * @throws ConfigError, CommandError
  */
-export async function start(inputs: StartInputs): Promise<void> {
-  const { config, flags, environment, anonymous } = inputs;
-  const settings = await readConfig(config, flags, environment, anonymous);
+export async function start(
+  config: string | undefined,
+  flags: Texts,
+  anonymous: boolean,
+  startNode: StartNode = startBrokerNode,
+): Promise<void> {
+  const read = (): Promise<NodeSettings> => readConfig(config, flags, process.env, anonymous);
+  const settings = await read();
   const host = await NodeHost.open(settings, await logOutput(settings.log.pretty));
   const { log, logs, reloader } = host;
-  const shutdown = new Shutdown({ log, data: settings.data, flush: logs.flush, steps: () => host.closingSteps });
-  watchForEnd(shutdown, environment);
+  const shutdown = new Shutdown(host);
+  shutdown.watchProcess();
+  if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
   let hosted: HostedNode;
   try {
-    hosted = await host.start(inputs.startNode, () => readConfig(config, flags, environment, anonymous));
+    hosted = await host.start(startNode, read);
   } catch (error) {
     if (shutdown.isStopping) return;
     await shutdown.undoStart();
@@ -46,24 +49,15 @@ export async function start(inputs: StartInputs): Promise<void> {
   }
   if (shutdown.isStopping) return;
   const { node, admin } = hosted;
-  watchNode(node, log, shutdown);
+  node.onFailure((error) => shutdown.fail(error));
+  node.onRoleChange((role, master) => log.info('role', { role, master }));
   reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
   log.always('ready', readyFields(node, admin));
-}
-
-function watchForEnd(shutdown: Shutdown, environment: StartInputs['environment']): void {
-  shutdown.watchProcess();
-  if (environment[endsWithStdin] !== undefined) shutdown.watchParent();
 }
 
 function reloadEvent(outcome: ReloadOutcome): AuditEvent {
   const event = { action: 'reload', user: null, address: null, subject: null } as const;
   return outcome.done ? { ...event, result: 'done' } : { ...event, result: 'refused', reason: outcome.reason };
-}
-
-function watchNode(node: RunningNode, log: ProgramLog, shutdown: Shutdown): void {
-  node.onFailure((error) => shutdown.fail(error));
-  node.onRoleChange((role, master) => log.info('role', { role, master }));
 }
 
 /** Fields of the `ready` line: all bound addresses (lists are separated by commas), and the node's current role. */
@@ -84,11 +78,3 @@ function readyFields(node: RunningNode, admin: Address | null): Record<string, s
     peers: node.peerAddress === null ? null : formatAddress(node.peerAddress),
   };
 }
-
-export type StartNode = (options: BrokerNodeOptions) => Promise<RunningNode>;
-
-/** A separate module that is loaded on demand: no other command needs the broker. */
-export const startNode: StartNode = async (options) => {
-  enlargeHeapSteps();
-  return BrokerNode.start(options);
-};
