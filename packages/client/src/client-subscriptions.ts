@@ -153,14 +153,14 @@ export class ClientSubscriptions {
 
 function subscribeHeaders(id: string, destination: string, options: SubscribeOptions): HeaderList {
   const { ack = 'client-individual', prefetch = PREFETCH } = options;
-  const own = toHeaderList(options.headers ?? {});
+  const given = toHeaderList(options.headers ?? {});
   const names = ['prefetch-count', 'activemq.prefetchSize'];
-  const limits = ack === 'auto' || prefetch === null || own.some(([name]) => names.includes(name)) ? [] : names;
+  const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [
     ['id', id],
     ['destination', destination],
     ['ack', ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
-    ...own,
+    ...given,
   ];
 }

@@ -205,9 +205,9 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     checkDestination('send', destination);
     checkBody(body);
     const bytes = typeof body === 'string' ? utf8.encode(body) : body;
-    const own = options.headers === undefined ? [] : toHeaderList(options.headers);
+    const given = options.headers === undefined ? [] : toHeaderList(options.headers);
     const headers: (readonly [string, string])[] = [['destination', destination]];
-    const has = (name: string): boolean => own.some(([ownName]) => ownName === name);
+    const has = (name: string): boolean => given.some(([givenName]) => givenName === name);
     // ActiveMQ takes a message without this header for text. The program may have copied it from another message.
     if (typeof body !== 'string' || bytes.includes(0) || has('content-length'))
       headers.push(['content-length', String(bytes.length)]);
@@ -217,7 +217,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
     if (duplicateId !== null && !has('duplicate-id')) {
       headers.push(['duplicate-id', duplicateId]);
     }
-    headers.push(...own);
+    headers.push(...given);
     return { command: 'SEND', headers, body: bytes };
   }
 

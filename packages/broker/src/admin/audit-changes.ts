@@ -6,8 +6,8 @@ import type { AuditEvent } from '../logging/audit-trail.ts';
 import type { ChangeResult } from '../settings/answers.ts';
 import { formatDifference } from '../settings/differences.ts';
 import { remoteAddressOf } from './login/require-login.ts';
-import type { TypedServer } from './typed-server.ts';
 import { parseQueueName, parseTopicName } from './queue-names.ts';
+import type { TypedServer } from './typed-server.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {

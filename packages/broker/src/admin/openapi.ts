@@ -3,8 +3,8 @@ import { z } from 'zod';
 import { problem } from './answers.ts';
 import { isRabbitMqRoute, rightFor } from './login/rights.ts';
 import type { Right } from './login/rights.ts';
-import type { TypedServer } from './typed-server.ts';
 import { problemTitles } from './problems.ts';
+import type { TypedServer } from './typed-server.ts';
 
 const schema = {
   summary: 'This OpenAPI document',
@@ -142,9 +142,9 @@ class JsonSchemas {
     // OpenAPI 3.1 implies this draft.
     delete jsonSchema.$schema;
     const text = JSON.stringify(jsonSchema).replaceAll('"#/$defs/', '"#/components/schemas/');
-    const { $defs = {}, ...own } = JSON.parse(text) as JsonSchema;
+    const { $defs = {}, ...rest } = JSON.parse(text) as JsonSchema;
     Object.assign(this.named, $defs);
-    return own;
+    return rest;
   }
 }
 

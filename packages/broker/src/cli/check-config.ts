@@ -2,9 +2,9 @@ import { ConfigError } from '../config/config-error.ts';
 import { checkDocument } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import { documentKeys } from '../config/settings-document.ts';
+import { CommandError, exitCodes } from './exit-codes.ts';
 import { findWrongDate, peerCertificateAlarms } from './host/certificate-alarms.ts';
 import { readCertificates, requireIntact } from './host/certificates.ts';
-import { CommandError, exitCodes } from './exit-codes.ts';
 import { brokerHasUsers, readConfig, readSecret, readYamlFile } from './read-config.ts';
 import { printText } from './standard-output.ts';
 

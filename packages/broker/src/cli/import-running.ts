@@ -4,13 +4,13 @@ import { ExportRewriter } from '@lockstep/node';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags, AdminUrl } from './admin-client.ts';
+import { printChange, requestChange } from './admin/settings.ts';
 import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
 import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
-import { printChange, requestChange } from './admin/settings.ts';
 import { jsonText, printText } from './standard-output.ts';
 
 export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}

@@ -2,22 +2,22 @@ import { Command, CommanderError } from 'commander';
 
 import { ConfigError } from '../config/config-error.ts';
 import type { AdminFlags } from './admin-client.ts';
-import { addOfflineCommands } from './offline/commands.ts';
 import { addJsonCommand, addWatchCommand } from './admin-options.ts';
-import type { ClusterFlags } from './cluster.ts';
-import { CommandError, exitCodes } from './exit-codes.ts';
-import { fileErrorText } from './file-errors.ts';
 import { addMemberCommands, addOperatingCommands, addQueueCommands } from './admin/commands.ts';
-import { reloadSignal } from './reload-signal.ts';
 import { addSettingsCommands } from './admin/settings-commands.ts';
-import { printError, watchStandardOutput } from './standard-output.ts';
 import type { StatusFlags } from './admin/status.ts';
 import type { BenchFlags } from './client/bench.ts';
 import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
-import type { ConvertFlags } from './convert/convert.ts';
 import type { SendFlags } from './client/send.ts';
+import type { ClusterFlags } from './cluster.ts';
+import type { ConvertFlags } from './convert/convert.ts';
+import { CommandError, exitCodes } from './exit-codes.ts';
+import { fileErrorText } from './file-errors.ts';
 import type { StartNode } from './host/node-host.ts';
+import { addOfflineCommands } from './offline/commands.ts';
 import { programVersion } from './program-files.ts';
+import { reloadSignal } from './reload-signal.ts';
+import { printError, watchStandardOutput } from './standard-output.ts';
 
 interface StartFlags {
   readonly config?: string;

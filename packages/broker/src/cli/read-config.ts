@@ -3,13 +3,13 @@ import { totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
 import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node';
-import { hashListedPasswords } from '../config/user-list.ts';
 import { SECRET_BYTES_MIN } from '../config/leaves.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
-import type { ConfigSources } from '../config/sources.ts';
 import type { SettingsDocument } from '../config/settings-document.ts';
+import type { ConfigSources } from '../config/sources.ts';
 import type { Texts } from '../config/sources.ts';
+import { hashListedPasswords } from '../config/user-list.ts';
 import { hashPassword } from '../ports/scrypt-hasher.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 
@@ -72,13 +72,13 @@ export async function readYamlFile(path: string, source: string): Promise<NonNul
 /** Hashes by password: a reload must not give users new hashes, because that would disconnect them. */
 const hashes = new Map<string, Promise<string>>();
 /** The results of `hashes`. */
-const ownHashes = new Set<string | null>();
+const hashesMadeHere = new Set<string | null>();
 
 async function hashOnce(password: string): Promise<string> {
   const hashing = hashes.get(password) ?? hashPassword(password);
   hashes.set(password, hashing);
   const hash = await hashing;
-  ownHashes.add(hash);
+  hashesMadeHere.add(hash);
   return hash;
 }
 
@@ -104,7 +104,7 @@ export async function readConfig(
     resolvePath: resolve,
     exists: existsSync,
     brokerHasUsers,
-    isHashedHere: (hash) => ownHashes.has(hash),
+    isHashedHere: (hash) => hashesMadeHere.has(hash),
   });
 }
 

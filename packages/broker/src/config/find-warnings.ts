@@ -4,7 +4,7 @@ import { LinkFilter } from '@lockstep/federation';
 import { isRabbitMqHash } from '../security/password-hash.ts';
 import { formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
-import { wronglyEncoded } from './written-scalars.ts';
+import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
 import type { ConfigValues } from './schema.ts';
 import { getIn } from './sources.ts';

@@ -3,8 +3,8 @@ import type { z } from 'zod';
 import { isLoopback } from '@lockstep/kernel';
 
 import type { LdapSettings, OidcSettings, SecuritySettings } from '../security/security-settings.ts';
-import { durationKey, flagKey, pathKey, textKey, timeKey, valueKey, listKey, sectionKey } from './leaves.ts';
 import type { ConfigPath } from './config-error.ts';
+import { durationKey, flagKey, pathKey, textKey, timeKey, valueKey, listKey, sectionKey } from './leaves.ts';
 
 /** The sections `ldap` and `oidc` of a configuration. */
 export interface LoginValues {

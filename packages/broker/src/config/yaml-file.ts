@@ -3,7 +3,8 @@ import type { Document, YAMLParseError } from 'yaml';
 
 import { ConfigError } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
-import { oddBlank, writtenScalars } from './written-scalars.ts';
+import { oddBlank } from './odd-characters.ts';
+import { writtenScalars } from './written-scalars.ts';
 import type { WrittenScalar } from './written-scalars.ts';
 
 /** A configuration file: valid YAML with a map at the top level. */

@@ -1,5 +1,5 @@
-import type { EmbeddedBroker } from './api.ts';
 import { BrokerError } from './api.ts';
+import type { EmbeddedBroker } from './api.ts';
 import type { CreateBrokerOptions } from './options.ts';
 
 /** Node.js 20.19, as in `engines` of package.json. */

@@ -4,8 +4,8 @@ import type { QueueStatus } from '@lockstep/core';
 
 import { parseQueueName } from '../admin/queue-names.ts';
 import type { HostedNode, NodeHost } from '../cli/host/node-host.ts';
-import type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
 import { BrokerError } from './api.ts';
+import type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
 
 const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 

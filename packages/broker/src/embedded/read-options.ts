@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 
+import { brokerHasUsers, usableMemoryBytes } from '../cli/read-config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { loadConfig } from '../config/load-config.ts';
 import type { NodeSettings } from '../config/load-config.ts';
-import { brokerHasUsers, usableMemoryBytes } from '../cli/read-config.ts';
 import { BrokerError } from './api.ts';
 
 /** The place of a mistake, in messages. */

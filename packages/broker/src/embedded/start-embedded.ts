@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { BrokerNode } from '@lockstep/node';
 
-import type { NodeSettings } from '../config/load-config.ts';
 import { startFailure } from '../cli/host/failures.ts';
 import { logOutput } from '../cli/host/log-output.ts';
 import type { LogOutput } from '../cli/host/log-output.ts';
 import { NodeHost } from '../cli/host/node-host.ts';
-import type { EmbeddedBroker } from './api.ts';
+import type { NodeSettings } from '../config/load-config.ts';
 import { BrokerError } from './api.ts';
+import type { EmbeddedBroker } from './api.ts';
 import { EmbeddedNode } from './embedded-node.ts';
 import type { CreateBrokerOptions } from './options.ts';
 import { givenOptions, readOptions, withDefaults } from './read-options.ts';

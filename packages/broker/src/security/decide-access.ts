@@ -130,8 +130,8 @@ class Decision {
     const topics = splitComposite(topic ?? '/topic/>');
     if (action === 'share' || action === 'read')
       return this.#checkAnonymous(queue, topics) ?? this.#checkStored(action, queue, topics);
-    const isOwn = this.#directory.ownerOf(queue) === (this.#requester.user ?? '');
-    if (isOwn && (action === 'see' || action === 'end')) return null;
+    const isOwner = this.#directory.ownerOf(queue) === (this.#requester.user ?? '');
+    if (isOwner && (action === 'see' || action === 'end')) return null;
     if (action !== 'end') return this.#checkStored(action, queue, topics);
     // A subscription that does not exist needs no permission to end.
     return topic === null && !this.#directory.exists(queue) ? null : this.#checkEnd(queue, topics);

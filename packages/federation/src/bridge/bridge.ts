@@ -148,7 +148,7 @@ export class Bridge<M extends BridgedMessage> {
         this.#send(message.message, null, nowMs);
         break;
       case 'begun':
-        this.#settle(this.#fetchedMessages.handleBegun(message.progress, out), nowMs, out);
+        this.#settle(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
         break;
       case 'taken':
         this.#settle(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);

@@ -51,7 +51,7 @@ export class FetchedMessages<M> {
   }
 
   /** Transfers everything after the log's progress again. Returns the results that the progress contains. */
-  handleBegun(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
+  handleSeriesProgress(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
     const order = compareSeries(progress.id, this.#series);
     if (order > 0) {
       // An earlier connection has a later time than this one, because the clock was set back.

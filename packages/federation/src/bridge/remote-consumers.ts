@@ -42,13 +42,13 @@ const prefixes: Readonly<Record<string, string>> = { ActiveMQQueue: '/queue/', A
 /** The consumers at an ActiveMQ, as its advisories report them. */
 export class RemoteConsumers {
   /** The connections of this link, whose own consumers do not count. */
-  readonly #ownConnections: Pick<RecentIds, 'has'>;
+  readonly #bridgeSessions: Pick<RecentIds, 'has'>;
   readonly #durables: RemoteDurableSubscriptions;
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
-  constructor(ownConnections: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
-    this.#ownConnections = ownConnections;
+  constructor(bridgeSessions: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
+    this.#bridgeSessions = bridgeSessions;
     this.#durables = durables;
   }
 
@@ -63,7 +63,7 @@ export class RemoteConsumers {
       return this.#durables.delete(topic, deleted.subscriptionName) ? [topic] : [];
     }
     const id = consumerKey(added?.consumerId ?? removed?.objectId);
-    if (id === null || this.#ownConnections.has(added?.consumerId?.connectionId ?? '')) return [];
+    if (id === null || this.#bridgeSessions.has(added?.consumerId?.connectionId ?? '')) return [];
     const before = this.#consumers.get(id);
     if (removed !== undefined) {
       if (before !== undefined) this.#remove(id, before);

@@ -269,7 +269,7 @@ export class RemoteSends<M extends BridgedMessage> {
    * their queue. The connection stays open, so that those that it confirms later are not sent again.
    */
   #abandon(destination: Destination<M>): void {
-    if (destination.isAbandoned || !this.#replies.isHeldUp(this.#options.window)) return;
+    if (destination.isAbandoned || !this.#replies.isWindowBlocked(this.#options.window)) return;
     destination.isAbandoned = true;
     for (const { number } of [...destination.unconfirmed.values()].flat())
       if (number !== null) this.#replies.refuse(number);

@@ -27,7 +27,7 @@ export class SentMessages<M> {
   }
 
   /** Whether a message without a reply holds up others, after `flush`. `window`: how many the link binds at most. */
-  isHeldUp(window: number): boolean {
+  isWindowBlocked(window: number): boolean {
     if (this.#outcomes.size > 0 || this.#sizes.length >= window) return true;
     return this.#sizes.reduce((sum, bytes) => sum + bytes, 0) >= bridgeWindowBytes;
   }

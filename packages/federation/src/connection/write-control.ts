@@ -109,10 +109,10 @@ function readAnnouncement(value: unknown): DemandAnnouncement {
   return {
     isComplete: readBoolean(whole),
     brokers: readArray(brokers, (one) => {
-      const { broker, ways, unset } = readObject(one);
+      const { broker, ways: routes, unset } = readObject(one);
       return {
         broker: readString(broker),
-        set: readArray(ways, readRoutes).flat(),
+        set: readArray(routes, readRoutes).flat(),
         unset: readArray(unset, readString),
       };
     }),

@@ -10,10 +10,10 @@ export class Announcements {
   /** By broker, then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
   readonly #changes = new Map<string, Set<string>>();
-  #hasBegun = false;
+  #hasAnnounced = false;
 
   get hasChanges(): boolean {
-    return !this.#hasBegun || this.#changes.size > 0;
+    return !this.#hasAnnounced || this.#changes.size > 0;
   }
 
   /** Marks a route that may have changed. */
@@ -28,8 +28,8 @@ export class Announcements {
    * should know it.
    */
   next(routeOf: RouteOf): DemandAnnouncement | null {
-    const isComplete = !this.#hasBegun;
-    this.#hasBegun = true;
+    const isComplete = !this.#hasAnnounced;
+    this.#hasAnnounced = true;
     const brokers: BrokerAnnouncement[] = [];
     for (const [broker, destinations] of this.#changes) {
       const announcement = this.#announceBroker(broker, destinations, routeOf);

@@ -25,11 +25,6 @@ export class LinkFilter {
     this.#exclude = parse(exclude);
   }
 
-  /** All destinations pass. */
-  get passesAll(): boolean {
-    return this.#include.length === 0 && this.#exclude.length === 0;
-  }
-
   /** A pattern passes if some of its destinations do. Each message is checked again by its own destination. */
   passes(destination: string): boolean {
     if (this.#exclude.some((pattern) => pattern.covers(destination))) return false;

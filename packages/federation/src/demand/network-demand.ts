@@ -47,8 +47,8 @@ export const isTopicDemand = (destination: string): boolean =>
  */
 export class NetworkDemand {
   readonly #options: NetworkDemandOptions;
-  readonly #own = new Map<string, DemandRoute>();
-  readonly #ownPath: readonly string[];
+  readonly #localRoutes = new Map<string, DemandRoute>();
+  readonly #localPath: readonly string[];
   /** Topics without local demand that had some, the earliest end first. */
   readonly #ended = new Set<string>();
   #changeCount = 0;
@@ -65,20 +65,20 @@ export class NetworkDemand {
 
   constructor(options: NetworkDemandOptions) {
     this.#options = options;
-    this.#ownPath = [options.broker];
+    this.#localPath = [options.broker];
     this.setDemand(presenceDestination, { credit: null, durable: true, selectors: null });
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
   setDemand(destination: string, want: BrokerDemand | null): void {
-    const before = this.#own.get(destination);
+    const before = this.#localRoutes.get(destination);
     const wanted = before?.want ?? null;
     if (want === null ? wanted === null : wanted !== null && isSameDemand(want, wanted)) return;
     if (want === null) this.endDemand(destination);
     else {
       const since = wanted === null ? this.#nextStamp() : before!.since;
       this.#ended.delete(destination);
-      this.#setOwnRoute({ destination, want, since, path: this.#ownPath });
+      this.#setLocalRoute({ destination, want, since, path: this.#localPath });
     }
   }
 
@@ -88,16 +88,16 @@ export class NetworkDemand {
    */
   endDemand(destination: string): void {
     if (!isTopicDemand(destination)) {
-      this.#own.delete(destination);
+      this.#localRoutes.delete(destination);
       this.#markChanged(this.#options.broker, destination);
       return;
     }
     this.#ended.add(destination);
-    this.#setOwnRoute({ destination, want: null, since: this.#nextStamp(), path: this.#ownPath });
+    this.#setLocalRoute({ destination, want: null, since: this.#nextStamp(), path: this.#localPath });
     if (this.#ended.size <= endedMax) return;
     const [earliest] = this.#ended;
     this.#ended.delete(earliest!);
-    this.#own.delete(earliest!);
+    this.#localRoutes.delete(earliest!);
     this.#markChanged(this.#options.broker, earliest!);
   }
 
@@ -107,7 +107,7 @@ export class NetworkDemand {
     const announcements = new Announcements();
     this.#neighbours.set(link, { peer, filter, announcements });
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
-    for (const destination of this.#own.keys()) announcements.markChanged(this.#options.broker, destination);
+    for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.#options.broker, destination);
   }
 
   /** Removes a link that has disconnected, and the routes over it. */
@@ -179,7 +179,7 @@ export class NetworkDemand {
     if (local === null) return null;
     const { exclusive, ...want } = local;
     if (exclusive === undefined) return want;
-    const before = this.ownDemand(queue)?.exclusive;
+    const before = this.localDemand(queue)?.exclusive;
     if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
     const known = this.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
     const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
@@ -187,20 +187,20 @@ export class NetworkDemand {
   }
 
   /** The demand of this broker's own consumers for exactly that name. */
-  ownDemand(destination: string): BrokerDemand | null {
-    return this.#own.get(destination)?.want ?? null;
+  localDemand(destination: string): BrokerDemand | null {
+    return this.#localRoutes.get(destination)?.want ?? null;
   }
 
   /** Destinations that this broker or others have announced, some of them more than once. */
   *destinations(): IterableIterator<string> {
-    yield* this.#own.keys();
+    yield* this.#localRoutes.keys();
     for (const { route } of this.#best.all()) yield route.destination;
   }
 
   /** The route to the queue's exclusive consumer; undefined: there is none, or it is a client of this broker. */
   findExclusive(queue: string): FoundRoute | undefined {
     let winner: FoundRoute | undefined;
-    let best = this.ownDemand(queue)?.exclusive;
+    let best = this.localDemand(queue)?.exclusive;
     for (const found of this.routesFor(queue)) {
       const claim = found.route.want?.exclusive;
       if (claim === undefined) continue;
@@ -224,7 +224,7 @@ export class NetworkDemand {
   restoreClaims({ broker, queues }: FormerClaims): void {
     if (broker !== this.#options.broker) return;
     for (const [queue, exclusive] of queues) {
-      const want = this.ownDemand(queue);
+      const want = this.localDemand(queue);
       if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
         this.setDemand(queue, { ...want, exclusive });
     }
@@ -253,8 +253,8 @@ export class NetworkDemand {
     return [this.#options.incarnation, this.#options.mastership, ++this.#changeCount];
   }
 
-  #setOwnRoute(route: DemandRoute): void {
-    this.#own.set(route.destination, route);
+  #setLocalRoute(route: DemandRoute): void {
+    this.#localRoutes.set(route.destination, route);
     this.#markChanged(this.#options.broker, route.destination);
   }
 
@@ -280,11 +280,11 @@ export class NetworkDemand {
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
   #routeFor({ peer, filter }: Neighbour, broker: string, destination: string): DemandRoute | undefined {
-    const isOwn = broker === this.#options.broker;
-    const route = isOwn ? this.#own.get(destination) : this.#best.get(destination, broker)?.route;
+    const isLocal = broker === this.#options.broker;
+    const route = isLocal ? this.#localRoutes.get(destination) : this.#best.get(destination, broker)?.route;
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (destination !== presenceDestination && !filter.passes(destination)) return undefined;
-    if (isOwn) return route;
+    if (isLocal) return route;
     return route.path.length < this.#options.networkTtl ? this.#forwardRoute(route) : undefined;
   }
 

@@ -366,7 +366,7 @@ export class Link<M> implements LinkCapacity {
         for (const account of message.accounts) this.#outgoing.credit.close(account);
         return null;
       case 'begun':
-        return this.#outgoing.handleBegun(message.progress, out);
+        return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
         this.#recordRefusals(message.upTo, message.refused);
         this.window.confirm(message.upTo, nowMs);

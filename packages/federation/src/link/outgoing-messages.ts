@@ -125,7 +125,7 @@ export class OutgoingMessages<M> {
   }
 
   /** Continues after the receiver's progress. Returns the fault that the progress reveals, or null. */
-  handleBegun(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
+  handleSeriesProgress(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
     const isSame = compareSeries(progress.id, series.id) === 0;

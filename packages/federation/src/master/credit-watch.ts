@@ -103,7 +103,7 @@ export class CreditWatch {
   }
 
   #isWanted(account: string, peer: string): boolean {
-    if (this.#demand.ownDemand(account) !== null) return true;
+    if (this.#demand.localDemand(account) !== null) return true;
     return this.#demand.routesNamed(account).some(({ route }) => this.#demand.isRouteAround(route.path, peer));
   }
 }

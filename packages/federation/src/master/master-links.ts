@@ -214,7 +214,7 @@ export class MasterLinks {
 
   #updateLocalDemand(): void {
     for (const destination of this.#port.takeChangedDemand()) {
-      const before = this.#demand.ownDemand(destination);
+      const before = this.#demand.localDemand(destination);
       const want = this.#demand.withClaim(this.#port.demandFor(destination), destination, this.#port.now());
       this.#demand.setDemand(destination, want);
       this.#creditWatch.markChanged(destination, null);

@@ -52,12 +52,12 @@ export interface NodePageAnswers<Item> {
   readonly missing: readonly NodeId[];
 }
 
-export interface OwnClients {
+export interface LocalClients {
   readonly connections: readonly ConnectionView[];
   readonly topics: Page<TopicView>;
 }
 
-interface OwnConnection {
+interface LocalConnection {
   readonly session: SessionId;
   readonly client: string;
   readonly user: string | null;
@@ -68,7 +68,7 @@ export interface ClientServicePorts extends AskingNode {
   readonly clock: Clock;
   readonly pager: Pager;
   /** Connections of this node's clients. Both lists are read over several turns. */
-  readonly connections: () => Iterable<OwnConnection>;
+  readonly connections: () => Iterable<LocalConnection>;
   readonly subscriptions: () => Iterable<SubscriptionDetails>;
   /** Returns false if this node has no such session. */
   readonly close: (session: SessionId) => boolean;
@@ -164,7 +164,7 @@ export class ClientService {
   }
 
   /** Connections and the requested page of topics of this node only. */
-  async own(topics: ListQuery): Promise<OwnClients> {
+  async own(topics: ListQuery): Promise<LocalClients> {
     const { items } = await this.#page('connections', { ...allRows, limit: Infinity });
     return { connections: items as ConnectionView[], topics: (await this.#page('topics', topics)) as Page<TopicView> };
   }
@@ -179,11 +179,11 @@ export class ClientService {
   }
 
   async #askAll<Item>(question: ClientQuestion): Promise<NodeAnswers<Item>> {
-    const [own, { items, missing }] = await Promise.all([
+    const [local, { items, missing }] = await Promise.all([
       this.#answer(question),
       askNodes<Item>(this.#ports, { clients: question }, answerMs),
     ]);
-    return { items: [...(own as readonly Item[]), ...items], missing };
+    return { items: [...(local as readonly Item[]), ...items], missing };
   }
 
   /** Returns the rows of all pages of one node; null if it has not answered. */
@@ -227,8 +227,8 @@ export class ClientService {
       yield rowCost;
     }
     for (const { session, client, user, unsentBytes } of connections()) {
-      const own = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
-      yield { id: session, node, client, user, ...own, unsentBytes };
+      const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
+      yield { id: session, node, client, user, ...totals, unsentBytes };
       yield rowCost;
     }
   }

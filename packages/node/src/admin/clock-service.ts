@@ -47,14 +47,14 @@ export class ClockService {
     this.#ports = ports;
     ports.questions.onQuestion(async (question, asLeader) => {
       if (typeof question !== 'object' || question === null) return null;
-      if ('clocks' in question) return [this.#own];
+      if ('clocks' in question) return [this.#localClock];
       return asLeader && 'setTime' in question ? this.#setTime(question.setTime as ClockRequest) : null;
     });
   }
 
   async list(): Promise<NodeAnswers<ClockView>> {
     const { items, missing } = await askNodes<ClockView>(this.#ports, { clocks: true });
-    return { items: [this.#own, ...items], missing };
+    return { items: [this.#localClock, ...items], missing };
   }
 
   /** Sets the broker's time to the master's wall clock. */
@@ -66,7 +66,7 @@ export class ClockService {
     return { done: false, why: 'no-leader', reason };
   }
 
-  get #own(): ClockView {
+  get #localClock(): ClockView {
     const { node, clock, broker } = this.#ports;
     return { node, isMaster: broker.isMaster, clockMs: clock.wallMs(), brokerMs: broker.time.now() };
   }

@@ -115,11 +115,11 @@ export class SettingsService {
       return { done: false, why: 'unknown', reason };
     }
     const question = { settings: { confirm: revision.revision } satisfies SettingsQuestion };
-    const [own, { missing }] = await Promise.all([
+    const [confirmed, { missing }] = await Promise.all([
       this.#confirm(revision.revision),
       askNodes(this.#ports, question, memberWaitMs + 500),
     ]);
-    return { done: true, pending: own === null ? [this.#ports.node, ...missing] : missing };
+    return { done: true, pending: confirmed === null ? [this.#ports.node, ...missing] : missing };
   }
 
   async #answer(question: SettingsQuestion, asLeader: boolean): Promise<unknown> {

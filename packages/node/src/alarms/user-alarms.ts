@@ -45,21 +45,21 @@ export class UserAlarms {
     this.#ports = ports;
     ports.questions.onQuestion(async (question) => {
       const isOne = typeof question === 'object' && question !== null && 'usersDigest' in question;
-      return isOne ? { usersDigest: this.#own() } : null;
+      return isOne ? { usersDigest: this.#localDigest() } : null;
     });
   }
 
   /** Returns the alarm by the answers so far, and asks the members again. */
   check(): readonly AlarmCondition[] {
     const { node, isMaster } = this.#ports;
-    const own = this.#own();
+    const local = this.#localDigest();
     // `users-missing` reports nodes without users.
-    if (!isMaster() || own === null) {
+    if (!isMaster() || local === null) {
       this.#digests.clear();
       return [];
     }
     void this.#ask();
-    const different = [...this.#digests].filter(([, digest]) => digest !== own).map(([id]) => id);
+    const different = [...this.#digests].filter(([, digest]) => digest !== local).map(([id]) => id);
     if (different.length === 0) return [];
     const others = `node${different.length === 1 ? '' : 's'} ${formatList(different.sort())}`;
     return [
@@ -75,7 +75,7 @@ export class UserAlarms {
     ];
   }
 
-  #own(): string | null {
+  #localDigest(): string | null {
     const { access, secret } = this.#ports;
     const digest = access.usersDigest;
     if (digest === null) return null;

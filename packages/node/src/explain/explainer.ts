@@ -11,7 +11,7 @@ import {
   summarizeQueue,
   unknownDestinationReason,
 } from './queue-reasons.ts';
-import { findDeparture, notLeft, findOwnDeparture } from './link-reasons.ts';
+import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
 import type { DeparturePorts } from './link-reasons.ts';
 import {
   readMessageTrace,
@@ -109,7 +109,7 @@ export class Explainer {
     }
     if ('left' in question && typeof question.left === 'number')
       return this.#ports.broker.replica.transfersOf(question.left);
-    return 'view' in question && typeof question.view === 'string' ? this.#ownView(question.view) : null;
+    return 'view' in question && typeof question.view === 'string' ? this.#localView(question.view) : null;
   }
 
   async #explainAsMaster(subject: Subject): Promise<Explanation> {
@@ -134,11 +134,11 @@ export class Explainer {
     const input: ExplainInput = {
       nowMs: clock.wallMs(),
       applied: this.#ports.broker.replica.applied,
-      nodes: [this.#ownView(subject.name)],
+      nodes: [this.#localView(subject.name)],
       leaseLeftMs,
       intake: intake(),
       links: this.#ports.links,
-      left: position === null ? notLeft : findOwnDeparture(position, this.#ports.broker.replica),
+      left: position === null ? notLeft : findLocalDeparture(position, this.#ports.broker.replica),
     };
     const { summary, reasons, ...rest } = this.#describeSubject(subject, input, ' on this node');
     const silentMaster = master();
@@ -188,10 +188,10 @@ export class Explainer {
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;
-    const messageOwnReasons = messageReasons(message, dispatch, input);
+    const ofMessage = messageReasons(message, dispatch, input);
     const queueAndNodeReasons = [...nodeProblems, ...this.#describeQueue(message.destination, input).reasons];
     const reasons = [
-      ...messageOwnReasons,
+      ...ofMessage,
       ...left,
       ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, input)),
     ];
@@ -239,7 +239,7 @@ export class Explainer {
     const view = destination ?? '';
     const answers = await this.#askOthers({ view });
     const views = answers.map(([id, answer]) => parseView(answer, id)).filter((one) => one !== null);
-    const nodes = [this.#ownView(view), ...views];
+    const nodes = [this.#localView(view), ...views];
     const { links } = this.#ports;
     return { nowMs: clock.wallMs(), applied, nodes, leaseLeftMs, intake: intake(), links, left: notLeft };
   }
@@ -258,7 +258,7 @@ export class Explainer {
     return { replica: broker.replica, links, askOthers };
   }
 
-  #ownView(destination: string): NodeClientsView {
+  #localView(destination: string): NodeClientsView {
     const { node, broker, waiting, isStalled, clients, client } = this.#ports;
     const all = broker.edge.subscriptions(destination);
     const subscriptions = all

@@ -91,7 +91,7 @@ export async function findDeparture(position: number, ports: DeparturePorts): Pr
 }
 
 /** Like `findDeparture`, but with this node's knowledge only. */
-export function findOwnDeparture(position: number, replica: Pick<Replica, 'transfersOf'>): DepartedMessage {
+export function findLocalDeparture(position: number, replica: Pick<Replica, 'transfersOf'>): DepartedMessage {
   const { links, mayHaveForgotten } = replica.transfersOf(position);
   const transfers = links.map(({ series, broker: remoteBroker }) => ({
     link: series.link,

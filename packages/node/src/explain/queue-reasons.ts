@@ -313,11 +313,11 @@ export function diedReasons(
   deadLetterQueue: string,
   { looked, counts }: DeadLetterCounts,
 ): readonly Reason[] {
-  const own = counts.filter(({ originalDestination }) => originalDestination === name);
-  const messages = own.reduce((sum, one) => sum + one.messages, 0);
+  const ofQueue = counts.filter(({ originalDestination }) => originalDestination === name);
+  const messages = ofQueue.reduce((sum, one) => sum + one.messages, 0);
   if (messages === 0) return [];
-  const why = own.map((one) => `${one.messages} ${causes[one.reason] ?? one.reason}`).join('; ');
+  const why = ofQueue.map((one) => `${one.messages} ${causes[one.reason] ?? one.reason}`).join('; ');
   const count = `${looked.isAll ? '' : 'at least '}${formatQuantity(messages, 'message')}`;
   const text = `${count} of ${name} ${messages === 1 ? 'is a dead letter' : 'are dead letters'} in ${deadLetterQueue}: ${why}. When the cause is fixed, Retry (\`lockstep retry ${name}\`) returns ${messages === 1 ? 'it' : 'them'}`;
-  return [{ code: 'died', text, messages, queue: deadLetterQueue, causes: own }];
+  return [{ code: 'died', text, messages, queue: deadLetterQueue, causes: ofQueue }];
 }

@@ -98,7 +98,7 @@ function nodeBehindReason({ node, standsStill, clients }: NodeClientsView, behin
 /** Nodes whose clients wait for a connection to the master, and nodes that do not read from their producers. */
 export function nodeReasons({ nodes, applied }: ExplainInput): readonly Reason[] {
   return nodes.flatMap((view): readonly Reason[] => {
-    const { node, waiting, heldUpBy, clients } = view;
+    const { node, waiting, heldUpBy: blockedReason, clients } = view;
     const behind = applied - view.applied;
     if (view.standsStill || (view.waitsForApply && behind >= behindEntriesMin)) return [nodeBehindReason(view, behind)];
     if (waiting !== null && waiting.clients > 0) {
@@ -108,8 +108,8 @@ export function nodeReasons({ nodes, applied }: ExplainInput): readonly Reason[]
       const text = `node ${node} has not been attached to the master for ${formatDuration(forMs)}, so its ${formatQuantity(waiting.clients, 'client')} wait${disconnection}. If this lasts, check the network between the two and the log of node ${node}`;
       return [{ code: 'node-waits', text, node, ...waiting }];
     }
-    if (heldUpBy === null || clients === 0) return [];
-    const text = `node ${node} does not read from its producers now: ${heldUpBy}`;
+    if (blockedReason === null || clients === 0) return [];
+    const text = `node ${node} does not read from its producers now: ${blockedReason}`;
     return [{ code: 'producers-held', text, node, clients }];
   });
 }

@@ -71,8 +71,8 @@ function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessa
  * Returns a topic under which an import puts the message into a queue that is bound to `bound`. Its own topic does not
  * do if an import has lost it, or if the subscription changed its topic while the message was a dead letter.
  */
-function importableTopic(own: string, bound: string): string {
-  if (isSingleTopic(own) && (own === bound || topicMatcher(bound)(own))) return own;
+function importableTopic(published: string, bound: string): string {
+  if (isSingleTopic(published) && (published === bound || topicMatcher(bound)(published))) return published;
   return splitComposite(bound)[0]!.replaceAll(/(?<=^\/topic\/|\.)[*>](?=\.|$)/g, 'unknown');
 }
 

@@ -54,7 +54,25 @@ export class LinkService {
 
   /** The links as this node knows them. Only the master has any. */
   get own(): readonly LinkView[] {
-    return this.#views();
+    const links = this.#links;
+    return links.details.map((details): LinkView => {
+      const settings = links.settingsOf(details.name);
+      if (settings !== undefined) {
+        const { uri, duplex, drains } = settings;
+        const obstacles = links.obstacles
+          .filter(({ link }) => link === details.name)
+          .map((obstacle) => {
+            const { reason, remedy } = describeObstacle(obstacle);
+            return { destination: obstacle.destination, reason, remedy };
+          });
+        return {
+          ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
+          ...(drains.length === 0 ? {} : { drained: this.#connector.drainProgress(settings) }),
+          ...(obstacles.length === 0 ? {} : { obstacles }),
+        };
+      }
+      return { ...details, configured: isIncomingLink(details.name) ? 'there' : 'nowhere', uri: null, duplex: null };
+    });
   }
 
   /** Destinations whose messages linked brokers refuse, as the master knows them. */
@@ -98,12 +116,12 @@ export class LinkService {
   }
 
   #answer(question: LinkQuestion, asLeader: boolean): readonly LinkView[] | LinkOutcome | null {
-    if (question === 'list') return asLeader ? this.#views() : null;
+    if (question === 'list') return asLeader ? this.own : null;
     if (!asLeader) return this.#applyPause(question);
     const { type, link } = question;
-    const known = this.#views().find(({ name }) => name === link);
+    const known = this.own.find(({ name }) => name === link);
     if (known === undefined) {
-      const names = this.#views().map(({ name }) => name);
+      const names = this.own.map(({ name }) => name);
       const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
       return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
     }
@@ -119,28 +137,6 @@ export class LinkService {
   #applyPause({ type, link }: LinkCommandRequest): LinkOutcome {
     if (type !== 'release') this.#links.pause(link, type === 'pause');
     return { done: true };
-  }
-
-  #views(): readonly LinkView[] {
-    const links = this.#links;
-    return links.details.map((details): LinkView => {
-      const settings = links.settingsOf(details.name);
-      if (settings !== undefined) {
-        const { uri, duplex, drains } = settings;
-        const obstacles = links.obstacles
-          .filter(({ link }) => link === details.name)
-          .map((obstacle) => {
-            const { reason, remedy } = describeObstacle(obstacle);
-            return { destination: obstacle.destination, reason, remedy };
-          });
-        return {
-          ...({ ...details, configured: 'here', uri: withoutSecrets(uri), duplex } as const),
-          ...(drains.length === 0 ? {} : { drained: this.#connector.drainProgress(settings) }),
-          ...(obstacles.length === 0 ? {} : { obstacles }),
-        };
-      }
-      return { ...details, configured: isIncomingLink(details.name) ? 'there' : 'nowhere', uri: null, duplex: null };
-    });
   }
 }
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { findDeparture, findOwnDeparture } from '../../src/explain/link-reasons.ts';
+import { findDeparture, findLocalDeparture } from '../../src/explain/link-reasons.ts';
 import type { DeparturePorts } from '../../src/explain/link-reasons.ts';
 
 const series = { broker: 'paris', link: 'hub', incarnation: 1, opened: 5 };
@@ -31,6 +31,6 @@ t.test('a master that may have forgotten a transfer asks the other members and i
 
 t.test('a node without a master reports the transfers that it knows itself', (t) => {
   const { replica } = ports(gone, []);
-  t.same(findOwnDeparture(10, replica).transfers, [{ link: 'hub', broker: 'lyon', id: null }]);
+  t.same(findLocalDeparture(10, replica).transfers, [{ link: 'hub', broker: 'lyon', id: null }]);
   t.end();
 });

@@ -227,8 +227,8 @@ export class AdminAuthenticator {
 
   #findToken(cookies: string | undefined): string | null {
     const start = `${this.cookie}=`;
-    const own = (cookies ?? '').split(/; */).find((cookie) => cookie.startsWith(start));
-    return own === undefined ? null : own.slice(start.length);
+    const found = (cookies ?? '').split(/; */).find((cookie) => cookie.startsWith(start));
+    return found === undefined ? null : found.slice(start.length);
   }
 
   /** Checks a passcode. The check is cancelled when the client disconnects. */

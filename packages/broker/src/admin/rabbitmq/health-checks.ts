@@ -78,11 +78,11 @@ function checkProtocols(request: FastifyRequest): string | null {
 
 /** Fails if the broker would have no majority without this node. As in RabbitMQ, a single node passes. */
 async function checkQuorum({ node }: FastifyRequest): Promise<string | null> {
-  const own = node.status().node;
+  const self = node.status().node;
   const voters = (await node.members()).members.filter(({ part }) => part !== 'learner' && part !== 'joining');
-  if (voters.length === 1 || !voters.some(({ id }) => id === own)) return null;
+  if (voters.length === 1 || !voters.some(({ id }) => id === self)) return null;
   // A voter that has lost its data has the role of a learner until it has caught up.
-  const others = voters.filter(({ id, alive, role }) => id !== own && alive === true && role !== 'learner').length;
+  const others = voters.filter(({ id, alive, role }) => id !== self && alive === true && role !== 'learner').length;
   if (others > voters.length / 2) return null;
   return `without this node, only ${others} of ${voters.length} members could vote, which is no majority`;
 }

@@ -215,15 +215,15 @@ async function describeNodes({ node }: FastifyRequest, limits: ProcessLimits | u
     node.alarms.list(),
     describeResources(node, limits),
   ]);
-  const { node: own, members } = node.status();
+  const { node: self, members } = node.status();
   return members.map(({ id, alive, role }) => {
-    const hasAnswered = id === own || (role !== 'witness' && !missing.includes(id));
+    const hasAnswered = id === self || (role !== 'witness' && !missing.includes(id));
     return {
       name: nodeName(id),
       type: 'disc',
-      running: id === own || alive !== false,
+      running: id === self || alive !== false,
       ...(hasAnswered && describeAlarms(alarms.filter((alarm) => alarm.node === id))),
-      ...(id === own && resources),
+      ...(id === self && resources),
     };
   });
 }
@@ -236,7 +236,7 @@ function describeAlarms(alarms: readonly Alarm[]): Row {
 
 async function describeResources(node: AdminNode, limits: ProcessLimits | undefined): Promise<Row> {
   const { memory, files, threads, uptimeMs } = await readProcessUsage();
-  const { node: own, members, connections, disk } = node.status();
+  const { node: self, members, connections, disk } = node.status();
   const listeners = node.listeners.length;
   return {
     uptime: uptimeMs,
@@ -246,6 +246,6 @@ async function describeResources(node: AdminNode, limits: ProcessLimits | undefi
     ...(threads && { proc_used: threads.used, proc_total: threads.max }),
     ...(limits && { sockets_used: listeners + connections, sockets_total: listeners + limits.connectionsMax() }),
     ...(disk && { disk_free: disk.freeBytes }),
-    partitions: members.filter(({ id, alive }) => id !== own && alive === false).map(({ id }) => nodeName(id)),
+    partitions: members.filter(({ id, alive }) => id !== self && alive === false).map(({ id }) => nodeName(id)),
   };
 }

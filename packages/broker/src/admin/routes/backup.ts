@@ -14,22 +14,6 @@ const backupSchema = {
   answers: { 200: z.string().meta({ contentMediaType: 'application/jsonl' }) },
 };
 
-/** Adds `GET /api/v1/backup`, which returns all messages of the broker in the format of `lockstep export`. */
-export function addBackupRoute(server: TypedServer): void {
-  server.get(
-    '/api/v1/backup',
-    { preValidation: refuseCrossOriginRequests, schema: backupSchema },
-    async ({ node }, reply) => {
-      const backup = await node.backups.begin();
-      if (backup === null) return reply.code(503).send({ reason: 'no master answers: try again later' });
-      return reply
-        .type('application/jsonl')
-        .header('lockstep-from', backup.from)
-        .send(ReadableStream.from(encodeBackup(backup)));
-    },
-  );
-}
-
 /** If the backup fails, the last line contains the reason. No complete export ends with such a line. */
 async function* encodeBackup({ blocks }: Backup): AsyncGenerator<Uint8Array, void> {
   try {
@@ -69,8 +53,21 @@ const importSchema = {
   },
 };
 
-/** Adds the route for imports. Every node accepts them and forwards them to the master. */
-export function addImportRoute(server: TypedServer): void {
+/** Adds the routes for backups and imports. Every node accepts them, and forwards imports to the master. */
+export function addBackupRoutes(server: TypedServer): void {
+  server.get(
+    '/api/v1/backup',
+    { preValidation: refuseCrossOriginRequests, schema: backupSchema },
+    async ({ node }, reply) => {
+      const backup = await node.backups.begin();
+      if (backup === null) return reply.code(503).send({ reason: 'no master answers: try again later' });
+      return reply
+        .type('application/jsonl')
+        .header('lockstep-from', backup.from)
+        .send(ReadableStream.from(encodeBackup(backup)));
+    },
+  );
+
   const options = {
     preValidation: [refuseCrossOriginRequests, requireJson],
     bodyLimit: blockBytesMax,

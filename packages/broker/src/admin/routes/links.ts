@@ -52,24 +52,6 @@ const summaries = {
     'Return messages that wait for a permanently lost broker to their queues; if it received them, they are delivered twice',
 } as const;
 
-/** Adds the routes for links to other brokers. Every node accepts them and asks the master. */
-export function addLinkRoutes(server: TypedServer): void {
-  server.get('/api/v1/links', { schema: listLinks }, async ({ access, node }, reply) => {
-    const links = await node.links.list();
-    return links === null ? reply.code(503).send(noMaster('links')) : reply.send(visibleLinks(access, links));
-  });
-
-  for (const type of ['pause', 'resume', 'release'] as const) {
-    const options = {
-      preValidation: refuseCrossOriginRequests,
-      schema: { summary: summaries[type], params, answers: { 200: done } },
-    };
-    server.post(`/api/v1/links/:name/${type}`, options, async ({ params, node }, reply) =>
-      sendOutcome(reply, await node.links.execute({ type, link: params.name }), 409),
-    );
-  }
-}
-
 const backlog: z.ZodType<RemoteBacklogView> = z
   .object({
     broker: z.string().meta({ description: 'The broker that cannot be reached' }),
@@ -91,8 +73,23 @@ const discard = {
   answers: { 200: queueAdminDone },
 };
 
-/** Adds the routes for what is kept for brokers that are away. Every node accepts them and asks the master. */
-export function addBacklogRoutes(server: TypedServer): void {
+/** Adds the routes for links, and for what is kept for brokers that are away. Every node asks the master. */
+export function addLinkRoutes(server: TypedServer): void {
+  server.get('/api/v1/links', { schema: listLinks }, async ({ access, node }, reply) => {
+    const links = await node.links.list();
+    return links === null ? reply.code(503).send(noMaster('links')) : reply.send(visibleLinks(access, links));
+  });
+
+  for (const type of ['pause', 'resume', 'release'] as const) {
+    const options = {
+      preValidation: refuseCrossOriginRequests,
+      schema: { summary: summaries[type], params, answers: { 200: done } },
+    };
+    server.post(`/api/v1/links/:name/${type}`, options, async ({ params, node }, reply) =>
+      sendOutcome(reply, await node.links.execute({ type, link: params.name }), 409),
+    );
+  }
+
   server.get('/api/v1/backlogs', { schema: listBacklogs }, async ({ node }, reply) => {
     const backlogs = await node.backlogs.list();
     return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);

@@ -6,14 +6,14 @@ import { checkDocument } from '../../config/load-config.ts';
 import { nameSecrets, pickDocument, secretVariable } from '../../config/settings-document.ts';
 import type { SettingsDocument } from '../../config/settings-document.ts';
 import { hashPassword } from '../../ports/scrypt-hasher.ts';
-import { changeSettings, documentCharactersMax, documentOf } from '../../settings/change-settings.ts';
 import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '../../settings/answers.ts';
+import { changeSettings, documentCharactersMax, documentOf } from '../../settings/change-settings.ts';
 import type { ChangeRequest, SettingsHost } from '../../settings/change-settings.ts';
 import { adoptEntries, editEntry, SettingsRefusal } from '../../settings/edit-document.ts';
 import { sendOutcome, countSchema, timestampSchema } from '../answers.ts';
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
-import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
 
 const texts = (description: string): z.ZodType<readonly string[]> => z.array(z.string()).meta({ description });
 const flag = (description: string): z.ZodType<boolean> =>

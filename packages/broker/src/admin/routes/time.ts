@@ -34,21 +34,6 @@ const setTime = {
   },
 };
 
-/** Adds the routes for clocks. Every node accepts them and forwards changes to the master. */
-export function addClockRoutes(server: TypedServer): void {
-  server.get('/api/v1/clocks', { schema: listClocks }, async ({ node }, reply) => {
-    const answer = await node.clocks.list();
-    if (answer.missing.length > 0) reply.header(missingMembersHeader, answer.missing.join(', '));
-    return reply.send(answer.items);
-  });
-
-  server.post(
-    '/api/v1/clocks',
-    { preValidation: [refuseCrossOriginRequests, requireJson], schema: setTime },
-    async ({ body, node }, reply) => sendOutcome(reply, await node.clocks.set(body)),
-  );
-}
-
 const job: z.ZodType<JobView> = z
   .object({
     id: z.string().meta({ description: 'Id of the job; its messages have it in the header `scheduledJobId`' }),
@@ -72,8 +57,20 @@ const removeJob = {
   answers: { 200: z.object({ done: z.literal(true) }) },
 };
 
-/** Adds the routes for scheduled jobs. Every node accepts them; the master removes jobs. */
-export function addJobRoutes(server: TypedServer): void {
+/** Adds the routes for clocks and scheduled jobs. Every node accepts them and forwards changes to the master. */
+export function addTimeRoutes(server: TypedServer): void {
+  server.get('/api/v1/clocks', { schema: listClocks }, async ({ node }, reply) => {
+    const answer = await node.clocks.list();
+    if (answer.missing.length > 0) reply.header(missingMembersHeader, answer.missing.join(', '));
+    return reply.send(answer.items);
+  });
+
+  server.post(
+    '/api/v1/clocks',
+    { preValidation: [refuseCrossOriginRequests, requireJson], schema: setTime },
+    async ({ body, node }, reply) => sendOutcome(reply, await node.clocks.set(body)),
+  );
+
   server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.jobs.list());
 
   const options = { preValidation: refuseCrossOriginRequests, schema: removeJob };

@@ -4,8 +4,8 @@ import { resolve } from 'node:path';
 import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
 import { adminUrlOf, readAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
-import { formatCount } from '../offline/texts.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
+import { formatCount } from '../offline/texts.ts';
 import { isStandardOutput, jsonText, printError, printText, writeOutput, writeOutputFile } from '../standard-output.ts';
 
 const bufferCharactersMax = 1024 * 1024;

@@ -2,11 +2,11 @@ import type { Command } from 'commander';
 
 import type { AdminFlags } from '../admin-client.ts';
 import { addJsonCommand, addWatchCommand, withAdmin } from '../admin-options.ts';
-import type { ClockFlags } from './lists.ts';
+import type { RecoverFlags } from '../recover.ts';
 import type { CollectFlags } from './collect.ts';
+import type { ClockFlags } from './lists.ts';
 import type { ChangeFlags } from './members.ts';
 import type { DeleteFlags, MoveFlags } from './queues.ts';
-import type { RecoverFlags } from '../recover.ts';
 import type { StatusFlags } from './status.ts';
 
 const QUEUE = 'NAME or /queue/NAME';

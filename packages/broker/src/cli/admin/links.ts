@@ -3,9 +3,9 @@ import { formatByteCount, formatDuration, formatQuantity, formatTimestamp } from
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminUrl, AdminFlags } from '../admin-client.ts';
 import { CommandError } from '../exit-codes.ts';
+import { textTable, jsonText, printText } from '../standard-output.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
-import { textTable, jsonText, printText } from '../standard-output.ts';
 
 const remoteOrigins = { there: 'configured remotely', nowhere: 'NOT CONFIGURED' } as const;
 const directions = { true: 'both', false: 'out', null: '' } as const;

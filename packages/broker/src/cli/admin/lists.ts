@@ -12,9 +12,9 @@ import type {
 
 import { missingMembersHeader } from '../../admin/answers.ts';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import { textTable, jsonText, printText } from '../standard-output.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
-import { textTable, jsonText, printText } from '../standard-output.ts';
 
 type Row = readonly string[];
 

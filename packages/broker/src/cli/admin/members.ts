@@ -5,9 +5,9 @@ import type { MembersAnswer, MemberWithRole } from '@lockstep/node';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
+import { textTable, jsonText, printText } from '../standard-output.ts';
 import { memberColumns, memberRow, showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
-import { textTable, jsonText, printText } from '../standard-output.ts';
 
 export interface ChangeFlags extends AdminFlags {
   readonly witness?: boolean;

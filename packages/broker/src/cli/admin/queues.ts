@@ -8,9 +8,9 @@ import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags, AdminUrl } from '../admin-client.ts';
 import { CommandError, exitCodes, parseWholeNumber } from '../exit-codes.ts';
 import { formatCount } from '../offline/texts.ts';
+import { textTable, jsonText, printError, printText } from '../standard-output.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
-import { textTable, jsonText, printError, printText } from '../standard-output.ts';
 
 export interface MoveFlags extends AdminFlags {
   readonly selector?: string;

@@ -8,9 +8,9 @@ import type { EntryEdit } from '../../settings/edit-document.ts';
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { readPassword } from '../passwd.ts';
+import { jsonText, printText, textTable } from '../standard-output.ts';
 import { printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
 import type { SettingsFlags } from './settings.ts';
-import { jsonText, printText, textTable } from '../standard-output.ts';
 
 async function edit(change: EntryEdit, flags: SettingsFlags): Promise<void> {
   printChange(await requestChange('/api/v1/settings/entries', change, flags), flags);

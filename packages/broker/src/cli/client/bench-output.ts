@@ -1,9 +1,9 @@
 import type { Histogram } from 'hdr-histogram-js';
 
-import { LoadFigures } from './bench-load.ts';
-import type { Load, LoadPlan } from './bench-load.ts';
 import { formatCount } from '../offline/texts.ts';
 import { textTable, jsonText } from '../standard-output.ts';
+import { LoadFigures } from './bench-load.ts';
+import type { Load, LoadPlan } from './bench-load.ts';
 
 const intervalMs = 1000;
 /** Number of seconds shown. */

@@ -2,14 +2,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import type { AckMode } from '@lockstep/core';
 
-import { connectClient } from './client.ts';
 import type { LoginFlags } from '../credentials.ts';
 import { CommandError, exitCodes, parseWholeNumber } from '../exit-codes.ts';
+import { printText } from '../standard-output.ts';
 import { Load, LoadFigures } from './bench-load.ts';
 import type { LoadPlan } from './bench-load.ts';
 import { LivePicture, resultText } from './bench-output.ts';
 import type { LoadResult } from './bench-output.ts';
-import { printText } from '../standard-output.ts';
+import { connectClient } from './client.ts';
 
 export interface BenchFlags extends LoginFlags {
   readonly producers: string;

@@ -1,10 +1,10 @@
 import { Lock } from '@rocicorp/lock';
 import type { ReceivedMessage, SubscribeOptions } from '@lockstep/client';
 
-import { clientFailure, connectClient, forEachMessage, parseCount, parseHeaders } from './client.ts';
 import type { LoginFlags } from '../credentials.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { onOutputEnd, printLine } from '../standard-output.ts';
+import { clientFailure, connectClient, forEachMessage, parseCount, parseHeaders } from './client.ts';
 import type { ClientOptions } from './client.ts';
 
 export interface ReceiveFlags extends LoginFlags {

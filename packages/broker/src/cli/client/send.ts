@@ -1,10 +1,10 @@
 import { createReadStream, openSync, readFileSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 
-import { clientFailure, connectClient, parseCount, parseHeaders } from './client.ts';
 import type { LoginFlags } from '../credentials.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { printText } from '../standard-output.ts';
+import { clientFailure, connectClient, parseCount, parseHeaders } from './client.ts';
 
 /** Maximum number of SEND frames that wait for their receipts. */
 const IN_FLIGHT_MAX = 256;

@@ -14,8 +14,10 @@ import type { SettingsDocument } from '../../config/settings-document.ts';
 import type { AuditEvent } from '../../logging/audit-trail.ts';
 import { programLog } from '../../logging/program-log.ts';
 import type { ProgramLog } from '../../logging/program-log.ts';
+import { LinkDialler } from '../../ports/clients/dial-broker.ts';
 import type { DataLock } from '../../ports/data-lock.ts';
 import { EventLoopDelay } from '../../ports/event-loop-delay.ts';
+import type { HttpPort, HttpPortOptions } from '../../ports/http-port.ts';
 import { HttpsListener, httpTimeouts } from '../../ports/https-listener.ts';
 import { KeepAlive } from '../../ports/keep-alive.ts';
 import { NodeClock } from '../../ports/node-clock.ts';
@@ -23,23 +25,22 @@ import { NodeDisk } from '../../ports/node-disk.ts';
 import { createHostLookups, NodeNetwork } from '../../ports/node-network.ts';
 import { NodeRandom } from '../../ports/node-random.ts';
 import type { RefusedLogin } from '../../security/node-security.ts';
+import { claimDataDirectory } from '../data-directory.ts';
+import { CommandError, exitCodes } from '../exit-codes.ts';
+import { programVersion } from '../program-files.ts';
+import { readSecret, readStoredDocument } from '../read-config.ts';
 import { findDamage, findWrongDate } from './certificate-alarms.ts';
 import { readCertificates } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
 import { ClientTransports } from './client-transports.ts';
 import { ConnectionSlots } from './connection-slots.ts';
-import { claimDataDirectory } from '../data-directory.ts';
-import { CommandError, exitCodes } from '../exit-codes.ts';
 import type { SettingNames } from './failures.ts';
-import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
-import { LinkDialler } from '../../ports/clients/dial-broker.ts';
 import type { LogOutput } from './log-output.ts';
-import type { AdminPortOptions, OpenAdmin } from './open-admin.ts';
 import { openLogs } from './logs.ts';
 import type { OpenLogs } from './logs.ts';
+import { hostNameOf, openAdmin, programDetails } from './open-admin.ts';
+import type { AdminPortOptions } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
-import { programVersion } from '../program-files.ts';
-import { readSecret, readStoredDocument } from '../read-config.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
 
@@ -74,7 +75,7 @@ export class NodeHost {
   readonly #eventLoopDelay = new EventLoopDelay();
   #node: RunningNode | null = null;
   #clientTransports: ClientTransports | null = null;
-  #admin: OpenAdmin | null = null;
+  #admin: HttpPort | null = null;
 
   private constructor(settings: NodeSettings, resources: HostResources, clock: NodeClock, logs: OpenLogs) {
     this.settings = settings;
@@ -166,8 +167,9 @@ export class NodeHost {
     const https =
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
+    const createAdminServer = https?.create ?? ((answer) => createServer(httpTimeouts, answer));
     await this.#openAdmin(
-      { clock, keepAlive, slots: slots.admin },
+      { keepAlive, slots: slots.admin, createServer: createAdminServer },
       {
         gate: new AdminAuthenticator({
           ...gateOptions(settings),
@@ -180,7 +182,6 @@ export class NodeHost {
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
         limits: this.#processLimits(slots),
-        createServer: https?.create ?? ((answer) => createServer(httpTimeouts, answer)),
       },
     );
     const { security } = clientTransports;
@@ -203,13 +204,10 @@ export class NodeHost {
     const reloaded = { clientTransports, https, peers, destinations, links, node, log };
     reloader.begin({ ...reloaded, settings, read, secret, auditFile: this.logs.auditFile });
     node.appliedSettings.follow(reloader);
-    this.#loadAdminSoon();
-    return { settings, node, admin: this.#admin?.bound ?? null };
-  }
-
-  /** Serves clients that have waited for this node first. */
-  #loadAdminSoon(): void {
+    // Clients that have waited for this node are served first.
     setTimeout(() => void this.#admin?.load(), adminLoadDelayMs).unref();
+    const admin = settings.admin && { host: settings.admin.host, port: this.#admin!.port };
+    return { settings, node, admin };
   }
 
   #processLimits(slots: ConnectionSlots): ProcessLimits {
@@ -223,14 +221,16 @@ export class NodeHost {
   }
 
   async #openAdmin(
-    sockets: Parameters<typeof openAdmin>[1],
-    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'limits' | 'createServer'>,
+    sockets: Pick<HttpPortOptions, 'keepAlive' | 'slots' | 'createServer'>,
+    options: Pick<AdminPortOptions, 'gate' | 'policies' | 'times' | 'refused' | 'limits'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;
-    this.#admin = await openAdmin({ ...settings, admin: settings.admin }, sockets, {
+    const onLoadError = ({ message }: Error): void =>
+      this.log.error('the admin server could not be loaded', { reason: message });
+    const port = { ...sockets, clock: this.#clock, onLoadError };
+    this.#admin = await openAdmin({ ...settings, admin: settings.admin }, port, {
       ...options,
-      log: this.log,
       subject: () => this.#node,
       reload: () => reloader.reload(),
       settings: { clock: this.#clock, local: () => reloader.local ?? settings },

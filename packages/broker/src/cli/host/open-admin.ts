@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 
 import { formatAddress, isLoopback } from '@lockstep/kernel';
-import type { Address, Logger } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
 
 import type { AdminOptions } from '../../admin/admin-server.ts';
 import type { AdminHosts } from '../../admin/guards.ts';
@@ -16,18 +16,9 @@ import type { RecentLogLines } from '../../logging/program-log.ts';
 import { HttpPort } from '../../ports/http-port.ts';
 import type { HttpApplication, HttpPortOptions } from '../../ports/http-port.ts';
 import { toNetworkError } from '../../ports/network-errors.ts';
+import { consoleFiles } from '../program-files.ts';
 
-export interface AdminPortOptions extends Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'> {
-  readonly createServer: HttpPortOptions['createServer'];
-  readonly log: Logger;
-}
-
-export interface OpenAdmin {
-  readonly bound: Address;
-  /** Loads the server, so that the first request need not wait for it. */
-  load(): Promise<void>;
-  close(): Promise<void>;
-}
+export type AdminPortOptions = Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'>;
 
 /**
  * Opens the admin port. The server behind it is loaded later, because that takes a fifth of the time in which a node
@@ -36,44 +27,29 @@ export interface OpenAdmin {
  */
 export async function openAdmin(
   settings: NodeSettings & { readonly admin: Address },
-  sockets: Pick<HttpPortOptions, 'clock' | 'keepAlive' | 'slots'>,
+  sockets: Omit<HttpPortOptions, 'load'>,
   options: AdminPortOptions,
-): Promise<OpenAdmin> {
-  const { admin: address } = settings;
-  try {
-    const port = await HttpPort.open(address, {
-      ...sockets,
-      createServer: options.createServer,
-      load: (server) => loadAdminServer(settings, options, server),
-      onLoadError: ({ message }) => options.log.error('the admin server could not be loaded', { reason: message }),
+): Promise<HttpPort> {
+  const load = async (port: Server): Promise<HttpApplication> => {
+    const { adminServer } = await import('../../admin/admin-server.ts');
+    // Clients are served between the steps.
+    await nextTurn();
+    const server = adminServer({
+      ...options,
+      page: consoleFiles(),
+      trustedProxies: settings.adminProxies,
+      hosts: hostsOf(settings),
+      serverFactory: () => port,
     });
-    return { bound: { host: address.host, port: port.port }, load: () => port.load(), close: () => port.close() };
+    await nextTurn();
+    await server.ready();
+    return { answer: server.routing, close: () => server.close() };
+  };
+  try {
+    return await HttpPort.open(settings.admin, { ...sockets, load });
   } catch (error) {
-    throw toNetworkError(error as Error, `listen ${formatAddress(address)}`);
+    throw toNetworkError(error as Error, `listen ${formatAddress(settings.admin)}`);
   }
-}
-
-async function loadAdminServer(
-  settings: NodeSettings & { readonly admin: Address },
-  options: AdminPortOptions,
-  port: Server,
-): Promise<HttpApplication> {
-  const [{ adminServer }, { consoleFiles }] = await Promise.all([
-    import('../../admin/admin-server.ts'),
-    import('../program-files.ts'),
-  ]);
-  // Clients are served between the steps.
-  await nextTurn();
-  const server = adminServer({
-    ...options,
-    page: consoleFiles(),
-    trustedProxies: settings.adminProxies,
-    hosts: hostsOf(settings),
-    serverFactory: () => port,
-  });
-  await nextTurn();
-  await server.ready();
-  return { answer: server.routing, close: () => server.close() };
 }
 
 /** Host names of this node, from its configuration and from the machine. */

@@ -5,9 +5,9 @@ import type { AlarmCheck, AlarmCondition } from '@lockstep/node';
 import type { EventLoopDelay } from '../../ports/event-loop-delay.ts';
 import { noUsersYet, usersRemedy } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
-import type { ConnectionSlots } from './connection-slots.ts';
 import { certificateAlarms, peerCertificateAlarms } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
+import type { ConnectionSlots } from './connection-slots.ts';
 
 function usersMissing(why: string): AlarmCondition {
   const alarm = { code: 'users-missing', severity: 'critical', about: null } as const;

@@ -11,15 +11,15 @@ import type { SettingsDocument } from '../../config/settings-document.ts';
 import type { ProgramLog } from '../../logging/program-log.ts';
 import type { ClientTransports } from './client-transports.ts';
 import type { DestinationPolicies, RunningNode, SettingsCheck, SettingsFollower } from '@lockstep/node';
+import type { LinkDialler } from '../../ports/clients/dial-broker.ts';
 import type { HttpsListener } from '../../ports/https-listener.ts';
-import { hasLogins } from '../../security/security-settings.ts';
-import type { AuditFile } from './logs.ts';
 import type { NodeNetwork } from '../../ports/node-network.ts';
+import { hasLogins } from '../../security/security-settings.ts';
+import { CommandError, exitCodes } from '../exit-codes.ts';
+import { readSecret } from '../read-config.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 import { filesOf, readCertificates, requireIntact, readLinkTrust } from './certificates.ts';
-import { CommandError, exitCodes } from '../exit-codes.ts';
-import type { LinkDialler } from '../../ports/clients/dial-broker.ts';
-import { readSecret } from '../read-config.ts';
+import type { AuditFile } from './logs.ts';
 
 export interface ReloadOptions {
   /** The settings with which the node was started. */

@@ -9,12 +9,12 @@ import type { NodeSettings } from '../../config/load-config.ts';
 import type { Texts } from '../../config/sources.ts';
 import type { AuditEvent } from '../../logging/audit-trail.ts';
 import { enlargeHeapSteps } from '../../ports/heap-growth.ts';
+import { readConfig } from '../read-config.ts';
+import { reloadSignal } from '../reload-signal.ts';
 import { startFailure } from './failures.ts';
 import { logOutput } from './log-output.ts';
 import { NodeHost } from './node-host.ts';
 import type { HostedNode, StartNode } from './node-host.ts';
-import { readConfig } from '../read-config.ts';
-import { reloadSignal } from '../reload-signal.ts';
 import { Shutdown } from './shutdown.ts';
 
 async function startBrokerNode(options: BrokerNodeOptions): Promise<RunningNode> {
