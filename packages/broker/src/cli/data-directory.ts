@@ -9,7 +9,7 @@ import type { DataLock } from '../ports/data-lock.ts';
 import type { OnLockWait } from '../ports/lock-holder.ts';
 import { NodeDisk } from '../ports/node-disk.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
-import type { SettingNames } from './failures.ts';
+import type { SettingNames } from './host/failures.ts';
 import { printError } from './standard-output.ts';
 
 export const ownerName = 'owner.json';
@@ -38,10 +38,7 @@ export interface DataOwner {
  * @throws CommandError when the owner file is damaged, DiskError when it cannot be read
  */
 export function readDataOwner(directory: string): DataOwner | null {
-  return readOwner(join(directory, ownerName));
-}
-
-function readOwner(path: string): DataOwner | null {
+  const path = join(directory, ownerName);
   let text: string;
   try {
     text = readFileSync(path, 'utf8');
@@ -101,7 +98,7 @@ export async function claimDataDirectory(
     throw new CommandError(exitCodes.usage, `data: ${directory} cannot be used: ${why}`, error);
   }
   try {
-    const found = readOwner(join(directory, ownerName));
+    const found = readDataOwner(directory);
     if (found === null) {
       await writeOwner(directory, owner);
     } else if (found.broker !== owner.broker || found.node !== owner.node) {

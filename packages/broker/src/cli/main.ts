@@ -1,26 +1,23 @@
 import { Command, CommanderError } from 'commander';
 
 import { ConfigError } from '../config/config-error.ts';
-import { addOfflineCommands } from './offline/commands.ts';
-import { withAdmin } from './admin-options.ts';
+import type { AdminFlags } from './admin-client.ts';
+import { addJsonCommand, addWatchCommand } from './admin-options.ts';
+import { addMemberCommands, addOperatingCommands, addQueueCommands } from './admin/commands.ts';
+import { addSettingsCommands } from './admin/settings-commands.ts';
+import type { StatusFlags } from './admin/status.ts';
+import type { BenchFlags } from './client/bench.ts';
+import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
+import type { SendFlags } from './client/send.ts';
 import type { ClusterFlags } from './cluster.ts';
+import type { ConvertFlags } from './convert/convert.ts';
 import { CommandError, exitCodes } from './exit-codes.ts';
 import { fileErrorText } from './file-errors.ts';
-import { addMemberCommands } from './member-commands.ts';
-import { addOperatingCommands } from './operating-commands.ts';
-import { addQueueCommands } from './queue-commands.ts';
-import { reloadSignal } from './reload-signal.ts';
-import { addSettingsCommands } from './settings-commands.ts';
-import { printError, watchStandardOutput } from './standard-output.ts';
-import type { ExplainFlags } from './explain.ts';
-import type { BenchFlags } from './bench/bench.ts';
-import type { BrowseFlags } from './browse.ts';
-import type { ConvertFlags } from './convert/convert.ts';
-import type { ReceiveFlags } from './receive.ts';
-import type { SendFlags } from './send.ts';
-import type { StartNode } from './start-node.ts';
-import type { StatusFlags } from './show-node-status.ts';
+import type { StartNode } from './host/node-host.ts';
+import { addOfflineCommands } from './offline/commands.ts';
 import { programVersion } from './program-files.ts';
+import { reloadSignal } from './reload-signal.ts';
+import { printError, watchStandardOutput } from './standard-output.ts';
 
 interface StartFlags {
   readonly config?: string;
@@ -37,7 +34,7 @@ function collectValues(value: string, before: string[] | undefined): string[] {
   return [...(before ?? []), value];
 }
 
-function addStart(program: Command, startNode: StartNode | null): void {
+function addStart(program: Command, startNode: StartNode | undefined): void {
   program
     .command('start')
     .description('run one node of a broker in the foreground')
@@ -77,15 +74,10 @@ function addStart(program: Command, startNode: StartNode | null): void {
     .action(async (flags: StartFlags) => {
       reloadSignal.watch();
       await loadPackages();
-      const { start } = await import('./start.ts');
-      const environment = process.env;
-      await start({
-        config: flags.config ?? environment['LOCKSTEP_CONFIG'],
-        flags: flagTexts(flags),
-        anonymous: flags.anonymous ?? environment['LOCKSTEP_ANONYMOUS'] === 'true',
-        environment,
-        startNode: startNode ?? (await import('./start-node.ts')).startNode,
-      });
+      const { start } = await import('./host/start.ts');
+      const config = flags.config ?? process.env['LOCKSTEP_CONFIG'];
+      const anonymous = flags.anonymous ?? process.env['LOCKSTEP_ANONYMOUS'] === 'true';
+      await start(config, flagTexts(flags), anonymous, startNode);
     });
 }
 
@@ -106,10 +98,9 @@ function addConfigCommands(program: Command): void {
     .command('check-config <file>')
     .description('check the file of a node or the settings of a broker, and explain each error')
     .option('--node <id>', 'check it for this node, if several nodes share the file')
-    .action(async (file: string, flags: { readonly node?: string }) => {
-      const { checkConfig } = await import('./check-config.ts');
-      await checkConfig(file, flags);
-    });
+    .action(async (file: string, flags: { readonly node?: string }) =>
+      (await import('./check-config.ts')).checkConfig(file, flags),
+    );
   program
     .command('convert')
     .description("write a node's configuration and the broker's settings from the files of ActiveMQ or RabbitMQ")
@@ -129,10 +120,9 @@ function addConfigCommands(program: Command): void {
     .command('passwd <user>')
     .description('print the hash of a password for the configuration file')
     .option('--password <password>', 'the password (default: prompt for it, or read standard input)')
-    .action(async (user: string, flags: { readonly password?: string }) => {
-      const { passwd } = await import('./passwd.ts');
-      await passwd(user, flags.password);
-    });
+    .action(async (user: string, flags: { readonly password?: string }) =>
+      (await import('./passwd.ts')).passwd(user, flags.password),
+    );
   program
     .command('schema')
     .description('print the JSON Schema of the configuration, for editors')
@@ -164,10 +154,9 @@ function addClientCommands(program: Command): void {
     .option('--count <n>', 'how often to send each body (default: 1)')
     .option('--file <file>', 'read the body from this file; - is standard input')
     .option('--lines', 'send a message for each line of standard input or of --file, as the lines arrive')
-    .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) => {
-      const commands = await import('./send.ts');
-      await commands.send(uri, destination, bodies, flags);
-    });
+    .action(async (uri: string, destination: string, bodies: string[], flags: SendFlags) =>
+      (await import('./client/send.ts')).send(uri, destination, bodies, flags),
+    );
   const receive = program
     .command('receive')
     .description('receive messages and print their bodies, each followed by a newline')
@@ -181,10 +170,9 @@ function addClientCommands(program: Command): void {
       'client',
     )
     .option('--header <name:value>', 'a header of the SUBSCRIBE frame, may be repeated', collectValues, [])
-    .action(async (uri: string, destination: string, flags: ReceiveFlags) => {
-      const commands = await import('./receive.ts');
-      await commands.receive(uri, destination, flags);
-    });
+    .action(async (uri: string, destination: string, flags: ReceiveFlags) =>
+      (await import('./client/receive.ts')).receive(uri, destination, flags),
+    );
   const browse = program
     .command('browse')
     .description('print the bodies of the messages in a queue, each followed by a newline, without removing them')
@@ -197,10 +185,9 @@ function addClientCommands(program: Command): void {
       collectValues,
       [],
     )
-    .action(async (uri: string, destination: string, flags: BrowseFlags) => {
-      const commands = await import('./browse.ts');
-      await commands.browse(uri, destination, flags);
-    });
+    .action(async (uri: string, destination: string, flags: BrowseFlags) =>
+      (await import('./client/receive.ts')).browse(uri, destination, flags),
+    );
   const bench = program
     .command('bench')
     .description('measure throughput and latency, at full speed or at a given rate')
@@ -218,7 +205,7 @@ function addClientCommands(program: Command): void {
     .option('--destinations <n>', 'number of destinations: NAME.1, NAME.2 and so on', '1')
     .option('--ack <mode>', 'acknowledgement mode of the consumers: auto, client or client-individual', 'auto')
     .option('--json', 'print one line of JSON')
-    .action(async (uri: string, flags: BenchFlags) => (await import('./bench/bench.ts')).bench(uri, flags));
+    .action(async (uri: string, flags: BenchFlags) => (await import('./client/bench.ts')).bench(uri, flags));
   for (const command of [send, receive, browse, bench]) withLogin(command);
 }
 
@@ -238,27 +225,16 @@ function addClusterCommands(program: Command): void {
       '\nPrints `ready failover:(…)` when the broker has a master. In a terminal, the keys k, p, r, s and q kill the master,' +
         '\npause the master, revive nodes that are down, send a few messages, and quit.',
     )
-    .action(async (flags: ClusterFlags) => {
-      const commands = await import('./cluster.ts');
-      await commands.cluster(flags);
-    });
-  withAdmin(program.command('status').description('show the nodes of a broker, as seen by one of them'))
-    .option('--json', 'print one line of JSON')
-    .option('--watch', 'refresh every second')
-    .action(async (flags: StatusFlags) => {
-      const commands = await import('./show-node-status.ts');
-      await commands.showNodeStatus(flags);
-    });
-  withAdmin(program.command('explain').description('explain why a destination or a message is stuck'))
+    .action(async (flags: ClusterFlags) => (await import('./cluster.ts')).cluster(flags));
+  addWatchCommand(program, 'status', 'show the nodes of a broker, as seen by one of them').action(
+    async (flags: StatusFlags) => (await import('./admin/status.ts')).showNodeStatus(flags),
+  );
+  addJsonCommand(program, 'explain', 'explain why a destination or a message is stuck')
     .argument('<destination|message-id>', '/queue/NAME, /topic/NAME, NAME (a queue), or the message-id of a MESSAGE')
-    .option('--json', 'print one line of JSON')
-    .action(async (subject: string, flags: ExplainFlags) => {
-      const commands = await import('./explain.ts');
-      await commands.explain(subject, flags);
-    });
+    .action(async (subject: string, flags: AdminFlags) => (await import('./admin/status.ts')).explain(subject, flags));
 }
 
-function makeProgram(startNode: StartNode | null): Command {
+function makeProgram(startNode: StartNode | undefined): Command {
   const program = new Command('lockstep')
     .description('Lockstep, a STOMP message broker whose master and slaves hold the same messages')
     .version(programVersion(), '-V, --version', 'print the version')
@@ -292,7 +268,7 @@ function makeProgram(startNode: StartNode | null): Command {
  * Runs one command and resolves with its exit code; never rejects. `args` excludes `node` and the script. `startNode`
  * replaces the function that starts a real node.
  */
-export async function runCommand(args: readonly string[], startNode: StartNode | null = null): Promise<number> {
+export async function runCommand(args: readonly string[], startNode?: StartNode): Promise<number> {
   try {
     await makeProgram(startNode).parseAsync(args, { from: 'user' });
     return exitCodes.fine;
@@ -302,7 +278,7 @@ export async function runCommand(args: readonly string[], startNode: StartNode |
 }
 
 /** Runs the program like `runCommand`, and sets the exit code of the process. */
-export async function run(args: readonly string[], startNode: StartNode | null = null): Promise<void> {
+export async function run(args: readonly string[], startNode?: StartNode): Promise<void> {
   watchStandardOutput();
   const exitCode = await runCommand(args, startNode);
   if (exitCode === exitCodes.fine) return;

@@ -4,14 +4,13 @@ import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { BrokerNode } from '@lockstep/node';
 
+import { startFailure } from '../cli/host/failures.ts';
+import { logOutput } from '../cli/host/log-output.ts';
+import type { LogOutput } from '../cli/host/log-output.ts';
+import { NodeHost } from '../cli/host/node-host.ts';
 import type { NodeSettings } from '../config/load-config.ts';
-import { CommandError } from '../cli/exit-codes.ts';
-import { startFailure } from '../cli/failures.ts';
-import { logOutput } from '../cli/log-output.ts';
-import type { LogOutput } from '../cli/log-output.ts';
-import { NodeHost } from '../cli/node-host.ts';
+import { BrokerError } from './api.ts';
 import type { EmbeddedBroker } from './api.ts';
-import { BrokerError } from './broker-error.ts';
 import { EmbeddedNode } from './embedded-node.ts';
 import type { CreateBrokerOptions } from './options.ts';
 import { givenOptions, readOptions, withDefaults } from './read-options.ts';
@@ -52,7 +51,7 @@ async function startNode(
     return new EmbeddedNode(host, hosted, cleanUp);
   } catch (error) {
     await host?.close();
-    const failure = error instanceof CommandError ? error : startFailure(error, settings, 'keys');
+    const failure = startFailure(error, settings, 'keys');
     throw new BrokerError(`createBroker: ${failure.message}`, { cause: error });
   }
 }

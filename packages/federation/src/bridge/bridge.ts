@@ -17,12 +17,11 @@ import { FetchedMessages } from './fetched-messages.ts';
 import type { TransferOutcome } from './fetched-messages.ts';
 import { LocalDemandView, removeCovered } from './local-demand-view.ts';
 import { RemoteConsumers } from './remote-consumers.ts';
-import { bridgeIncarnation, RemoteDemandView } from './remote-demand-view.ts';
+import { bridgeIncarnation, RemoteDemandView, TopicNumbers } from './remote-demand-view.ts';
 import { RemoteSends } from './remote-sends.ts';
 import { RemoteSubscriptions } from './remote-subscriptions.ts';
 import type { WantedSubscription } from './remote-subscriptions.ts';
 import { SentMessages } from './sent-messages.ts';
-import { TopicNumbers } from './topic-numbers.ts';
 
 export interface BridgeOptions<M> {
   /** This logical broker's id. */
@@ -149,7 +148,7 @@ export class Bridge<M extends BridgedMessage> {
         this.#send(message.message, null, nowMs);
         break;
       case 'begun':
-        this.#settle(this.#fetchedMessages.handleBegun(message.progress, out), nowMs, out);
+        this.#settle(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
         break;
       case 'taken':
         this.#settle(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);

@@ -3,8 +3,7 @@ import { decodeText } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BrokerDemand } from '../demand/demand-route.ts';
-import type { RecentIds } from './bridge-memory.ts';
-import type { RemoteDurableSubscriptions } from './remote-durable-subscriptions.ts';
+import type { RecentIds, RemoteDurableSubscriptions } from './bridge-memory.ts';
 
 interface RemoteConsumer {
   readonly destinations: readonly string[];
@@ -43,13 +42,13 @@ const prefixes: Readonly<Record<string, string>> = { ActiveMQQueue: '/queue/', A
 /** The consumers at an ActiveMQ, as its advisories report them. */
 export class RemoteConsumers {
   /** The connections of this link, whose own consumers do not count. */
-  readonly #ownConnections: Pick<RecentIds, 'has'>;
+  readonly #bridgeSessions: Pick<RecentIds, 'has'>;
   readonly #durables: RemoteDurableSubscriptions;
   readonly #consumers = new Map<string, RemoteConsumer>();
   readonly #byDestination = new Map<string, Set<RemoteConsumer>>();
 
-  constructor(ownConnections: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
-    this.#ownConnections = ownConnections;
+  constructor(bridgeSessions: Pick<RecentIds, 'has'>, durables: RemoteDurableSubscriptions) {
+    this.#bridgeSessions = bridgeSessions;
     this.#durables = durables;
   }
 
@@ -64,7 +63,7 @@ export class RemoteConsumers {
       return this.#durables.delete(topic, deleted.subscriptionName) ? [topic] : [];
     }
     const id = consumerKey(added?.consumerId ?? removed?.objectId);
-    if (id === null || this.#ownConnections.has(added?.consumerId?.connectionId ?? '')) return [];
+    if (id === null || this.#bridgeSessions.has(added?.consumerId?.connectionId ?? '')) return [];
     const before = this.#consumers.get(id);
     if (removed !== undefined) {
       if (before !== undefined) this.#remove(id, before);

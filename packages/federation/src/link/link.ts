@@ -6,12 +6,11 @@ import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
-import type { LinkAction } from './actions.ts';
+import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { IncomingMessages } from './incoming-messages.ts';
 import { faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-host.ts';
-import type { LinkHello, LinkMessage } from './messages.ts';
 import { OutgoingMessages } from './outgoing-messages.ts';
 import { RateLimit } from './send-window.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
@@ -367,7 +366,7 @@ export class Link<M> implements LinkCapacity {
         for (const account of message.accounts) this.#outgoing.credit.close(account);
         return null;
       case 'begun':
-        return this.#outgoing.handleBegun(message.progress, out);
+        return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
         this.#recordRefusals(message.upTo, message.refused);
         this.window.confirm(message.upTo, nowMs);

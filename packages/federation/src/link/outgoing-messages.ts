@@ -1,7 +1,7 @@
 import { compareSeries } from '@lockstep/core';
 import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
 
-import type { LinkAction } from './actions.ts';
+import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
 import type { LinkFault } from './link-fault.ts';
 import { SendWindow } from './send-window.ts';
@@ -125,7 +125,7 @@ export class OutgoingMessages<M> {
   }
 
   /** Continues after the receiver's progress. Returns the fault that the progress reveals, or null. */
-  handleBegun(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
+  handleSeriesProgress(progress: SeriesProgress, out: LinkAction<M>[]): LinkFault | null {
     const series = this.#store.bound();
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
     const isSame = compareSeries(progress.id, series.id) === 0;

@@ -3,9 +3,16 @@ import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } f
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
-import { deadLetterReasons, diedReasons } from './dead-letter-reasons.ts';
-import { findDeparture, notLeft, findOwnDeparture } from './departures.ts';
-import type { DeparturePorts } from './departures.ts';
+import {
+  deadLetterReasons,
+  diedReasons,
+  findSimilarName,
+  queueReasons,
+  summarizeQueue,
+  unknownDestinationReason,
+} from './queue-reasons.ts';
+import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
+import type { DeparturePorts } from './link-reasons.ts';
 import {
   readMessageTrace,
   departureReasons,
@@ -17,9 +24,8 @@ import {
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
-import { findSimilarName, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
-import { scheduledReason } from './scheduled-jobs.ts';
-import type { JobPorts } from './scheduled-jobs.ts';
+import { scheduledReason } from './delay-reasons.ts';
+import type { JobPorts } from './delay-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
 import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
@@ -103,7 +109,7 @@ export class Explainer {
     }
     if ('left' in question && typeof question.left === 'number')
       return this.#ports.broker.replica.transfersOf(question.left);
-    return 'view' in question && typeof question.view === 'string' ? this.#ownView(question.view) : null;
+    return 'view' in question && typeof question.view === 'string' ? this.#localView(question.view) : null;
   }
 
   async #explainAsMaster(subject: Subject): Promise<Explanation> {
@@ -128,11 +134,11 @@ export class Explainer {
     const input: ExplainInput = {
       nowMs: clock.wallMs(),
       applied: this.#ports.broker.replica.applied,
-      nodes: [this.#ownView(subject.name)],
+      nodes: [this.#localView(subject.name)],
       leaseLeftMs,
       intake: intake(),
       links: this.#ports.links,
-      left: position === null ? notLeft : findOwnDeparture(position, this.#ports.broker.replica),
+      left: position === null ? notLeft : findLocalDeparture(position, this.#ports.broker.replica),
     };
     const { summary, reasons, ...rest } = this.#describeSubject(subject, input, ' on this node');
     const silentMaster = master();
@@ -182,10 +188,10 @@ export class Explainer {
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;
-    const messageOwnReasons = messageReasons(message, dispatch, input);
+    const ofMessage = messageReasons(message, dispatch, input);
     const queueAndNodeReasons = [...nodeProblems, ...this.#describeQueue(message.destination, input).reasons];
     const reasons = [
-      ...messageOwnReasons,
+      ...ofMessage,
       ...left,
       ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, input)),
     ];
@@ -233,7 +239,7 @@ export class Explainer {
     const view = destination ?? '';
     const answers = await this.#askOthers({ view });
     const views = answers.map(([id, answer]) => parseView(answer, id)).filter((one) => one !== null);
-    const nodes = [this.#ownView(view), ...views];
+    const nodes = [this.#localView(view), ...views];
     const { links } = this.#ports;
     return { nowMs: clock.wallMs(), applied, nodes, leaseLeftMs, intake: intake(), links, left: notLeft };
   }
@@ -252,7 +258,7 @@ export class Explainer {
     return { replica: broker.replica, links, askOthers };
   }
 
-  #ownView(destination: string): NodeClientsView {
+  #localView(destination: string): NodeClientsView {
     const { node, broker, waiting, isStalled, clients, client } = this.#ports;
     const all = broker.edge.subscriptions(destination);
     const subscriptions = all

@@ -5,9 +5,8 @@ import type { Access, Action, Admission } from '@lockstep/stomp-server';
 
 import { noUsersYet } from '../../security/node-security.ts';
 import type { NodeSecurity } from '../../security/node-security.ts';
-import type { UserView } from '../../security/permission-rules.ts';
 import { isToken } from '../../security/refusals.ts';
-import { LoginSessions } from './login-sessions.ts';
+import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import type { Right } from './rights.ts';
 
 /**
@@ -22,6 +21,13 @@ const settingsWaitMs = 2000;
 const settingsPollMs = 10;
 /** A change waits as long as it would wait for a master, so that it outlasts an election. */
 const changeWaitMs = 6000;
+
+const statusRoutes = ['/api/v1/status', '/api/v1/members'];
+const alarmRoutes = ['/api/v1/alarms', '/api/v1/events'];
+const noDestinations: Access = {
+  ...fullAccess,
+  denies: (_action, destination) => ({ permission: 'read', destination }),
+};
 
 const notCaughtUp =
   'there is no master, or this node has not caught up with it since its start: check the broker with `lockstep status`';
@@ -73,10 +79,15 @@ const directorySessionMs = 12 * 3_600_000;
 
 /** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
 export class AdminAuthenticator {
+  readonly security: AdminAuthenticatorOptions['security'];
+  /** Name of the cookie that holds the session of a page. */
+  readonly cookie: string;
   readonly #options: AdminAuthenticatorOptions;
   readonly #sessions: LoginSessions;
 
   constructor(options: AdminAuthenticatorOptions) {
+    this.security = options.security;
+    this.cookie = options.cookie;
     this.#options = options;
     this.#sessions = new LoginSessions(options.clock, options.random);
   }
@@ -94,22 +105,28 @@ export class AdminAuthenticator {
   }
 
   /**
-   * Returns why a new node refuses the request, or null. It shows how it catches up, on loopback or to its local users.
-   * Without a master, these users can do more, because the node has nothing of the broker yet.
+   * Returns why a new node refuses the request, or null. Its local users can watch it catch up, and without a master
+   * they can do more, because the node has nothing of the broker yet. Without users, it cannot know whether the broker
+   * requires a login: on loopback it shows its status, and why it has no master.
    */
-  explainUnknownSettings(isLook: boolean): string | null {
-    const { isOpen, isExposed, security } = this.#options;
-    const knowledge = this.#knowledge;
-    if (isOpen || (knowledge !== 'none' && knowledge !== 'loading')) return null;
-    const isAllowed = security.hasUsers ? isLook || knowledge === 'none' : isLook && isExposed !== true;
-    return isAllowed ? null : unknownSettings;
+  explainUnknownSettings(route: string, isLook: boolean): string | null {
+    const { isExposed, security } = this.#options;
+    if (this.#knowsSettings) return null;
+    const hasNoMaster = this.#knowledge === 'none';
+    if (security.hasUsers) return isLook || hasNoMaster ? null : unknownSettings;
+    const isShown = statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route));
+    return isLook && isShown && isExposed !== true ? null : unknownSettings;
+  }
+
+  get #knowsSettings(): boolean {
+    return this.#options.isOpen || !['none', 'loading'].includes(this.#knowledge);
   }
 
   get #knowledge(): SettingsKnowledge {
     const { knowledge, isWitness, security } = this.#options;
-    const own = knowledge?.() ?? 'current';
-    if (isWitness !== true || security.knowsOfUsers) return own;
-    return own === 'current' ? 'loading' : 'none';
+    const ofNode = knowledge?.() ?? 'current';
+    if (isWitness !== true || security.knowsOfUsers) return ofNode;
+    return ofNode === 'current' ? 'loading' : 'none';
   }
 
   /**
@@ -153,38 +170,15 @@ export class AdminAuthenticator {
     }
   }
 
-  /** Name of the cookie that holds the session of a page. */
-  get cookie(): string {
-    return this.#options.cookie;
-  }
-
-  get users(): readonly UserView[] {
-    return this.#options.security.users;
-  }
-
-  /** The setting `hosts`; null: any. */
-  get virtualHosts(): readonly string[] | null {
-    return this.#options.security.hosts;
-  }
-
-  /** Whether the passcode can be a token of an issuer. */
-  get acceptsTokens(): boolean {
-    return this.#options.security.acceptsTokens;
-  }
-
-  get failedLogins(): number {
-    return this.#options.security.failedLogins;
-  }
-
   /** Resolves with a text if the login is refused: the reason. */
   async accessOf({ authorization, cookie }: Credentials, from: AdminClient): Promise<Access | string> {
-    if (this.isOpen) return fullAccess;
+    if (this.isOpen) return this.#accessWithoutLogin();
     const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(authorization ?? '') ?? [];
     if (scheme.toLowerCase() === 'basic') {
       const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
       return this.#authenticate(login, passcode, from);
     }
-    if (scheme.toLowerCase() === 'bearer' && this.acceptsTokens && isToken(value))
+    if (scheme.toLowerCase() === 'bearer' && this.security.acceptsTokens && isToken(value))
       return this.#authenticate('', value, from);
     const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
     if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
@@ -225,10 +219,16 @@ export class AdminAuthenticator {
     return access.denies('read', to) === null ? explainRefusal(access, 'read', from) : null;
   }
 
+  /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
+  #accessWithoutLogin(): Access {
+    if (this.#knowsSettings) return new SessionAccess(fullAccess, () => this.isOpen);
+    return new SessionAccess(noDestinations, () => this.isOpen && this.#knowledge === 'none');
+  }
+
   #findToken(cookies: string | undefined): string | null {
     const start = `${this.cookie}=`;
-    const own = (cookies ?? '').split(/; */).find((cookie) => cookie.startsWith(start));
-    return own === undefined ? null : own.slice(start.length);
+    const found = (cookies ?? '').split(/; */).find((cookie) => cookie.startsWith(start));
+    return found === undefined ? null : found.slice(start.length);
   }
 
   /** Checks a passcode. The check is cancelled when the client disconnects. */
