@@ -133,7 +133,7 @@ export class FakeNode implements RunningNode {
       const [page = [], ...rest] = query.after === null ? [this.queues(), ...this.furtherPages] : this.furtherPages;
       return { items: page, matched: 1, next: rest.length > 0 ? cursor : null };
     },
-    listOwn: async () => ({ items: this.queues(), matched: 1, next: null }),
+    listLocal: async () => ({ items: this.queues(), matched: 1, next: null }),
     queue: async (name) => {
       const known = this.queues().find((one) => one.name === name);
       return known === undefined ? null : { ...known, ready: 1, by: this.status().node, confirmed: this.ready };
@@ -157,7 +157,7 @@ export class FakeNode implements RunningNode {
       this.asked.push(JSON.stringify({ what, ...query }));
       return { page: { items: [], matched: 0, next: null }, missing: this.missing };
     },
-    own: async () => ({
+    local: async () => ({
       connections: [connection],
       topics: { items: [{ name: '/topic/t', consumers: 2, ...waiting }], matched: 1, next: null },
     }),
@@ -241,7 +241,7 @@ export class FakeNode implements RunningNode {
   }
   published: PublishOutcome = { done: true };
   readonly alarms: RunningNode['alarms'] = {
-    own: [alarm],
+    local: [alarm],
     list: async () => ({ items: [alarm], missing: this.missing }),
   };
   readonly events: RunningNode['events'] = {

@@ -12,6 +12,8 @@ export interface MemberUsersPorts extends AskingNode {
   readonly clock: Clock;
   /** Whether this node's configuration has users. */
   readonly hasUsers: () => boolean;
+  /** False on a new node: the broker's settings may still bring it users. */
+  readonly knowsSettings: () => boolean;
   /** Whether this node knows a master. Without one it serves no clients. */
   readonly hasMaster: () => boolean;
   /**
@@ -44,7 +46,8 @@ export class MemberUsers {
     this.#ports = ports;
     ports.questions.onQuestion(async (question) => {
       const isOne = typeof question === 'object' && question !== null && 'hasUsers' in question;
-      return isOne ? { hasUsers: ports.hasUsers() } : null;
+      if (!isOne) return null;
+      return { hasUsers: ports.hasUsers() || (ports.knowsSettings() ? false : null) };
     });
   }
 
@@ -107,6 +110,7 @@ export class MemberUsers {
     const { questions, asksForLogin } = this.#ports;
     const answer = await questions.ask(member, { hasUsers: true } satisfies UsersQuestion);
     if (typeof answer !== 'object' || answer === null) return asksForLogin(member);
-    return (answer as { readonly hasUsers?: unknown }).hasUsers === true;
+    const { hasUsers } = answer as { readonly hasUsers?: unknown };
+    return hasUsers === null ? null : hasUsers === true;
   }
 }

@@ -83,6 +83,7 @@ function memberUsersOf({
   log,
   questions,
   master,
+  appliedSettings,
 }: NodeServicesHost & { readonly questions: RequestRouter }): MemberUsers | null {
   const { node, clock, network, access } = options;
   if (access === undefined) return null;
@@ -90,6 +91,7 @@ function memberUsersOf({
   const users = new MemberUsers({
     ...{ node, clock, questions, members: () => log.status.members },
     hasUsers: () => access.hasUsers,
+    knowsSettings: () => appliedSettings.isKnown,
     hasMaster: () => master() !== null,
     asksForLogin: (member) => probe.asksForLogin(member),
     changed: () => access.membersChanged(),

@@ -32,9 +32,9 @@ export interface RunningNode {
   logStatus(): ReplicatedLogStatus;
   queues(): readonly QueueStatus[];
   /** Shows and changes queues for operators. Works on any node. */
-  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listOwn' | 'queue' | 'page'>;
+  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listLocal' | 'queue' | 'page'>;
   /** The clients of all nodes. */
-  readonly clients: Pick<ClientService, 'all' | 'list' | 'own' | 'close'>;
+  readonly clients: Pick<ClientService, 'all' | 'list' | 'local' | 'close'>;
   /** Backs up all messages of the broker. Works on any node. */
   readonly backups: Pick<BackupService, 'begin'>;
   /** Imports messages into the running broker. Works on any node. */
@@ -50,7 +50,7 @@ export interface RunningNode {
   /** Sends messages for operators. */
   readonly publisher: Pick<OperatorPublisher, 'publish'>;
   /** Active alarms of all nodes. */
-  readonly alarms: Pick<AlarmService, 'own' | 'list'>;
+  readonly alarms: Pick<AlarmService, 'local' | 'list'>;
   measurements(): NodeMeasurements;
   /** Events of the whole broker as they occur. */
   readonly events: Pick<EventFeed, 'subscribe'>;

@@ -1,5 +1,5 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { LogMemberStatus } from '@lockstep/raft-log';
+import type { AnswerQuestion, LogMemberStatus } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -15,6 +15,11 @@ class Bench {
   changes = 0;
   hasMaster = true;
   hasUsers = false;
+  knowsSettings = true;
+  /** Answers the questions of other members. */
+  answer: AnswerQuestion = async () => null;
+  /** Takes the place of `answers`. */
+  other: Bench | null = null;
   readonly users: MemberUsers;
 
   constructor() {
@@ -23,14 +28,16 @@ class Bench {
       clock: this.world.host('d').start().clock,
       members: () => this.members as unknown as readonly LogMemberStatus[],
       questions: {
-        onQuestion() {},
+        onQuestion: (answer) => (this.answer = answer),
         askLeader: () => Promise.resolve(null),
-        ask: async (member) => {
+        ask: async (member, question) => {
+          if (this.other !== null) return this.other.answer(question, false);
           const answer = this.answers.get(member) ?? null;
           return answer === null ? null : { hasUsers: answer };
         },
       },
       hasUsers: () => this.hasUsers,
+      knowsSettings: () => this.knowsSettings,
       hasMaster: () => this.hasMaster,
       asksForLogin: async (member) => (this.answers.get(member) === null ? this.requiringLogin.has(member) : null),
       changed: () => (this.changes += 1),
@@ -83,4 +90,15 @@ t.test('members are asked periodically whether they have users', async (t) => {
   await simulation.runUntil(simulation.nowMs + 20_000);
   t.same(bench.users.withUsers, ['a']);
   bench.users.stop();
+});
+
+t.test('a new member does not claim that the broker has no users', async (t) => {
+  const bench = new Bench();
+  bench.other = new Bench();
+  bench.other.knowsSettings = false;
+  await bench.users.ask();
+  t.equal(bench.users.hasAnswers, false);
+  bench.other.knowsSettings = true;
+  await bench.users.ask();
+  t.equal(bench.users.hasAnswers, true);
 });

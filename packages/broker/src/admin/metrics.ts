@@ -83,11 +83,12 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
   server.get('/metrics', { schema }, async ({ node }, reply) => {
     const metrics = new Metrics();
     addStatus(metrics, node.status());
-    addQueues(metrics, await node.queueAdmin.listOwn(largestFirst('depth')));
+    // A new node does not know yet who may see the queues that it has received.
+    if (node.appliedSettings.isKnown) addQueues(metrics, await node.queueAdmin.listLocal(largestFirst('depth')));
     const { counts, times, amounts, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
-    const { connections, topics } = await node.clients.own(largestFirst('waitingMessages'));
+    const { connections, topics } = await node.clients.local(largestFirst('waitingMessages'));
     addClients(metrics, connections);
     addTopics(metrics, topics);
     addLinks(metrics, node.links.details);
@@ -97,7 +98,7 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
       'code',
       'severity',
     );
-    for (const { code, severity } of node.alarms.own) alarms.inc({ code, severity });
+    for (const { code, severity } of node.alarms.local) alarms.inc({ code, severity });
     addTraffic(metrics, counts, expired);
     addMembers(metrics, node.status());
     addRefused(metrics, measured, refused);

@@ -52,6 +52,7 @@ export type AdminNode = Pick<
   | 'clocks'
   | 'jobs'
   | 'settings'
+  | 'appliedSettings'
   | 'links'
   | 'backlogs'
   | 'publisher'

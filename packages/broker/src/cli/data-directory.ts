@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { mkdir, open, rename } from 'node:fs/promises';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { DiskError, isOutOfSpace } from '@lockstep/kernel';
@@ -63,10 +63,7 @@ export function readDataOwner(directory: string): DataOwner | null {
 /** Writes the file atomically, so that a crash cannot leave half of it. */
 async function writeOwner(directory: string, owner: DataOwner): Promise<void> {
   const path = join(directory, ownerName);
-  const file = await open(`${path}.new`, 'w', 0o600);
-  await file.writeFile(`${JSON.stringify(owner)}\n`);
-  await file.sync();
-  await file.close();
+  await writeFile(`${path}.new`, `${JSON.stringify(owner)}\n`, { mode: 0o600, flush: true });
   await rename(`${path}.new`, path);
   await new NodeDisk(directory).syncDirectory('.');
 }

@@ -28,10 +28,10 @@ function createNode(knowledge: SettingsKnowledge, isWitness = false) {
     const found = await gate.accessOf({ authorization: undefined, cookie: undefined }, from);
     return typeof found === 'string' ? null : found;
   };
-  return { state, codesOf, access };
+  return { state, codesOf, access, node, server };
 }
 
-const contents = ['/api/v1/queues', '/api/v1/connections', '/api/v1/links', '/api/queues', '/metrics'];
+const contents = ['/api/v1/queues/%2Fqueue%2Fq/messages', '/api/v1/connections', '/api/v1/links', '/api/queues'];
 
 t.test('a new node or witness shows its status, and nothing that the broker contains', async (t) => {
   const nodes = [createNode('none'), createNode('loading'), createNode('stored', true), createNode('current', true)];
@@ -41,18 +41,19 @@ t.test('a new node or witness shows its status, and nothing that the broker cont
       t.same(codes, [200, 200, ...contents.map(() => 503)], state.knowledge);
     }),
   );
-  t.same(await createNode('current').codesOf(...contents), [200, 200, 200, 200, 200], 'a broker without users is open');
+  t.same(await createNode('current').codesOf(...contents.slice(1)), [200, 200, 200], 'a broker without users is open');
 });
 
 t.test('a new node without a master shows the alarms that name no destination', async (t) => {
-  const { state, codesOf, access } = createNode('none');
+  const { state, codesOf, access, server } = createNode('none');
+  t.same((await server.inject('/api/v1/queues')).json(), []);
   t.same(await codesOf('/api/v1/alarms'), [200]);
   const watcher = (await access())!;
   t.not(watcher.denies('see', '/queue/orders'), null);
   t.equal(watcher.revoked, null);
   state.knowledge = 'loading';
   t.not(watcher.revoked, null, 'its event stream ends when the node finds a master');
-  t.same(await codesOf('/api/v1/alarms'), [503]);
+  t.same(await codesOf('/api/v1/alarms', '/api/v1/queues'), [503, 503]);
 });
 
 t.test('an event stream without a login ends when the broker gets users', async (t) => {
@@ -61,4 +62,13 @@ t.test('an event stream without a login ends when the broker gets users', async 
   t.equal(watcher.revoked, null);
   state.hasUsers = true;
   t.not(watcher.revoked, null);
+});
+
+t.test('a new node has metrics, without those of queues', async (t) => {
+  const { node, server } = createNode('loading');
+  t.match((await server.inject('/metrics')).body, /^lockstep_queues /m);
+  Object.assign(node.appliedSettings, { isKnown: false });
+  const { statusCode, body } = await server.inject('/metrics');
+  t.equal(statusCode, 200);
+  t.notMatch(body, /^lockstep_queue/m);
 });

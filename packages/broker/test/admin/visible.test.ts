@@ -42,7 +42,7 @@ t.test('pages and row counts include only queues that the user may see', async (
 });
 
 t.test('alarms about queues that the user may not see are left out', async (t) => {
-  const [alarm] = new FakeNode().alarms.own;
+  const [alarm] = new FakeNode().alarms.local;
   const alarms = [null, 'lyon', '/queue/open', '/queue/secret'].map((about) => ({ ...alarm!, about }));
   t.same(visibleAlarms(bob, alarms), alarms.slice(0, 3));
   t.same(visibleAlarms(fullAccess, alarms), alarms);

@@ -164,7 +164,7 @@ export class ClientService {
   }
 
   /** Connections and the requested page of topics of this node only. */
-  async own(topics: ListQuery): Promise<LocalClients> {
+  async local(topics: ListQuery): Promise<LocalClients> {
     const { items } = await this.#page('connections', { ...allRows, limit: Infinity });
     return { connections: items as ConnectionView[], topics: (await this.#page('topics', topics)) as Page<TopicView> };
   }

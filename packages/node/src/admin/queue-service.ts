@@ -120,7 +120,7 @@ export class QueueService {
    * may know no consumers.
    */
   async list(query: ListQuery): Promise<Page<QueueStatus>> {
-    return ((await this.#ask({ list: query })) as Page<QueueStatus> | null) ?? this.listOwn(query);
+    return ((await this.#ask({ list: query })) as Page<QueueStatus> | null) ?? this.listLocal(query);
   }
 
   /** Returns null if the queue is unknown. */
@@ -146,11 +146,11 @@ export class QueueService {
     if ('order' in question) return this.#ports.work.carryOut(question.order, question.cursor);
     if ('page' in question) return this.#page(question.page);
     if ('queue' in question) return this.#view(question.queue, true) ?? 'none';
-    return 'list' in question ? this.listOwn(question.list) : null;
+    return 'list' in question ? this.listLocal(question.list) : null;
   }
 
   /** Returns the queues as this node sees them, without asking others. */
-  async listOwn(query: ListQuery): Promise<Page<QueueStatus>> {
+  async listLocal(query: ListQuery): Promise<Page<QueueStatus>> {
     const { broker, pager } = this.#ports;
     const textsOf = ({ name }: QueueRow): readonly (string | null)[] => [name, broker.replica.topicOf(name)];
     const kind = { keyOf: ({ name }: QueueRow) => name, textsOf, sortedBy: sortQueueBy };

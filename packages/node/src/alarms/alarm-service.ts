@@ -23,12 +23,12 @@ export class AlarmService {
     this.#ports = ports;
     ports.questions.onQuestion(async (question) => {
       const isAlarmsQuestion = typeof question === 'object' && question !== null && 'alarms' in question;
-      return isAlarmsQuestion ? this.own : null;
+      return isAlarmsQuestion ? this.local : null;
     });
   }
 
   /** The alarms of this node. */
-  get own(): readonly Alarm[] {
+  get local(): readonly Alarm[] {
     return this.#ports.book.alarms;
   }
 
@@ -46,6 +46,6 @@ export class AlarmService {
 
   async list(): Promise<NodeAnswers<Alarm>> {
     const { items, missing } = await askNodes<Alarm>(this.#ports, { alarms: true });
-    return { items: [...this.own, ...items], missing };
+    return { items: [...this.local, ...items], missing };
   }
 }

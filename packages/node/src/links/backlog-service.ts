@@ -39,7 +39,7 @@ export class BacklogService {
   }
 
   /** The backlogs as this node knows them. Only the master knows any. */
-  get own(): readonly RemoteBacklog[] {
+  get local(): readonly RemoteBacklog[] {
     return this.#links.awayBacklogs;
   }
 
@@ -59,7 +59,7 @@ export class BacklogService {
 
   #views(): Promise<readonly RemoteBacklogView[]> {
     return Promise.all(
-      this.own.map(async (backlog) => ({ ...backlog, sinceMs: await this.#readFirstTime(backlog.broker) })),
+      this.local.map(async (backlog) => ({ ...backlog, sinceMs: await this.#readFirstTime(backlog.broker) })),
     );
   }
 
@@ -73,7 +73,7 @@ export class BacklogService {
   }
 
   #discard(broker: string): DiscardOutcome {
-    const found = this.own.find((backlog) => backlog.broker === broker);
+    const found = this.local.find((backlog) => backlog.broker === broker);
     if (found === undefined) {
       const reason = `nothing is kept for a broker ${broker.slice(0, 200)} that is away: \`lockstep links\` lists these brokers`;
       return { done: false, why: 'not-found', reason };

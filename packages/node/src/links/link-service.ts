@@ -53,7 +53,7 @@ export class LinkService {
   }
 
   /** The links as this node knows them. Only the master has any. */
-  get own(): readonly LinkView[] {
+  get local(): readonly LinkView[] {
     const links = this.#links;
     return links.details.map((details): LinkView => {
       const settings = links.settingsOf(details.name);
@@ -116,12 +116,12 @@ export class LinkService {
   }
 
   #answer(question: LinkQuestion, asLeader: boolean): readonly LinkView[] | LinkOutcome | null {
-    if (question === 'list') return asLeader ? this.own : null;
+    if (question === 'list') return asLeader ? this.local : null;
     if (!asLeader) return this.#applyPause(question);
     const { type, link } = question;
-    const known = this.own.find(({ name }) => name === link);
+    const known = this.local.find(({ name }) => name === link);
     if (known === undefined) {
-      const names = this.own.map(({ name }) => name);
+      const names = this.local.map(({ name }) => name);
       const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
       return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
     }

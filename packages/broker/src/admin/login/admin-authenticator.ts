@@ -22,8 +22,9 @@ const settingsPollMs = 10;
 /** A change waits as long as it would wait for a master, so that it outlasts an election. */
 const changeWaitMs = 6000;
 
-const statusRoutes = ['/api/v1/status', '/api/v1/members'];
-const alarmRoutes = ['/api/v1/alarms', '/api/v1/events'];
+const statusRoutes = ['/api/v1/status', '/api/v1/members', '/metrics'];
+/** With `noDestinations`, these show nothing that the broker contains. */
+const filteredRoutes = ['/api/v1/alarms', '/api/v1/events', '/api/v1/queues'];
 const noDestinations: Access = {
   ...fullAccess,
   denies: (_action, destination) => ({ permission: 'read', destination }),
@@ -114,7 +115,7 @@ export class AdminAuthenticator {
     if (this.#knowsSettings) return null;
     const hasNoMaster = this.#knowledge === 'none';
     if (security.hasUsers) return isLook || hasNoMaster ? null : unknownSettings;
-    const isShown = statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route));
+    const isShown = statusRoutes.includes(route) || (hasNoMaster && filteredRoutes.includes(route));
     return isLook && isShown && isExposed !== true ? null : unknownSettings;
   }
 
@@ -138,7 +139,7 @@ export class AdminAuthenticator {
     if (isOpen) return;
     const awaited = isLook ? ['loading'] : ['loading', 'updating', ...(security.hasUsers ? [] : ['none'])];
     await this.#waitWhile(isLook ? settingsWaitMs / 4 : settingsWaitMs, () => awaited.includes(this.#knowledge));
-    await security.settled(isWitness === true && !isLook);
+    await security.settled(isWitness === true && (!isLook || !security.knowsOfUsers));
   }
 
   /**

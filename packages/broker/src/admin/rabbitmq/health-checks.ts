@@ -27,7 +27,7 @@ export function healthChecks(limits: ProcessLimits | undefined): Readonly<Record
     'health/checks/is-in-service': checkReadiness,
     'health/checks/ready-to-serve-clients': (request) => checkReadiness(request) ?? checkConnections(request, limits),
     'health/checks/alarms': async ({ node }) => checkAlarms((await node.alarms.list()).items),
-    'health/checks/local-alarms': ({ node }) => checkAlarms(node.alarms.own),
+    'health/checks/local-alarms': ({ node }) => checkAlarms(node.alarms.local),
     'health/checks/port-listener/:port': checkPort,
     'health/checks/protocol-listener/:protocols': checkProtocols,
     'health/checks/node-is-quorum-critical': checkQuorum,
