@@ -10,6 +10,16 @@ const NOT_AT_TURN_END = -1;
 /** From this delay on, a timer may be a millisecond late, which saves waking up twice for it. */
 const ROUNDED_DELAY_MS = 20;
 
+/** A reaction to it is a microtask, at a fraction of the cost of `queueMicrotask`. */
+const resolved = Promise.resolve();
+
+/** Makes the error an uncaught exception, like that of any other callback. */
+function rethrow(error: unknown): void {
+  queueMicrotask(() => {
+    throw error;
+  });
+}
+
 class NodeTimer implements Timer {
   readonly #dueMs: number;
   readonly #callback: () => void;
@@ -66,7 +76,7 @@ export class NodeClock implements Clock {
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;
     if (step === 0 || step > CHAINED_STEPS_MAX) setImmediate(() => this.#run(0, callback));
-    else queueMicrotask(() => this.#run(step, callback));
+    else void resolved.then(() => this.#run(step, callback)).catch(rethrow);
   }
 
   /** At the end of a turn, `setImmediate` callbacks run only after the loop has polled for input again. */

@@ -50,3 +50,16 @@ t.test('callbacks at the end of a turn can add others to it, up to a limit', asy
   t.ok((await endsOfTurn()) > first, 'the others run in later turns');
   turning = false;
 });
+
+t.test('an error of a chained callback is an uncaught exception', async (t) => {
+  const clock = new NodeClock();
+  const error = new Error('a broken invariant');
+  const caught = new Promise((resolve) => process.setUncaughtExceptionCaptureCallback(resolve));
+  t.teardown(() => process.setUncaughtExceptionCaptureCallback(null));
+  clock.atTurnEnd(() =>
+    clock.atTurnEnd(() => {
+      throw error;
+    }),
+  );
+  t.equal(await caught, error);
+});

@@ -152,9 +152,9 @@ export class Channel<Outgoing, Incoming> {
     if (connection.bufferedBytes <= unsentBytesMax) {
       this.#lastTurnBytes = chunks.reduce((sum, { length }) => sum + length, 0);
     }
-    connection.cork();
+    if (chunks.length > 1) connection.cork();
     for (const chunk of chunks) connection.write(chunk);
-    connection.uncork();
+    if (chunks.length > 1) connection.uncork();
     const unsent = connection.bufferedBytes;
     if (unsent > unsentBytesMax + this.#lastTurnBytes) this.#end(`it does not read: ${unsent} bytes wait to be sent`);
   }

@@ -79,10 +79,11 @@ function findSequenceEnd(entries: readonly Entry[], from: number): number {
   const { record, term, kind } = entries[from]!;
   let to = from + 1;
   if (kind !== entryKind.command) return to;
+  const { buffer } = record;
   let end = record.byteOffset + record.length;
   for (; to < entries.length; to++) {
     const next = entries[to]!;
-    const follows = next.record.buffer === record.buffer && next.record.byteOffset === end;
+    const follows = next.record.buffer === buffer && next.record.byteOffset === end;
     if (!follows || next.kind !== kind || next.term !== term) break;
     end += next.record.length;
   }

@@ -31,6 +31,7 @@ export class ProposalBench {
   readonly batches: { readonly count: number; readonly atMs: number }[] = [];
   /** Uncommitted proposals, oldest first. */
   readonly #uncommitted: { readonly index: number; readonly onCommit: () => void }[] = [];
+  firedTimers = 0;
   #lastIndex = 0;
   #sentIndex = 0;
   #isScheduled = false;
@@ -43,7 +44,15 @@ export class ProposalBench {
     };
     // A leader without followers does not wait for more proposals by itself.
     const members = { holders: options.waitsForCommitOnly === true ? [] : ['b'] };
-    const context = { clock: this.#clock, members, input: hurry, requestTurn: hurry };
+    const clock = {
+      monotonicMs: () => this.#clock.monotonicMs(),
+      setTimer: (delayMs: number, callback: () => void) =>
+        this.#clock.setTimer(delayMs, () => {
+          this.firedTimers++;
+          callback();
+        }),
+    };
+    const context = { clock, members, input: hurry, requestTurn: hurry };
     this.delay = new ProposalDelay(context as never, this.#node as never);
   }
 

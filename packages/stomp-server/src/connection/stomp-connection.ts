@@ -275,11 +275,14 @@ export class StompConnection implements SessionEndpoint {
     if (this.#state === 'closed' || this.#writer.pendingBytes === 0) return;
     const connection = this.#connection;
     let hasCapacity = true;
-    connection.cork();
-    if (connection.writeMessage === undefined) {
-      for (const chunk of this.#writer.take()) hasCapacity = connection.write(chunk);
-    } else for (const message of this.#writer.takeMessages()) hasCapacity = connection.writeMessage(message);
-    connection.uncork();
+    const chunks = connection.writeMessage === undefined ? this.#writer.take() : null;
+    if (chunks?.length === 1) hasCapacity = connection.write(chunks[0]!);
+    else {
+      connection.cork();
+      if (chunks !== null) for (const chunk of chunks) hasCapacity = connection.write(chunk);
+      else for (const message of this.#writer.takeMessages()) hasCapacity = connection.writeMessage!(message);
+      connection.uncork();
+    }
     this.#heartBeats?.recordSent();
     if (connection.bufferedBytes > this.#options.flow.outputBytesMax) {
       this.#log('warn', 'client does not read: connection closed', { unreadBytes: connection.bufferedBytes });

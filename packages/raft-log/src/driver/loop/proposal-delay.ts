@@ -73,8 +73,10 @@ export class ProposalDelay {
     }
     const nowMs = context.clock.monotonicMs();
     this.#dueMs = Math.min(this.#dueMs, nowMs + delayMs);
-    // A timer that fires earlier is left running and set again then: setting one for each proposal costs more.
-    if (this.#dueMs < this.#timerMs) this.#setTimer(nowMs);
+    // Setting a timer for each proposal costs much, so an earlier one stays. Waking up for it costs more, so it is
+    // replaced when it comes near.
+    const isNear = this.#timerMs < this.#dueMs && this.#timerMs - nowMs < (this.#dueMs - nowMs) / 2;
+    if (this.#dueMs < this.#timerMs || isNear) this.#setTimer(nowMs);
     return first;
   }
 

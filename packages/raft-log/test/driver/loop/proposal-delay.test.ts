@@ -118,3 +118,14 @@ t.test('a proposal that a client waits for is sent within 3 ms, also while leade
   t.ok(accepted > 1000, `${accepted} proposals`);
   t.equal(late, 0);
 });
+
+t.test('no timer wakes the process while each delayed proposal is soon followed by another', async (t) => {
+  const bench = new ProposalBench({ commitMs: 1 });
+  for (let i = 0; i < 100; i++) {
+    bench.propose();
+    await bench.pass(2);
+    bench.proposePatiently();
+    await bench.pass(8);
+  }
+  t.equal(bench.firedTimers, 0);
+});
