@@ -287,8 +287,11 @@ export class NodeSecurity implements NodeAccess {
   #compare(login: string, passcode: string, from: ConnectionOrigin, answer: Answer): (() => void) | null {
     const password = this.#users.get(login)?.password ?? null;
     const fingerprint = this.#hasher.fingerprint(login, passcode);
-    const decide = (matches: boolean): void =>
-      answer(matches ? this.#enter(login, { by: 'password', password }) : wrongLogin(login));
+    const decide = (matches: boolean): void => {
+      // The password may have changed while the login waited.
+      const isValid = matches && this.#users.get(login)?.password === password;
+      answer(isValid ? this.#enter(login, { by: 'password', password }) : wrongLogin(login));
+    };
     const decideFromCache = (): boolean => {
       const known = this.#memory.find(fingerprint, password);
       if (known !== undefined) decide(known);
@@ -304,8 +307,7 @@ export class NodeSecurity implements NodeAccess {
         this.#hasher.matches(passcode, hash, (matched) => {
           const matches = matched && password !== null;
           this.#memory.remember(fingerprint, password, matches);
-          // The password may have changed in the meantime.
-          decide(matches && this.#users.get(login)?.password === password);
+          decide(matches);
           done(matches);
         }),
     });

@@ -278,10 +278,11 @@ t.test('a node without users refuses logins if other members have users, except 
 
 t.test('a login is refused if its password changes during the comparison', (t) => {
   const bench = new Bench();
-  const attempt = bench.startLogin({ login: 'ann', passcode: 'secret' });
+  const attempts = [1, 2].map(() => bench.startLogin({ login: 'ann', passcode: 'secret' }));
   bench.security.reload({ ...settings, users: [{ ...settings.users[0]!, password: hashOf('new') }] });
   bench.hasher.settle();
-  t.equal(attempt.answer?.outcome, 'refused');
+  const outcomes = attempts.map(({ answer }) => answer?.outcome);
+  t.same(outcomes, ['refused', 'refused'], 'also one that gets the remembered result of the other');
   t.end();
 });
 

@@ -285,6 +285,9 @@ export class Session {
 
   #accept(request: ConnectRequest): void {
     const { context } = this;
+    // `recheckAccess` skips a session that waits for its client-id.
+    const { revoked } = context.access;
+    if (revoked !== null) return this.fail({ message: revoked }, request.receipt);
     this.#phase = OPEN;
     this.#connecting = null;
     context.clientId = request.clientId;

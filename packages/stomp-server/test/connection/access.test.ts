@@ -251,3 +251,12 @@ t.test('a client that loses its read permission or its account gets an ERROR and
   await bench.until(() => other.ended);
   t.equal(errorOf(other.frames), 'ann is no user of this broker any more');
 });
+
+t.test('a client whose access is revoked before its CONNECTED is refused', async (t) => {
+  const { bench, access } = await startWithAnn();
+  access.revoked = 'ann is no user of this broker any more';
+  const client = await bench.connect();
+  client.send(CONNECT.replace('receipt:c', 'client-id:one'));
+  await bench.until(() => client.frames.length > 0);
+  t.equal(errorOf(client.frames), access.revoked);
+});
