@@ -37,7 +37,7 @@ export type {
   RemoteCapacity,
   LostDemand,
 } from './master/broker-links.ts';
-export { incomingLinkName, isIncomingLink } from './master/link-status.ts';
+export { absentLinks, incomingLinkName, isIncomingLink } from './master/link-status.ts';
 export { MasterLinks } from './master/master-links.ts';
 export { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 export { MessageRouter } from './routing/message-router.ts';

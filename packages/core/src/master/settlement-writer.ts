@@ -24,7 +24,6 @@ interface GroupDecisions {
 export class SettlementWriter {
   readonly #ports: MasterPorts;
 
-  /** `now`: the logical broker's time. */
   constructor(ports: MasterPorts) {
     this.#ports = ports;
   }

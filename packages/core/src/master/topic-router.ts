@@ -41,7 +41,6 @@ export class TopicRouter {
   readonly #ports: MasterPorts;
   readonly #changes: BindingChanges;
   readonly #collectors: TopicCollectors;
-  /** A full queue misses the message, unless its policy removes old ones. */
   readonly #reader: StreamedMessageReader;
   readonly #filters = new WeakMap<Binding, MessageFilter>();
 
@@ -114,6 +113,7 @@ export class TopicRouter {
     // `TopicRetention` removes old messages from these queues.
     if (isRetainedQueue(binding.queue) && binding.queue === retainedQueueName(binding.topic))
       return message.attributes?.persistence !== 'no';
+    // A full queue misses the message, unless its policy removes old ones.
     if (!this.#ports.limits.hasCapacity(receivingQueue(binding.queue))) return false;
     if (binding.selector === '') return true;
     let filter = this.#filters.get(binding);

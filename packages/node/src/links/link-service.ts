@@ -85,7 +85,7 @@ export class LinkService {
     return this.#links.obstacles;
   }
 
-  /** Like `own`, without the configuration. */
+  /** Like `local`, without the configuration. */
   get details(): readonly LinkDetails[] {
     return this.#links.details;
   }

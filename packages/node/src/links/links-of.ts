@@ -1,5 +1,5 @@
 import type { Broker } from '@lockstep/core';
-import { MasterLinks } from '@lockstep/federation';
+import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
 
 import { BacklogService } from './backlog-service.ts';
@@ -34,6 +34,10 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     open: (networkOptions, connections) => {
       const port = broker.master?.links ?? null;
       return port && MasterLinks.open(port, { ...networkOptions, broker: options.broker, random }, connections);
+    },
+    absentLinks: () => {
+      const { master } = broker;
+      return master?.links ? absentLinks(master.links, () => false, master.timekeeping.beganMs) : [];
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,

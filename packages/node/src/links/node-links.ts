@@ -37,6 +37,8 @@ export interface NodeLinksPorts {
   readonly isMaster: () => boolean;
   /** The links of this mastership; null: see `MasterLinks.open`. */
   readonly open: (options: BrokerLinksOptions, host: ConnectionHost) => BrokerLinks | null;
+  /** The links that the log knows, for the time in which `open` fails. */
+  readonly absentLinks: () => readonly LinkDetails[];
   /** Whether this broker has had links. Then other brokers may still have demand or wait for messages. */
   readonly hasLinked: () => boolean;
   /** Connects to the remote broker. Rejects with an error whose message is for operators. */
@@ -111,7 +113,7 @@ export class NodeLinks implements ConnectionHost {
 
   /** Configured links and those that other brokers have opened; empty unless this node is the master. */
   get details(): readonly LinkDetails[] {
-    return this.#links?.details ?? [];
+    return this.#links?.details ?? (this.#isOpening ? this.#ports.absentLinks() : []);
   }
 
   /** See `MasterLinks.remoteDemand`. */

@@ -120,6 +120,7 @@ class Bench {
         return this.masterships.at(-1)!;
       },
       isMaster: () => this.#isMaster,
+      absentLinks: () => [{ name: 'absent' } as never],
       hasLinked: () => false,
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
@@ -268,6 +269,7 @@ t.test('a broker that connects before the links of the mastership can open waits
   bench.links.accept(connection);
   connection.receive(saidHello);
   bench.turn(true);
+  t.same(bench.links.details, [{ name: 'absent' }], 'operators see the links that the log knows');
   t.same([bench.masterships, connection.ended], [[], false]);
   bench.canOpen = true;
   bench.turn(true);
