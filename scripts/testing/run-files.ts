@@ -4,6 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
+import { readdir, rm } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { repeatPrefix } from './tap-report.ts';
@@ -62,8 +63,10 @@ export async function runFiles(
     const group = waiting.shift();
     if (group === undefined) return;
     ports = (ports + portsOfGroup) % portCount;
-    const env = { ...options.env, TEST_FIRST_PORT: String(firstPort + ports) };
+    const isAlone = group.length === 1;
+    const env = { ...options.env, TEST_FIRST_PORT: String(firstPort + ports), TAP_SAVE_FIXTURE: isAlone ? '1' : '0' };
     const ended = await runGroup(group, { ...options, env }, running);
+    if (isAlone) await removeFixtures(options.root, group[0]!);
     for (const text of asSubtests(group, ended)) line(text);
   };
   const work = async (): Promise<void> => {
@@ -78,6 +81,17 @@ export async function runFiles(
   clearInterval(timer);
   await Promise.all(further);
   for (const signal of signals) process.off(signal, stop);
+}
+
+/**
+ * Removes the folders of a file's `t.testdir`. tap would do so before the teardown has ended the programs that write there,
+ * and would skip the teardown if that failed.
+ */
+async function removeFixtures(root: string, file: string): Promise<void> {
+  const folder = join(root, '.tap/fixtures');
+  const prefix = file.replaceAll(/[^\w.-]+/g, '-');
+  for (const name of await readdir(folder).catch(() => []))
+    if (name.startsWith(prefix)) await rm(join(folder, name), { recursive: true, force: true }).catch(() => {});
 }
 
 /** A group of one file runs as the plain program that people start. */
