@@ -84,7 +84,8 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const metrics = new Metrics();
     addStatus(metrics, node.status());
     // A new node does not know yet who may see the queues that it has received.
-    if (node.appliedSettings.isKnown) addQueues(metrics, await node.queueAdmin.listLocal(largestFirst('depth')));
+    const queues = await node.queueAdmin.listLocal(largestFirst('depth'));
+    addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     const { counts, times, amounts, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);

@@ -6,7 +6,7 @@ import { LocalCluster } from '../cluster/local-cluster.ts';
 import { watchRunners } from '../cluster/runner-parents.ts';
 import { DataLockedError } from '../ports/data-lock.ts';
 import type { DataLock } from '../ports/data-lock.ts';
-import { CommandError, exitCodes } from './exit-codes.ts';
+import { CommandError, exitCodes, parseWholeNumber } from './exit-codes.ts';
 import { launcherPath, programVersion } from './program-files.ts';
 import { onOutputEnd, printText } from './standard-output.ts';
 
@@ -28,7 +28,10 @@ function printEvent(line: string): void {
 
 function createLayout(flags: ClusterFlags): readonly NodeLayout[] {
   try {
-    return clusterLayout(Number(flags.nodes), flags.basePort === undefined ? undefined : Number(flags.basePort));
+    return clusterLayout(
+      Number(flags.nodes),
+      flags.basePort === undefined ? undefined : parseWholeNumber('--base-port', flags.basePort, 1),
+    );
   } catch (error) {
     throw new CommandError(exitCodes.usage, (error as Error).message, error);
   }

@@ -12,12 +12,20 @@ import { FakeNode } from '../fake-node.ts';
 /** A node without users of its own, whose admin port is on loopback. */
 function createNode(knowledge: SettingsKnowledge, isWitness = false) {
   const state = {
-    ...{ knowledge, hasUsers: false, knowsOfUsers: false, lacksMembersUsers: null, hosts: null, users: [] },
+    ...{
+      knowledge,
+      isEmpty: false,
+      hasUsers: false,
+      knowsOfUsers: false,
+      lacksMembersUsers: null,
+      hosts: null,
+      users: [],
+    },
     ...{ failedLogins: 0, acceptsTokens: false, forListener: () => openAccess, settled: async () => {} },
   };
   const gate = new AdminAuthenticator({
     ...{ security: state, knowledge: () => state.knowledge, isWitness, isOpen: false, cookie: 'session' },
-    ...{ clock: new NodeClock(), random: new NodeRandom() },
+    ...{ isEmpty: () => state.isEmpty, clock: new NodeClock(), random: new NodeRandom() },
   });
   const node = new FakeNode();
   const server = adminServer({ subject: () => node, page: new Map(), gate });
@@ -31,7 +39,7 @@ function createNode(knowledge: SettingsKnowledge, isWitness = false) {
   return { state, codesOf, access, node, server };
 }
 
-const contents = ['/api/v1/queues/%2Fqueue%2Fq/messages', '/api/v1/connections', '/api/v1/links', '/api/queues'];
+const contents = ['/api/v1/queues', '/api/v1/connections', '/api/v1/links', '/api/queues'];
 
 t.test('a new node or witness shows its status, and nothing that the broker contains', async (t) => {
   const nodes = [createNode('none'), createNode('loading'), createNode('stored', true), createNode('current', true)];
@@ -41,12 +49,11 @@ t.test('a new node or witness shows its status, and nothing that the broker cont
       t.same(codes, [200, 200, ...contents.map(() => 503)], state.knowledge);
     }),
   );
-  t.same(await createNode('current').codesOf(...contents.slice(1)), [200, 200, 200], 'a broker without users is open');
+  t.same(await createNode('current').codesOf(...contents), [200, 200, 200, 200], 'a broker without users is open');
 });
 
 t.test('a new node without a master shows the alarms that name no destination', async (t) => {
-  const { state, codesOf, access, server } = createNode('none');
-  t.same((await server.inject('/api/v1/queues')).json(), []);
+  const { state, codesOf, access } = createNode('none');
   t.same(await codesOf('/api/v1/alarms'), [200]);
   const watcher = (await access())!;
   t.not(watcher.denies('see', '/queue/orders'), null);
@@ -66,9 +73,19 @@ t.test('an event stream without a login ends when the broker gets users', async 
 
 t.test('a new node has metrics, without those of queues', async (t) => {
   const { node, server } = createNode('loading');
-  t.match((await server.inject('/metrics')).body, /^lockstep_queues /m);
+  t.match((await server.inject('/metrics')).body, /^lockstep_queue_messages\{/m);
   Object.assign(node.appliedSettings, { isKnown: false });
   const { statusCode, body } = await server.inject('/metrics');
   t.equal(statusCode, 200);
-  t.notMatch(body, /^lockstep_queue/m);
+  t.notMatch(body, /^lockstep_queue_messages\{/m);
+});
+
+t.test('a node that waits for the other founders answers everything that only watches', async (t) => {
+  const { state, codesOf, access } = createNode('none');
+  state.isEmpty = true;
+  t.same(await codesOf(...contents), [200, 200, 200, 200]);
+  const watcher = (await access())!;
+  t.equal(watcher.denies('see', '/queue/orders'), null);
+  state.isEmpty = false;
+  t.not(watcher.revoked, null, 'until it is a member');
 });

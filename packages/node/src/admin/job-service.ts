@@ -64,7 +64,7 @@ export class JobService {
     this.#ports = ports;
     ports.questions.onQuestion(async (question, asLeader) => {
       if (!asLeader || typeof question !== 'object' || question === null || !('removeJob' in question)) return null;
-      return this.#remove(Number(question.removeJob));
+      return this.#remove(String(question.removeJob));
     });
   }
 
@@ -87,13 +87,14 @@ export class JobService {
     return (answered?.answer as JobOutcome | null | undefined) ?? notMaster;
   }
 
-  async #remove(job: number): Promise<JobOutcome> {
+  async #remove(id: string): Promise<JobOutcome> {
+    const job = Number(id);
     const { broker, clock, wake } = this.#ports;
     const { mastershipNumber: mastership } = broker;
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
     if (!broker.replica.scheduledJobs().some(({ position }) => position === job)) {
-      return { done: false, why: 'not-found', reason: `there is no job ${job}: \`lockstep jobs\` lists them` };
+      return { done: false, why: 'not-found', reason: `there is no job ${id}: \`lockstep jobs\` lists them` };
     }
     const removal = queueAdmin.removeJobs([job]);
     for (const endMs = clock.monotonicMs() + removalTimeoutMs; clock.monotonicMs() < endMs;) {

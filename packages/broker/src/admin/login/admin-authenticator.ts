@@ -23,8 +23,7 @@ const settingsPollMs = 10;
 const changeWaitMs = 6000;
 
 const statusRoutes = ['/api/v1/status', '/api/v1/members', '/metrics'];
-/** With `noDestinations`, these show nothing that the broker contains. */
-const filteredRoutes = ['/api/v1/alarms', '/api/v1/events', '/api/v1/queues'];
+const alarmRoutes = ['/api/v1/alarms', '/api/v1/events'];
 const noDestinations: Access = {
   ...fullAccess,
   denies: (_action, destination) => ({ permission: 'read', destination }),
@@ -54,6 +53,8 @@ export interface AdminAuthenticatorOptions {
   readonly isWitness?: boolean;
   /** Absent: the broker has no settings. */
   readonly knowledge?: () => SettingsKnowledge;
+  /** The node has not founded or joined a broker, so it holds nothing and can ask nobody. Absent: it has. */
+  readonly isEmpty?: () => boolean;
   /**
    * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
    */
@@ -108,14 +109,15 @@ export class AdminAuthenticator {
   /**
    * Returns why a new node refuses the request, or null. Its local users can watch it catch up, and without a master
    * they can do more, because the node has nothing of the broker yet. Without users, it cannot know whether the broker
-   * requires a login: on loopback it shows its status, and why it has no master.
+   * requires a login: once it is a member, it shows only its status and why it has no master, on loopback.
    */
   explainUnknownSettings(route: string, isLook: boolean): string | null {
-    const { isExposed, security } = this.#options;
+    const { isExposed, isEmpty, security } = this.#options;
     if (this.#knowsSettings) return null;
     const hasNoMaster = this.#knowledge === 'none';
     if (security.hasUsers) return isLook || hasNoMaster ? null : unknownSettings;
-    const isShown = statusRoutes.includes(route) || (hasNoMaster && filteredRoutes.includes(route));
+    const isShown =
+      isEmpty?.() === true || statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route));
     return isLook && isShown && isExposed !== true ? null : unknownSettings;
   }
 
@@ -223,6 +225,8 @@ export class AdminAuthenticator {
   /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
   #accessWithoutLogin(): Access {
     if (this.#knowsSettings) return new SessionAccess(fullAccess, () => this.isOpen);
+    const { isEmpty } = this.#options;
+    if (isEmpty?.() === true) return new SessionAccess(fullAccess, () => this.isOpen && isEmpty());
     return new SessionAccess(noDestinations, () => this.isOpen && this.#knowledge === 'none');
   }
 

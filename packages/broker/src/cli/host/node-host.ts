@@ -174,6 +174,7 @@ export class NodeHost {
         gate: new AdminAuthenticator({
           ...gateOptions(settings),
           knowledge: () => knowledgeOf(this.#node, stored !== null, settings.cluster.witness === true),
+          isEmpty: () => this.#node?.logStatus().raft === null,
           security: clientTransports.security,
           clock,
           random,
