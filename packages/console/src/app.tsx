@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 
 import { refreshSession } from './console-session.ts';
 import { DocumentationLink } from './documentation.tsx';
@@ -54,8 +54,8 @@ export function App(): JSX.Element {
   const main = useRef<HTMLElement>(null);
   const isFirst = useRef(true);
   const place = `${now.page}/${now.name}`;
-  useEffect(() => {
-    // Keyboards and screen readers continue where the new page begins.
+  useLayoutEffect(() => {
+    // Keyboards and screen readers continue where the new page begins, also with a key that comes before the next paint.
     if (isFirst.current) isFirst.current = false;
     else {
       void refreshSession();
