@@ -8,7 +8,8 @@ import { endsWithStdin } from '../../cluster/node-process.ts';
 import type { NodeSettings } from '../../config/load-config.ts';
 import type { Texts } from '../../config/sources.ts';
 import type { AuditEvent } from '../../logging/audit-trail.ts';
-import { enlargeHeapSteps } from '../../ports/heap-growth.ts';
+import { usableCores } from '../../ports/clients/threads/machine.ts';
+import { tuneGarbageCollector } from '../../ports/garbage-collector.ts';
 import { readConfig } from '../read-config.ts';
 import { reloadSignal } from '../reload-signal.ts';
 import { startFailure } from './failures.ts';
@@ -18,7 +19,7 @@ import type { HostedNode, StartNode } from './node-host.ts';
 import { Shutdown } from './shutdown.ts';
 
 async function startBrokerNode(options: BrokerNodeOptions): Promise<RunningNode> {
-  enlargeHeapSteps();
+  tuneGarbageCollector(usableCores());
   return BrokerNode.start(options);
 }
 

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { growthPercent } from '../../src/ports/heap-growth.ts';
+import { growthPercent } from '../../src/ports/garbage-collector.ts';
 
 const mebibyte = 1024 * 1024;
 

@@ -9,12 +9,19 @@ const intervalMs = 400;
  */
 const headroomBytes = 192 * 1024 * 1024;
 
+/** Adapts V8 to a node. It affects the whole process, so an embedded broker does not call it. */
+export function tuneGarbageCollector(cores: number): void {
+  // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
+  if (cores <= 2) setFlagsFromString('--no-parallel-scavenge');
+  enlargeHeapSteps();
+}
+
 /**
  * Lets a small heap grow by a fixed amount instead of a share of its live data before a full collection. V8 counts
  * external memory too: with bodies of 64 KiB it would run ten full collections per second, which takes a third of the
  * CPU time (`pnpm measure bench --only large-64k`). Does not keep the process alive.
  */
-export function enlargeHeapSteps(): void {
+function enlargeHeapSteps(): void {
   let percent = 0;
   const update = (): void => {
     setTimeout(update, Math.ceil(alignedDelay(performance.now(), intervalMs)) + 1).unref();
