@@ -159,11 +159,8 @@ export class NodeHost {
     );
     this.#clientTransports = clientTransports;
     clientTransports.security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
-    const peers = new NodeNetwork(
-      new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true }),
-      slots.peers,
-      lookups,
-    );
+    const peerKeepAlive = new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true });
+    const peers = new NodeNetwork(peerKeepAlive, slots.peers, lookups);
     const https =
       settings.adminIsSecure && certificates.listeners !== null ? new HttpsListener(certificates.listeners) : null;
     const syncTimes = new DurationCounts();
