@@ -49,8 +49,7 @@ t.test('a local cluster survives the loss of its master, and stops cleanly', asy
   const first = run.lines.findLast((line) => line.includes('is the master'))!.split(/ +/)[1]!;
   process.kill(pid(first), 'SIGKILL');
   t.match(await run.line(/ was ended by SIGKILL$/), ` ${first} was ended by SIGKILL`);
-  // The line has no duration if the old master had lost contact before its end, which happens on a busy machine.
-  await run.line(new RegExp(` [^${first}] is the master(, \\d+\\.\\d\\d s after ${first} was ended by SIGKILL)?$`));
+  t.match(await run.line(/is the master, \d+\.\d\d s after/), ` s after ${first} was ended by SIGKILL`);
   const received = await lockstep('receive', uri, '/queue/q');
   t.same([received.code, received.stdout], [0, 'kept\n']);
   const pids = ids.filter((id) => id !== first).map(pid);

@@ -74,7 +74,8 @@ export class ClusterView {
   /** Records a change of a node's process. Returns the text to show. */
   recordCondition(id: string, condition: NodeProcessState, what: string): string {
     const node = this.node(id);
-    const wasMaster = this.master === id;
+    // A master that has lost contact still counts while no other node has taken over.
+    const wasMaster = node.condition === 'running' && (this.master ?? this.#lastMaster) === id;
     node.condition = condition;
     if (condition !== 'running') node.role = null;
     if (wasMaster && (condition === 'down' || condition === 'paused')) {

@@ -66,3 +66,14 @@ t.test('the loss of the majority is reported with its effect', (t) => {
   t.notMatch(view.recordCondition('c', 'running', 'goes on'), 'majority');
   t.end();
 });
+
+t.test('a fail-over has a duration also if the master had lost contact before its end', (t) => {
+  let nowMs = 0;
+  const view = new ClusterView(['a', 'b', 'c'], () => nowMs);
+  view.recordRole('a', 'master', 'a');
+  view.recordRole('a', 'candidate', null);
+  view.recordCondition('a', 'down', 'was ended by SIGKILL');
+  nowMs = 250;
+  t.equal(view.recordRole('b', 'master', 'b'), 'b is the master, 0.25 s after a was ended by SIGKILL');
+  t.end();
+});
