@@ -53,7 +53,7 @@ export class LoginSessions {
   }
 }
 
-/** Permissions of a user who has logged in to the admin port, until the session ends. */
+/** The permissions of an admin session. They end with the session. */
 export class SessionAccess implements Access {
   readonly #access: Access;
   readonly #isOpen: () => boolean;
