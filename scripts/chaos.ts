@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 
 import { buildReleased, SimRandom } from '@lockstep/test/harness';
 
@@ -105,8 +105,7 @@ function jobOf<S extends System>(
       results.add(summary);
       const isFine = broken === null ? summary.isClean : summary.broken[broken.breaks]! > 0;
       mustKeep = !isFine;
-      const lines = history.events.map((event) => `${JSON.stringify(event)}\n`);
-      if (mustKeep) await writeFile(join(system.directory, 'history.jsonl'), lines);
+      if (mustKeep) history.save(system.directory);
       print(`${name}, seed ${seed}: ${summary.isClean ? 'passed' : 'FAILED'}; ${listCounts(summary.counts)}`);
       if (!summary.isClean) print(`  violations: ${listCounts(summary.broken)}`);
       if (broken !== null) print(`  the checker has ${isFine ? '' : 'NOT '}detected the bug`);

@@ -12,7 +12,7 @@ import { conduct } from './conductor.ts';
 import { nemeses } from './nemeses/index.ts';
 import { renderPage } from './report/page.ts';
 import { summarize } from './report/summary.ts';
-import type { Counts } from './report/summary.ts';
+import type { RunSummary } from './report/summary.ts';
 import { startLockstep } from './systems/lockstep.ts';
 
 const reports = join(import.meta.dirname, '../../../.lockstep');
@@ -25,23 +25,23 @@ interface GateRun {
   readonly secured?: boolean;
 }
 
-/** Returns how often each rule was broken. */
-async function run(t: Test, { name, seconds, faults, build, secured = false }: GateRun): Promise<Counts> {
+async function run(t: Test, { name, seconds, faults, build, secured = false }: GateRun): Promise<RunSummary> {
   const system = await startLockstep({ edits: build?.edits ?? [], secured });
   t.teardown(async () => system.stop(!t.passing()));
-  t.comment(`logs in ${system.directory} if this fails`);
+  t.comment(`logs and history in ${system.directory} if this fails`);
   const { history, verdict } = await conduct(system, {
     ...{ seconds, paceMs: 50, random: new SimRandom(name) },
     nemeses: Object.fromEntries(faults.map((kind) => [kind, nemeses[kind]!])),
     onFault: (what) => t.comment(what),
   });
+  history.save(system.directory);
   const summary = summarize(name, 1, history.events, verdict);
   t.ok(summary.counts['deliveries']! > 0, `${summary.counts['deliveries']} deliveries`);
   mkdirSync(reports, { recursive: true });
   const report = join(reports, `chaos-${name}.html`);
   writeFileSync(report, renderPage([summary]));
   t.comment(`report: ${report}`);
-  return summary.broken;
+  return summary;
 }
 
 t.test('the client libraries of other languages are installed', (t) => {
@@ -63,15 +63,12 @@ t.test('a secured broker under faults breaks no delivery rule', async (t) => {
     'full',
     'lookups',
   ];
-  const broken = await run(t, { name: 'gate', seconds: 60, faults, secured: true });
-  t.same(
-    Object.entries(broken).filter(([, count]) => count > 0),
-    [],
-  );
+  const { broken, examples } = await run(t, { name: 'gate', seconds: 60, faults, secured: true });
+  for (const [rule, count] of Object.entries(broken)) t.equal(count, 0, `${rule}: ${examples[rule]?.[0] ?? 'none'}`);
 });
 
 t.test('the checker detects a broker that does not recognise duplicate messages', async (t) => {
   const build = brokenBuilds['forgets-duplicates'];
-  const broken = await run(t, { name: 'forgets-duplicates', seconds: 10, faults: build.nemeses, build });
+  const { broken } = await run(t, { name: 'forgets-duplicates', seconds: 10, faults: build.nemeses, build });
   t.ok(broken[build.breaks]! > 0);
 });

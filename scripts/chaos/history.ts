@@ -1,3 +1,6 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
 /** The channel of topic messages for plain subscribers. */
 export const topicChannel = 'topic';
 
@@ -61,6 +64,11 @@ export class History {
   /** `atMs`: when another process saw it. */
   add(event: WithoutTime<ChaosEvent>, atMs: number = monotonicMs()): void {
     this.events.push({ ...event, atMs });
+  }
+
+  /** Writes `history.jsonl`, with one event on each line. */
+  save(directory: string): void {
+    writeFileSync(join(directory, 'history.jsonl'), this.events.map((event) => `${JSON.stringify(event)}\n`).join(''));
   }
 }
 

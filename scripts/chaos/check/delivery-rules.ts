@@ -85,12 +85,16 @@ export function findReordered({ messages, events }: Records): readonly string[] 
 /** The broker may have received a message as late as its receipt came, and its own time may differ by so much. */
 const expirySlackMs = 2000;
 
-/** Delivered to a consumer that subscribed when the message had expired. */
+/**
+ * Delivered to a consumer that subscribed when the message had expired. The lifetime of a second copy is unknown: its
+ * SEND has no receipt, and can wait in the socket of a stopped node for any time.
+ */
 export function findExpired({ messages, events }: Records): readonly string[] {
   const subscribed = new Map<string, number>();
   for (const event of events) if (event.type === 'subscribed') subscribed.set(event.consumer, event.atMs);
-  return [...messages.values()].flatMap(({ id, ttlMs, confirmedMs, deliveries }) => {
-    if (ttlMs === undefined || confirmedMs === null) return [];
+  return [...messages.values()].flatMap((message) => {
+    const { id, ttlMs, confirmedMs, deliveries } = message;
+    if (ttlMs === undefined || confirmedMs === null || copiesMax(message) > 1) return [];
     const expiredMs = confirmedMs + ttlMs + expirySlackMs;
     return deliveries
       .filter(({ consumer }) => (subscribed.get(consumer) ?? 0) > expiredMs)

@@ -166,3 +166,16 @@ t.test('an expired message is reported if its consumer subscribed after the expi
   t.ok(isClean(judge(early)), 'an expired message need not arrive');
   t.end();
 });
+
+t.test('a SEND without a receipt may begin its lifetime after the receipt of its repetition', (t) => {
+  const late = [at(8000, { type: 'subscribed', consumer: 'c', channel: 'q' }), at(9000, delivered('p-0'))];
+  const expired = (message: Step): readonly string[] =>
+    judge([at(0, message), at(5, message), at(10, confirmed('p-0')), ...late]).expired;
+  t.same(expired(sent('p-0', { ttlMs: 100 })), [], 'a stopped node reads the first SEND when it continues');
+  t.same(
+    expired(sent('p-0', { ttlMs: 100, isUnique: true })),
+    ['p-0 at c'],
+    'the broker drops that SEND as a duplicate',
+  );
+  t.end();
+});
