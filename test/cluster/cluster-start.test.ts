@@ -1,5 +1,6 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 
 import t from 'tap';
 import type { Test } from 'tap';
@@ -135,4 +136,19 @@ t.test('nodes can be started in any order without losing data', async (t) => {
     await cluster.settled();
   }
   t.equal((await lockstep('receive', cluster.failoverUri, '/queue/q')).stdout, 'kept\n');
+});
+
+t.test('`collect` works at a node that waits for the other founders', async (t) => {
+  const cluster = await startCluster(t);
+  const [node] = cluster.nodes as [ProcessNode];
+  await Promise.all(cluster.nodes.map(async (one) => cluster.kill(one)));
+  rmSync(node.data, { recursive: true });
+  cluster.revive(node);
+  await until('the node to answer', async () => (await cluster.status(node)) !== null);
+  const file = join(cluster.directory, 'waiting.tgz');
+  const { code, stderr } = await lockstep('collect', file, '--seconds', '1', '--admin', `127.0.0.1:${node.adminPort}`);
+  t.equal(code, 0, stderr);
+  const archive = gunzipSync(readFileSync(file)).toString();
+  t.match(archive, '"msg":', 'the archive has the log');
+  t.match(archive, '"callFrame"', 'the archive has the profile');
 });

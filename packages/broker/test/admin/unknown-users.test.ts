@@ -36,7 +36,7 @@ function createNode(knowledge: SettingsKnowledge, isWitness = false) {
     const found = await gate.accessOf({ authorization: undefined, cookie: undefined }, from);
     return typeof found === 'string' ? null : found;
   };
-  return { state, codesOf, access, node, server };
+  return { state, gate, codesOf, access, node, server };
 }
 
 const contents = ['/api/v1/queues', '/api/v1/connections', '/api/v1/links', '/api/queues'];
@@ -88,4 +88,14 @@ t.test('a node that waits for the other founders answers everything that only wa
   t.equal(watcher.denies('see', '/queue/orders'), null);
   state.isEmpty = false;
   t.not(watcher.revoked, null, 'until it is a member');
+});
+
+t.test('only a node that waits for the other founders gives diagnostics without knowing the users', (t) => {
+  const { state, gate } = createNode('none');
+  const isRefused = (route: string): boolean => gate.explainUnknownSettings(route, false) !== null;
+  const routes = ['/api/v1/diagnosis', '/api/v1/profile', '/api/v1/reload'];
+  t.same(routes.map(isRefused), [true, true, true]);
+  state.isEmpty = true;
+  t.same(routes.map(isRefused), [false, false, true]);
+  t.end();
 });

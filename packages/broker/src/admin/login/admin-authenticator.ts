@@ -24,6 +24,7 @@ const changeWaitMs = 6000;
 
 const statusRoutes = ['/api/v1/status', '/api/v1/members', '/metrics'];
 const alarmRoutes = ['/api/v1/alarms', '/api/v1/events'];
+const diagnosisRoutes = ['/api/v1/diagnosis', '/api/v1/profile'];
 const noDestinations: Access = {
   ...fullAccess,
   denies: (_action, destination) => ({ permission: 'read', destination }),
@@ -117,8 +118,10 @@ export class AdminAuthenticator {
     const hasNoMaster = this.#knowledge === 'none';
     if (security.hasUsers) return isLook || hasNoMaster ? null : unknownSettings;
     const isShown =
-      isEmpty?.() === true || statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route));
-    return isLook && isShown && isExposed !== true ? null : unknownSettings;
+      isEmpty?.() === true
+        ? isLook || diagnosisRoutes.includes(route)
+        : isLook && (statusRoutes.includes(route) || (hasNoMaster && alarmRoutes.includes(route)));
+    return isShown && isExposed !== true ? null : unknownSettings;
   }
 
   get #knowsSettings(): boolean {
