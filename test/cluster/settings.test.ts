@@ -85,7 +85,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
     (await run(b, 'policies', 'set', '>', 'retain=1', '--base-revision', '2')).stderr,
     /latest is 3.*- users bob/s,
   );
-  t.equal((await run(a, 'import', backup!)).code, 0);
+  t.match(await run(a, 'import', backup!), { code: 0, stderr: /other settings; only --settings imports them/ });
   t.equal(await statusOf(c, 'bob:secret'), 401, 'an import alone brings back no user');
 
   const d = await cluster.join('d');
@@ -106,7 +106,8 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   const single = `${cluster.directory}/single`;
   await writeFile(config!, `data: ${single}\nlisteners: [{ stomp: '0.0.0.0:0' }]`);
   t.match((await lockstep('check-config', config!)).stderr, 'is beyond loopback');
-  t.equal((await lockstep('import', single, backup!, '--settings')).code, 0);
+  const { code, stderr } = await lockstep('import', single, backup!, '--settings');
+  t.same([code, stderr.includes('only --settings')], [0, false]);
   t.equal((await lockstep('check-config', config!)).code, 0, "the broker's users count");
 });
 

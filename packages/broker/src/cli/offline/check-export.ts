@@ -6,7 +6,7 @@ import type { ExportFileError } from '@lockstep/node';
 import { checkDocument } from '../../config/load-config.ts';
 import type { SettingsDocument } from '../../config/settings-document.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
-import { printText } from '../standard-output.ts';
+import { printError, printText } from '../standard-output.ts';
 import { eachExportLine, readItemFilter } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { ProgressBar } from './progress-bar.ts';
@@ -61,6 +61,9 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
     for (const { message } of damages.slice(0, printedMax)) printText(`${file}, ${message}`);
     if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
   }
+  const takesAll = flags.only === undefined && flags.queue === undefined && count === 0;
+  if (!quiet && takesAll && flags.settings !== true && (await findSettings(file)) !== null)
+    printError(`${file} also has users, policies or other settings; only --settings imports them`);
   return damages.map(({ line, detail }) => ({ line, detail }));
 }
 
@@ -70,12 +73,18 @@ export async function readExportedSettings(file: string, damages: readonly Expor
     new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
   // Only the checksum of the whole file shows that they are unchanged.
   if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
+  const settings = await findSettings(file);
+  if (settings === null) throw refuse('has no settings');
+  checkDocument(settings);
+  return settings;
+}
+
+/** Reads the first line of an intact export. */
+async function findSettings(file: string): Promise<SettingsDocument | null> {
   for await (const line of readLines(createReadStream(file))) {
     if (line === '') continue;
     const { settings } = JSON.parse(line) as { readonly settings?: SettingsDocument | null };
-    if (typeof settings !== 'object' || settings === null) break;
-    checkDocument(settings);
-    return settings;
+    return typeof settings === 'object' ? settings : null;
   }
-  throw refuse('has no settings');
+  return null;
 }
