@@ -47,12 +47,18 @@ t.test('a local cluster survives the loss of its master, and stops cleanly', asy
   t.match((await lockstep('send', uri, '/queue/q', 'kept')).code, 0);
   // On a busy machine, the master may have changed since.
   const first = run.lines.findLast((line) => line.includes('is the master'))!.split(/ +/)[1]!;
-  process.kill(pid(first), 'SIGKILL');
-  t.match(await run.line(/ was ended by SIGKILL$/), ` ${first} was ended by SIGKILL`);
+  const pids = ids.filter((id) => id !== first).map(pid);
+  // Otherwise a successor can report before the program has seen the end from which it measures.
+  for (const other of pids) process.kill(other, 'SIGSTOP');
+  try {
+    process.kill(pid(first), 'SIGKILL');
+    t.match(await run.line(/ was ended by SIGKILL$/), ` ${first} was ended by SIGKILL`);
+  } finally {
+    for (const other of pids) process.kill(other, 'SIGCONT');
+  }
   t.match(await run.line(/is the master, \d+\.\d\d s after/), ` s after ${first} was ended by SIGKILL`);
   const received = await lockstep('receive', uri, '/queue/q');
   t.same([received.code, received.stdout], [0, 'kept\n']);
-  const pids = ids.filter((id) => id !== first).map(pid);
   run.child.kill('SIGTERM');
   t.equal((await run.ended).code, 0);
   await Promise.all(pids.map(waitUntilEnded));
