@@ -88,7 +88,7 @@ export class SessionContext {
     if (denial === null) return null;
     return {
       message: `${command} ${explainDenial(this.access, destination, denial)}`,
-      hint: 'Permissions are granted by `permissions` in the configuration of this node.',
+      hint: 'An administrator grants permissions with `lockstep permissions set`, or with `permissions` in the configuration.',
     };
   }
 
