@@ -159,6 +159,11 @@ class SimFile implements DiskFile {
     });
   }
 
+  async writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    await this.write(chunks, position);
+    await this.sync();
+  }
+
   truncate(length: number): Promise<void> {
     return this.#runExclusively('truncate', true, () =>
       this.#disk.perform('truncate', this.#path, () => this.#node.truncate(length)),
