@@ -105,7 +105,9 @@ for (const logStart of [0, 2 ** 33 - 10, 2 ** 52 - 2 ** 20]) {
 
       await sender.send('5', transient);
       await sender.send('6');
-      const purged = await simulation.run(() => cluster.leader!.node!.queueAdmin.carryOut({ type: 'purge', queue }));
+      const purged = await simulation.run(() =>
+        cluster.leader!.node!.services.queueAdmin.carryOut({ type: 'purge', queue }),
+      );
       t.same(purged, { done: true, messages: 2 });
       t.equal(cluster.failure, null);
     },

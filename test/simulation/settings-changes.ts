@@ -43,7 +43,7 @@ export class SettingsChanges {
     });
   }
 
-  async #change({ settings }: BrokerNode): Promise<void> {
+  async #change({ services: { settings } }: BrokerNode): Promise<void> {
     // Some documents need several records of a snapshot.
     const document = JSON.stringify({ hosts: [`${++this.#changes}`.padEnd(this.#changes % 8 === 0 ? 9000 : 0, '.')] });
     const latest = await settings.readForChange();

@@ -37,7 +37,7 @@ async function manyQueues(): Promise<void> {
     assert.equal(stage.master, next);
   });
   events['all subscriptions are listed'] = await stage.measure(async () => {
-    const { items } = await stage.ask(() => master.clients.all('subscriptions'));
+    const { items } = await stage.ask(() => master.services.clients.all('subscriptions'));
     assert.equal(new Set(items.map(({ destination }) => destination)).size, count);
   });
   events['a subscription to all queues ends'] = await stage.measure(async () => {
@@ -47,14 +47,16 @@ async function manyQueues(): Promise<void> {
   events['all queues are listed'] = await stage.measure(async () => {
     let unused = 0;
     for (let after: string | null = null; unused === 0 || after !== null;) {
-      const query: Parameters<typeof master.queueAdmin.list>[0] = { ...wholeList, limit: 500, after };
-      const { items, next } = await stage.ask(() => stage.master.queueAdmin.list(query));
+      const query: Parameters<typeof master.services.queueAdmin.list>[0] = { ...wholeList, limit: 500, after };
+      const { items, next } = await stage.ask(() => stage.master.services.queueAdmin.list(query));
       unused += items.filter(({ consumers, unsettled }) => consumers + unsettled === 0).length;
       after = next;
     }
     assert.equal(unused, count);
   });
-  const narrowed = await stage.ask(() => slave.queueAdmin.list({ ...wholeList, prefixes: ['/queue/orders.1999'] }));
+  const narrowed = await stage.ask(() =>
+    slave.services.queueAdmin.list({ ...wholeList, prefixes: ['/queue/orders.1999'] }),
+  );
   assert.equal(narrowed.items.length, 11);
 }
 
@@ -88,7 +90,7 @@ async function manyMessages(): Promise<void> {
   events['a backup is made'] = await stage.measure(async () => {
     const copied = await stage.ask(async () => {
       let messages = 0;
-      for await (const block of (await master.backups.begin())!.blocks) ({ messages } = block);
+      for await (const block of (await master.services.backups.begin())!.blocks) ({ messages } = block);
       return messages;
     });
     assert.equal(copied, count);

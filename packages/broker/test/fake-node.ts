@@ -14,6 +14,7 @@ import type {
   NodeStatus,
   PublishOutcome,
   QueueAdminResult,
+  OperatorServices,
   RunningNode,
 } from '@lockstep/node';
 import { DurationCounts, headLine } from '@lockstep/node';
@@ -60,6 +61,7 @@ export class FakeNode implements RunningNode {
   readonly listeners: RunningNode['listeners'];
   readonly peerAddress: RunningNode['peerAddress'];
   readonly failureListeners: ((error: Error) => void)[] = [];
+  readonly services: OperatorServices = this;
   role: NodeRole = 'master';
   ready = true;
   stops = 0;
@@ -127,7 +129,7 @@ export class FakeNode implements RunningNode {
     ];
   }
 
-  readonly queueAdmin: RunningNode['queueAdmin'] = {
+  readonly queueAdmin: OperatorServices['queueAdmin'] = {
     list: async (query) => {
       this.asked.push(JSON.stringify(query));
       const [page = [], ...rest] = query.after === null ? [this.queues(), ...this.furtherPages] : this.furtherPages;
@@ -147,7 +149,7 @@ export class FakeNode implements RunningNode {
       return this.ready ? { queue: query.queue, messages: [], next: null } : null;
     },
   };
-  readonly clients: RunningNode['clients'] = {
+  readonly clients: OperatorServices['clients'] = {
     all: async (what) => {
       const topic = { name: '/topic/t', consumers: 2, ...waiting };
       const row = { connections: connection, subscriptions: subscription, topics: topic }[what];
@@ -164,14 +166,14 @@ export class FakeNode implements RunningNode {
     close: async (id) => id === connection.id,
   };
   readonly imported: string[] = [];
-  readonly imports: RunningNode['imports'] = {
+  readonly imports: OperatorServices['imports'] = {
     take: ({ text, last }) => {
       this.imported.push(last ? `${text}end` : text);
       if (text.includes('busy')) return Promise.resolve({ done: false, why: 'busy', reason: 'another import' });
       return Promise.resolve({ done: true, messages: this.imported.length });
     },
   };
-  readonly backups: RunningNode['backups'] = {
+  readonly backups: OperatorServices['backups'] = {
     begin: async () => {
       if (!this.ready) return null;
       async function* blocks(): AsyncGenerator<ExportBlock, void> {
@@ -181,7 +183,7 @@ export class FakeNode implements RunningNode {
       return { from: 'b' as NodeId, blocks: blocks() };
     },
   };
-  readonly clocks: RunningNode['clocks'] = {
+  readonly clocks: OperatorServices['clocks'] = {
     list: async () => {
       const items = [{ node: 'a' as NodeId, isMaster: true, clockMs: 1_790_000_000_000, brokerMs: 1_790_007_200_000 }];
       return { items, missing: this.missing };
@@ -198,7 +200,7 @@ export class FakeNode implements RunningNode {
     ...{ isKnown: true, isCaughtUp: true, follow() {} },
   };
 
-  readonly settings: RunningNode['settings'] = {
+  readonly settings: OperatorServices['settings'] = {
     read: async () => ({ value: this.appliedSettings.current, confirmed: true }),
     history: async () => ({ value: [], confirmed: true }),
     readForChange: async () => this.appliedSettings.current,
@@ -206,7 +208,7 @@ export class FakeNode implements RunningNode {
     add: async () => ({ done: true, pending: [] }),
   };
 
-  readonly jobs: RunningNode['jobs'] = {
+  readonly jobs: OperatorServices['jobs'] = {
     list: async () => [
       {
         id: '17',
@@ -223,7 +225,7 @@ export class FakeNode implements RunningNode {
       return id === '17' ? { done: true } : { done: false, why: 'not-found', reason: `there is no job ${id}` };
     },
   };
-  readonly publisher: RunningNode['publisher'] = {
+  readonly publisher: OperatorServices['publisher'] = {
     publish: async ({ destination, headers, body }) => {
       this.asked.push(JSON.stringify({ destination, headers, body: Buffer.from(body).toString() }));
       return this.published;
@@ -240,11 +242,11 @@ export class FakeNode implements RunningNode {
     return { counts: { received: 11, delivered: 12 }, times, amounts, expired: 5, refused };
   }
   published: PublishOutcome = { done: true };
-  readonly alarms: RunningNode['alarms'] = {
+  readonly alarms: OperatorServices['alarms'] = {
     local: [alarm],
     list: async () => ({ items: [alarm], missing: this.missing }),
   };
-  readonly events: RunningNode['events'] = {
+  readonly events: OperatorServices['events'] = {
     subscribe: (listener) => {
       this.eventListeners.add(listener);
       listener('alarms', '[]');
@@ -252,13 +254,13 @@ export class FakeNode implements RunningNode {
     },
   };
   readonly eventListeners: Set<FeedListener> = new Set();
-  readonly history: RunningNode['history'] = {
+  readonly history: OperatorServices['history'] = {
     ofBroker: (spanMs) => [
       { atMs: 1_790_000_000_000, spanMs, messages: 2, receivedPerSecond: 0.5, deliveredPerSecond: 3 },
     ],
     ofQueue: () => [],
   };
-  readonly backlogs: RunningNode['backlogs'] = {
+  readonly backlogs: OperatorServices['backlogs'] = {
     list: async () => (this.ready ? [backlog] : null),
     discard: async (broker) => {
       this.asked.push(`discard ${broker}`);
@@ -267,7 +269,7 @@ export class FakeNode implements RunningNode {
         : { done: false, why: 'not-found', reason: 'nothing is kept for it' };
     },
   };
-  readonly links: RunningNode['links'] = {
+  readonly links: OperatorServices['links'] = {
     details: [link],
     reload: (settings) => this.asked.push(JSON.stringify({ links: settings.map(({ name }) => name) })),
     list: async () => (this.ready ? [link] : null),

@@ -83,7 +83,7 @@ export class BrokerNode implements RunningNode {
         const others = this.log.status.members.filter(({ id }) => id !== node);
         return others.map(({ id }) => this.log.aboutMember(id));
       },
-      onLink: (link) => this.#services?.linking.listener.accept(link),
+      onLink: (link) => this.#services?.linkListener.accept(link),
     });
   }
 
@@ -150,42 +150,6 @@ export class BrokerNode implements RunningNode {
     return this.#services;
   }
 
-  get queueAdmin(): RunningNode['queueAdmin'] {
-    return this.services.admin.queueService;
-  }
-
-  get clients(): RunningNode['clients'] {
-    return this.services.admin.clients;
-  }
-
-  get backups(): RunningNode['backups'] {
-    return this.services.admin.backups;
-  }
-
-  get imports(): RunningNode['imports'] {
-    return this.services.admin.imports;
-  }
-
-  get clocks(): RunningNode['clocks'] {
-    return this.services.admin.clocks;
-  }
-
-  get jobs(): RunningNode['jobs'] {
-    return this.services.admin.jobs;
-  }
-
-  get settings(): RunningNode['settings'] {
-    return this.services.admin.settings;
-  }
-
-  get links(): RunningNode['links'] {
-    return this.services.linking.linkService;
-  }
-
-  get backlogs(): RunningNode['backlogs'] {
-    return this.services.linking.backlogs;
-  }
-
   measurements(): ReturnType<RunningNode['measurements']> {
     const { counts, times } = this.#host.traffic;
     const { status, expiredMessages: expired } = this.#broker;
@@ -193,24 +157,8 @@ export class BrokerNode implements RunningNode {
     return { counts, times, amounts: status.messageTotals, expired, refused };
   }
 
-  get history(): RunningNode['history'] {
-    return this.services.watch.history;
-  }
-
-  get alarms(): RunningNode['alarms'] {
-    return this.services.watch.alarms;
-  }
-
-  get events(): RunningNode['events'] {
-    return this.services.watch.events;
-  }
-
-  get publisher(): RunningNode['publisher'] {
-    return this.services.publisher;
-  }
-
   async members(): Promise<MembersAnswer> {
-    const [view, versions] = await Promise.all([this.log.members.view(), this.services.watch.overview.versions()]);
+    const [view, versions] = await Promise.all([this.log.members.view(), this.services.overview.versions()]);
     return membersAnswer(view, versions, this.status());
   }
 
@@ -274,12 +222,12 @@ export class BrokerNode implements RunningNode {
     // queues.
     await this.#host.waitUntilAnswered(answersWaitMs);
     await this.#host.closeSessions(returnsWaitMs);
-    this.#services?.linking.links.end('this node is stopping');
+    this.#services?.nodeLinks.end('this node is stopping');
     this.#host.close();
-    await this.#services?.watch.history.closed();
+    await this.#services?.history.closed();
     await this.log.close();
     await this.appliedSettings.close();
-    this.#services?.admin.close();
+    this.#services?.close();
   }
 
   /** Transfers mastership to member `to`, or to the most up-to-date member if it is null. */
@@ -326,8 +274,8 @@ export class BrokerNode implements RunningNode {
     });
     this.appliedSettings.begin(() => this.log.status);
     if (this.#options.alarms !== undefined) {
-      this.#services.watch.alarms.start();
-      this.#services.watch.history.start();
+      this.#services.alarms.start();
+      this.#services.history.start();
     }
     this.#log.disk.onChange(({ pressure, reason }) => {
       if (pressure === 'none') this.#host.limitWindow(this.#limits.windowBytes, '');
@@ -338,7 +286,7 @@ export class BrokerNode implements RunningNode {
     this.#log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
     this.#log.onRemoved(() => this.#updateListeners());
     this.#log.onChannel((connection, from, kind) => {
-      if (kind === 'link') this.#services?.linking.links.accept(connection);
+      if (kind === 'link') this.#services?.nodeLinks.accept(connection);
       else this.#host.masterService.accept(connection, from);
     });
     this.#log.dead.onDeath((member) => this.#host.masterService.handleNodeDeath(member));
@@ -351,7 +299,7 @@ export class BrokerNode implements RunningNode {
       apply: (commands, records) => {
         const applied = this.#host.apply(commands, records);
         this.appliedSettings.update();
-        this.#services?.admin.work.notifyProgress();
+        this.#services?.work.notifyProgress();
         return applied;
       },
       snapshot: () => this.#broker.replica.snapshot(),
@@ -369,7 +317,7 @@ export class BrokerNode implements RunningNode {
   #leadershipChanged(leadership: LeadershipState): void {
     this.#leadership = leadership;
     this.#host.leadershipChanged(leadership);
-    this.#services?.admin.work.notifyProgress();
+    this.#services?.work.notifyProgress();
     this.#services?.handover.update();
     this.#updateListeners();
     // Listeners hear of a new role or master, not of every step of an election.

@@ -64,7 +64,7 @@ export type {
   NodeAccess,
   OtherMembers,
 } from './node-options.ts';
-export type { BoundListener, RunningNode } from './running-node.ts';
+export type { BoundListener, OperatorServices, RunningNode } from './running-node.ts';
 export type {
   ClusterMemberStatus,
   MemberWithRole,

@@ -38,11 +38,8 @@ export interface NodeServicesHost {
 }
 
 /** The node's services for operators, and its links, which belong to the master. */
-export interface NodeServices {
-  readonly admin: AdminServices;
-  readonly linking: NodeLinking;
+export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly explainer: Explainer;
-  readonly watch: Monitoring;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
   /** Nothing is asked of other members any more. */
@@ -54,7 +51,7 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
   const { options, log, serve } = node;
   const parts = { ...node, questions: new RequestRouter(log.members.questions) };
   const linking = createNodeLinking(parts);
-  const watch = createMonitoring({ ...parts, links: linking.linkService, backlogs: linking.backlogs });
+  const watch = createMonitoring({ ...parts, links: linking.links, backlogs: linking.backlogs });
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({
     ...{ node: options.node, clock: options.clock, log: options.log, questions: parts.questions },
@@ -64,9 +61,11 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
     transfer: node.transferMastership,
   });
   return {
-    ...{ linking, watch, handover },
-    admin: createAdminServices(parts),
-    explainer: createExplainer({ ...parts, links: linking.links }),
+    ...linking,
+    ...watch,
+    ...createAdminServices(parts),
+    handover,
+    explainer: createExplainer({ ...parts, links: linking.nodeLinks }),
     stop() {
       watch.alarms.stop();
       watch.history.stop();

@@ -31,35 +31,10 @@ export interface RunningNode {
   /** The replicated log's own status, for diagnostics. */
   logStatus(): ReplicatedLogStatus;
   queues(): readonly QueueStatus[];
-  /** Shows and changes queues for operators. Works on any node. */
-  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listLocal' | 'queue' | 'page'>;
-  /** The clients of all nodes. */
-  readonly clients: Pick<ClientService, 'all' | 'list' | 'local' | 'close'>;
-  /** Backs up all messages of the broker. Works on any node. */
-  readonly backups: Pick<BackupService, 'begin'>;
-  /** Imports messages into the running broker. Works on any node. */
-  readonly imports: Pick<ImportService, 'take'>;
-  /** The clocks of all nodes and the broker's time. */
-  readonly clocks: Pick<ClockService, 'list' | 'set'>;
-  /** Messages that are sent repeatedly. */
-  readonly jobs: Pick<JobService, 'list' | 'remove'>;
-  /** The settings of the broker. Works on any node. */
-  readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'add'>;
-  /** The revision of these settings that is in force at this node. */
+  readonly services: OperatorServices;
+  /** The revision of the broker's settings that is in force at this node. */
   readonly appliedSettings: Pick<AppliedSettings, 'current' | 'isKnown' | 'isCaughtUp' | 'follow'>;
-  /** Sends messages for operators. */
-  readonly publisher: Pick<OperatorPublisher, 'publish'>;
-  /** Active alarms of all nodes. */
-  readonly alarms: Pick<AlarmService, 'local' | 'list'>;
   measurements(): NodeMeasurements;
-  /** Events of the whole broker as they occur. */
-  readonly events: Pick<EventFeed, 'subscribe'>;
-  /** Figures of the broker and its queues over the last day. */
-  readonly history: Pick<BrokerHistory, 'ofBroker' | 'ofQueue'>;
-  /** Links with other brokers. Works on any node. */
-  readonly links: Pick<LinkService, 'list' | 'execute' | 'details' | 'reload'>;
-  /** Messages that are kept for other brokers. Works on any node. */
-  readonly backlogs: Pick<BacklogService, 'list' | 'discard'>;
   /** The members as the master sees them, or as this node does if the master can't be asked. */
   members(): Promise<MembersAnswer>;
   /**
@@ -86,6 +61,36 @@ export interface RunningNode {
    * Stops cleanly: a master transfers mastership first; then clients are disconnected and buffered output is flushed.
    */
   stop(): Promise<void>;
+}
+
+/** Services for the whole broker. They work on any node. */
+export interface OperatorServices {
+  /** Shows and changes queues. */
+  readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listLocal' | 'queue' | 'page'>;
+  /** The clients of all nodes. */
+  readonly clients: Pick<ClientService, 'all' | 'list' | 'local' | 'close'>;
+  /** Backs up all messages of the broker. */
+  readonly backups: Pick<BackupService, 'begin'>;
+  /** Imports messages into the running broker. */
+  readonly imports: Pick<ImportService, 'take'>;
+  /** The clocks of all nodes and the broker's time. */
+  readonly clocks: Pick<ClockService, 'list' | 'set'>;
+  /** Messages that are sent repeatedly. */
+  readonly jobs: Pick<JobService, 'list' | 'remove'>;
+  /** The settings of the broker. */
+  readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'add'>;
+  /** Sends messages. */
+  readonly publisher: Pick<OperatorPublisher, 'publish'>;
+  /** Active alarms of all nodes. */
+  readonly alarms: Pick<AlarmService, 'local' | 'list'>;
+  /** Events of the whole broker as they occur. */
+  readonly events: Pick<EventFeed, 'subscribe'>;
+  /** Figures of the broker and its queues over the last day. */
+  readonly history: Pick<BrokerHistory, 'ofBroker' | 'ofQueue'>;
+  /** Links with other brokers. */
+  readonly links: Pick<LinkService, 'list' | 'execute' | 'details' | 'reload'>;
+  /** Messages that are kept for other brokers. */
+  readonly backlogs: Pick<BacklogService, 'list' | 'discard'>;
 }
 
 export interface BoundListener {

@@ -84,22 +84,22 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const metrics = new Metrics();
     addStatus(metrics, node.status());
     // A new node does not know yet who may see the queues that it has received.
-    const queues = await node.queueAdmin.listLocal(largestFirst('depth'));
+    const queues = await node.services.queueAdmin.listLocal(largestFirst('depth'));
     addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     const { counts, times, amounts, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
-    const { connections, topics } = await node.clients.local(largestFirst('waitingMessages'));
+    const { connections, topics } = await node.services.clients.local(largestFirst('waitingMessages'));
     addClients(metrics, connections);
     addTopics(metrics, topics);
-    addLinks(metrics, node.links.details);
+    addLinks(metrics, node.services.links.details);
     const alarms = metrics.gauge(
       'alarms',
       'Alarms raised by this node; /api/v1/alarms has the details.',
       'code',
       'severity',
     );
-    for (const { code, severity } of node.alarms.local) alarms.inc({ code, severity });
+    for (const { code, severity } of node.services.alarms.local) alarms.inc({ code, severity });
     addTraffic(metrics, counts, expired);
     addMembers(metrics, node.status());
     addRefused(metrics, measured, refused);

@@ -38,34 +38,7 @@ export type TypedServer = FastifyInstance<
 >;
 
 /** The parts of a node that the admin port uses. */
-export type AdminNode = Pick<
-  RunningNode,
-  | 'listeners'
-  | 'peerAddress'
-  | 'status'
-  | 'logStatus'
-  | 'queues'
-  | 'queueAdmin'
-  | 'clients'
-  | 'backups'
-  | 'imports'
-  | 'clocks'
-  | 'jobs'
-  | 'settings'
-  | 'appliedSettings'
-  | 'links'
-  | 'backlogs'
-  | 'publisher'
-  | 'alarms'
-  | 'measurements'
-  | 'events'
-  | 'history'
-  | 'explain'
-  | 'readiness'
-  | 'members'
-  | 'changeMembers'
-  | 'transfer'
->;
+export type AdminNode = Omit<RunningNode, 'onFailure' | 'onRoleChange' | 'publishAdvisory' | 'stop'>;
 
 declare module 'fastify' {
   interface FastifyRequest {

@@ -36,7 +36,7 @@ export function sees(access: Access, destination: string): boolean {
  * Returns all queues that the user may see and that match `search` (`ListQuery`), page by page.
  */
 export async function* visibleQueues(
-  queueAdmin: Pick<AdminNode['queueAdmin'], 'list'>,
+  queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
   access: Access,
   search = '',
 ): AsyncGenerator<readonly QueueStatus[], void> {
@@ -52,7 +52,7 @@ export async function* visibleQueues(
 
 /** Returns a page of the queues that the user may see. */
 export async function visibleQueuesPage(
-  queueAdmin: Pick<AdminNode['queueAdmin'], 'list'>,
+  queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
   access: Access,
   request: ListQuery,
 ): Promise<Page<QueueStatus>> {

@@ -60,7 +60,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     const queues: QueueSummary[] = [];
     let after: string | null = null;
     do {
-      const { items, next } = await this.#node.queueAdmin.list({ ...query, after });
+      const { items, next } = await this.#node.services.queueAdmin.list({ ...query, after });
       queues.push(...items.map(summarize));
       after = next;
     } while (after !== null);
@@ -70,7 +70,7 @@ export class EmbeddedNode implements EmbeddedBroker {
   async queue(name: string): Promise<QueueSummary> {
     this.#requireOpen();
     const canonical = queueName(name);
-    const found = await this.#node.queueAdmin.queue(canonical);
+    const found = await this.#node.services.queueAdmin.queue(canonical);
     if (found !== null) return summarize(found);
     return { name: canonical, messages: 0, unacknowledged: 0, consumers: 0, bytes: 0 };
   }
@@ -82,7 +82,12 @@ export class EmbeddedNode implements EmbeddedBroker {
     let from: number | null = 0;
     while (from !== null && messages.length < limit) {
       const pageLimit = Math.min(messagesPerPage, limit - messages.length);
-      const page = await this.#node.queueAdmin.page({ queue: name, from, limit: pageLimit, bodyBytes: bodyBytesMax });
+      const page = await this.#node.services.queueAdmin.page({
+        queue: name,
+        from,
+        limit: pageLimit,
+        bodyBytes: bodyBytesMax,
+      });
       if (page === null) throw new BrokerError(`${name}: no master has answered: wait for \`ready\`, and try again`);
       messages.push(...page.messages.map(readMessageView));
       from = page.next;
@@ -92,7 +97,7 @@ export class EmbeddedNode implements EmbeddedBroker {
 
   async purge(queue: string): Promise<number> {
     this.#requireOpen();
-    const result = await this.#node.queueAdmin.carryOut({ type: 'purge', queue: queueName(queue) });
+    const result = await this.#node.services.queueAdmin.carryOut({ type: 'purge', queue: queueName(queue) });
     if (result.done) return result.messages;
     if (result.why === 'not-found') return 0;
     throw new BrokerError(result.reason);

@@ -35,7 +35,7 @@ export interface ChangeRequest {
   readonly isAdoption?: boolean;
 }
 
-type SettingsNode = Pick<RunningNode, 'settings' | 'queues' | 'clients'>;
+type SettingsNode = Pick<RunningNode, 'queues' | 'services'>;
 
 /** Each revision is one entry of the log, and each node parses it in one turn. */
 export const documentCharactersMax: number = 4 * 1024 * 1024;
@@ -53,7 +53,7 @@ export async function changeSettings(
   request: ChangeRequest,
 ): Promise<ChangeResult> {
   for (let attempt = 1; ; attempt++) {
-    const latest = await node.settings.readForChange();
+    const latest = await node.services.settings.readForChange();
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
@@ -61,7 +61,7 @@ export async function changeSettings(
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
-    const outcome = await node.settings.add({
+    const outcome = await node.services.settings.add({
       ...{ revision, atMs: Math.floor(host.clock.wallMs()), author: request.author ?? '' },
       ...{ changes: summarizeDifferences(plan.differences), document },
     });
@@ -75,7 +75,7 @@ function refuseInvalid(error: unknown): never {
 }
 
 async function describeConflict(node: SettingsNode, base: number, latest: SettingsRevision): Promise<SettingsRefusal> {
-  const { value: old } = await node.settings.read(base);
+  const { value: old } = await node.services.settings.read(base);
   const earlier = base === 0 ? {} : old === null ? null : documentOf(old);
   const differences = earlier === null ? [] : findDifferences(earlier, documentOf(latest));
   const since = differences.length === 0 ? '' : `; changed since then:\n${summarizeDifferences(differences)}`;
@@ -146,7 +146,7 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
 
 /** `keys`: those that no member's own configuration may set. Returns warnings. @throws SettingsRefusal */
 async function checkMembers(node: SettingsNode, document: string, keys: ReadonlySet<string>): Promise<string[]> {
-  const { items, missing } = await node.settings.check(document);
+  const { items, missing } = await node.services.settings.check(document);
   const problems = items.flatMap(({ node: id, problems: nodeProblems, localKeys }) => {
     const twice = localKeys.filter((key) => keys.has(key)).map((key) => `\`${key}\``);
     const remedy =

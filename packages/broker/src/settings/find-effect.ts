@@ -15,7 +15,7 @@ import type { SettingsEffect } from './answers.ts';
 type Compared = Pick<NodeSettings, 'security' | 'destinations'>;
 
 export async function findEffect(
-  node: Pick<RunningNode, 'queues' | 'clients'>,
+  node: Pick<RunningNode, 'queues' | 'services'>,
   clock: Clock,
   before: Compared,
   after: Compared,
@@ -28,8 +28,8 @@ export async function findEffect(
   let clients = 0;
   if (!isDeepStrictEqual(before.security, after.security)) {
     const [connections, subscriptions] = await Promise.all([
-      node.clients.all('connections'),
-      node.clients.all('subscriptions'),
+      node.services.clients.all('connections'),
+      node.services.clients.all('subscriptions'),
     ]);
     const isClosing = !hasLogins(before.security) && hasLogins(after.security);
     const loss = new AccessLoss(before.security, after.security);

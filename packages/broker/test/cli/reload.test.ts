@@ -57,7 +57,7 @@ t.test('a new secret of the members is named among the keys that wait for a rest
     clientTransports: { security: { reload: ignore } },
     destinations: { reload: ignore },
     links: { renew: ignore },
-    node: { links: { reload: ignore } },
+    node: { services: { links: { reload: ignore } } },
     log: { info: ignore, warn: ignore, error: ignore, setLevel: ignore },
     auditFile: { open: ignore, reopen: ignore },
   } as unknown as ReloadOptions);
@@ -83,7 +83,7 @@ async function reloadFrom(t: Test, before: string, after: string): Promise<Reloa
     peers: { renewTls: nothing },
     destinations: { reload: nothing },
     links: { renew: nothing },
-    node: { links: { reload: nothing } },
+    node: { services: { links: { reload: nothing } } },
     log: { info: nothing, warn: nothing, error: nothing, setLevel: nothing } as unknown as ReloadOptions['log'],
     auditFile: { open: nothing, reopen: nothing },
   });

@@ -7,7 +7,9 @@ import { findEffect } from '../../src/settings/find-effect.ts';
 t.test('a producer loses access when its user leaves a group', async (t) => {
   const node = {
     queues: () => [{ name: '/queue/orders' }],
-    clients: { all: async (kind: string) => ({ items: kind === 'connections' ? [{ id: 'a-1', user: 'ann' }] : [] }) },
+    services: {
+      clients: { all: async (kind: string) => ({ items: kind === 'connections' ? [{ id: 'a-1', user: 'ann' }] : [] }) },
+    },
   } as unknown as RunningNode;
   const permissions = [{ match: '>', read: [], write: ['shop'], create: null, admin: [] }];
   const inGroups = (...groups: string[]): Parameters<typeof findEffect>[2] => ({

@@ -27,7 +27,7 @@ export interface AdminServicesHost {
 
 /** Services for operators, available on every node. `work` must be notified when entries are applied. */
 export interface AdminServices {
-  readonly queueService: QueueService;
+  readonly queueAdmin: QueueService;
   readonly work: QueueWork;
   readonly clients: ClientService;
   readonly backups: BackupService;
@@ -69,7 +69,7 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
   });
   return {
     ...{ work, clients, backups, imports },
-    queueService: new QueueService(common),
+    queueAdmin: new QueueService(common),
     clocks: new ClockService(common),
     jobs: new JobService(common),
     settings: new SettingsService({ ...common, applied, level: () => records.level }),

@@ -11,9 +11,9 @@ import { NodeLinks } from './node-links.ts';
 
 /** A node's part in the network of brokers. */
 export interface NodeLinking {
-  readonly links: NodeLinks;
-  readonly listener: LinkListener;
-  readonly linkService: LinkService;
+  readonly nodeLinks: NodeLinks;
+  readonly linkListener: LinkListener;
+  readonly links: LinkService;
   readonly backlogs: BacklogService;
 }
 
@@ -49,9 +49,9 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   });
   host.setLinks(links);
   return {
-    links,
-    listener: new LinkListener(node, links),
-    linkService: new LinkService(node, links, connector),
+    nodeLinks: links,
+    linkListener: new LinkListener(node, links),
+    links: new LinkService(node, links, connector),
     backlogs: new BacklogService(node, links),
   };
 }

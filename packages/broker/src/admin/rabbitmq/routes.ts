@@ -101,14 +101,14 @@ async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: s
   const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
   if (name === null) refuseCall(404, 'this is not the name of a queue');
   if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
-  const view = (await request.node.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
+  const view = (await request.node.services.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
   return selectColumns(request, queueDescriber(request, vhost)(view));
 }
 
 /** Yields the queues that the user may see, one slice in each turn of the event loop. */
 async function* queueSlices({ node, access }: FastifyRequest): AsyncGenerator<readonly QueueStatus[], void> {
   const clock = new NodeClock();
-  for await (const queues of visibleQueues(node.queueAdmin, access)) {
+  for await (const queues of visibleQueues(node.services.queueAdmin, access)) {
     await new Promise<void>((resolve) => clock.atNextTurn(resolve));
     yield queues;
   }
@@ -196,7 +196,7 @@ async function describeBroker(request: FastifyRequest): Promise<Row> {
 async function readFigures({ node }: FastifyRequest): Promise<FiguresEvent> {
   let unsubscribe: (() => void) | undefined;
   const figures = await new Promise<string>((resolve) => {
-    unsubscribe = node.events.subscribe((event, text) => {
+    unsubscribe = node.services.events.subscribe((event, text) => {
       if (event === 'figures') resolve(text);
     });
   });
@@ -212,7 +212,7 @@ function nodeName(id: string): string {
 /** Describes all members. Alarms are known of those that answer, and the use of resources only of this node. */
 async function describeNodes({ node }: FastifyRequest, limits: ProcessLimits | undefined): Promise<Row[]> {
   const [{ items: alarms, missing }, resources] = await Promise.all([
-    node.alarms.list(),
+    node.services.alarms.list(),
     describeResources(node, limits),
   ]);
   const { node: self, members } = node.status();

@@ -67,7 +67,7 @@ const events = {
 /** Adds `GET /api/v1/alarms`, and `GET /api/v1/events` with server-sent events. Every node answers them. */
 export function addEventRoutes(server: TypedServer): void {
   server.get('/api/v1/alarms', { schema: alarms }, async ({ access, node }, reply) => {
-    const { items, missing } = await node.alarms.list();
+    const { items, missing } = await node.services.alarms.list();
     if (missing.length > 0) reply.header(missingMembersHeader, missing.join(','));
     return reply.send(visibleAlarms(access, items));
   });
@@ -86,7 +86,7 @@ export function addEventRoutes(server: TypedServer): void {
         'x-accel-buffering': 'no',
       });
       raw.write(`retry: ${retryMs}\n\n`);
-      const unsubscribe = node.events.subscribe((event, text) => {
+      const unsubscribe = node.services.events.subscribe((event, text) => {
         // The stream ends when the session or the user does.
         if (access.revoked !== null) return void raw.destroy();
         raw.write(`event: ${event}\ndata: ${visibleText(access, event, text)}\n\n`);

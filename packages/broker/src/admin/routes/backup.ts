@@ -59,7 +59,7 @@ export function addBackupRoutes(server: TypedServer): void {
     '/api/v1/backup',
     { preValidation: refuseCrossOriginRequests, schema: backupSchema },
     async ({ node }, reply) => {
-      const backup = await node.backups.begin();
+      const backup = await node.services.backups.begin();
       if (backup === null) return reply.code(503).send({ reason: 'no master answers: try again later' });
       return reply
         .type('application/jsonl')
@@ -74,6 +74,6 @@ export function addBackupRoutes(server: TypedServer): void {
     schema: importSchema,
   };
   server.post('/api/v1/import', options, async ({ body, node }, reply) =>
-    sendOutcome(reply, await node.imports.take(body)),
+    sendOutcome(reply, await node.services.imports.take(body)),
   );
 }

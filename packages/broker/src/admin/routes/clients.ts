@@ -72,8 +72,8 @@ export function addClientRoutes(server: TypedServer): void {
           ? undefined
           : (one: ClientRow) => 'user' in one || sees(access, 'name' in one ? one.name : one.destination);
       const found = await (listRequest === null
-        ? node.clients.all(kind)
-        : node.clients.list(kind, listRequest, isVisible));
+        ? node.services.clients.all(kind)
+        : node.services.clients.list(kind, listRequest, isVisible));
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       if ('page' in found) return reply.send(found.page);
       return reply.type('application/json').send(streamList(inSlices(found.items, isVisible)));
@@ -82,7 +82,7 @@ export function addClientRoutes(server: TypedServer): void {
 
   const options = { preValidation: refuseCrossOriginRequests, schema: close };
   server.delete('/api/v1/connections/:id', options, async ({ params: { id }, node }, reply) => {
-    if (await node.clients.close(id)) return reply.send({ done: true });
+    if (await node.services.clients.close(id)) return reply.send({ done: true });
     return reply
       .code(404)
       .send({ done: false, why: 'not-found', reason: `no node has a connection ${id.slice(0, 100)}` });

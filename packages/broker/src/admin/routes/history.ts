@@ -52,12 +52,12 @@ const queueSchema = {
 /** Every node answers from its own copy of the history, also without a master. */
 export function addHistoryRoutes(server: TypedServer): void {
   server.get('/api/v1/history', { schema: brokerSchema }, ({ query, node }) =>
-    node.history.ofBroker(query.hours * hourMs),
+    node.services.history.ofBroker(query.hours * hourMs),
   );
 
   server.get('/api/v1/queues/:name/history', { schema: queueSchema }, async ({ params, query, node }, reply) => {
-    const history = node.history.ofQueue(params.name, query.hours * hourMs);
-    const isKnown = history.length > 0 || (await node.queueAdmin.queue(params.name)) !== null;
+    const history = node.services.history.ofQueue(params.name, query.hours * hourMs);
+    const isKnown = history.length > 0 || (await node.services.queueAdmin.queue(params.name)) !== null;
     return isKnown ? reply.send(history) : reply.code(404).send({ reason: `there is no queue ${params.name}` });
   });
 }

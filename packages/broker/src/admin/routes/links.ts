@@ -76,7 +76,7 @@ const discard = {
 /** Adds the routes for links, and for what is kept for brokers that are away. Every node asks the master. */
 export function addLinkRoutes(server: TypedServer): void {
   server.get('/api/v1/links', { schema: listLinks }, async ({ access, node }, reply) => {
-    const links = await node.links.list();
+    const links = await node.services.links.list();
     return links === null ? reply.code(503).send(noMaster('links')) : reply.send(visibleLinks(access, links));
   });
 
@@ -86,17 +86,17 @@ export function addLinkRoutes(server: TypedServer): void {
       schema: { summary: summaries[type], params, answers: { 200: done } },
     };
     server.post(`/api/v1/links/:name/${type}`, options, async ({ params, node }, reply) =>
-      sendOutcome(reply, await node.links.execute({ type, link: params.name }), 409),
+      sendOutcome(reply, await node.services.links.execute({ type, link: params.name }), 409),
     );
   }
 
   server.get('/api/v1/backlogs', { schema: listBacklogs }, async ({ node }, reply) => {
-    const backlogs = await node.backlogs.list();
+    const backlogs = await node.services.backlogs.list();
     return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);
   });
 
   const options = { preValidation: refuseCrossOriginRequests, schema: discard };
   server.delete('/api/v1/backlogs/:broker', options, async ({ params: { broker }, node }, reply) =>
-    sendOutcome(reply, await node.backlogs.discard(broker), 409),
+    sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
   );
 }

@@ -78,7 +78,7 @@ export function addQueueAdminRoutes(server: TypedServer): void {
     reply: FastifyReply,
     order: QueueAdminRequest,
   ): Promise<FastifyReply> => {
-    return sendOutcome(reply, await node.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
+    return sendOutcome(reply, await node.services.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
   };
   const preValidation = refuseCrossOriginRequests;
 
@@ -169,7 +169,7 @@ export function addPublishRoutes(server: TypedServer): void {
       };
       return sendOutcome(
         reply,
-        await request.node.publisher.publish(publication, remoteAddressOf(request), request.access),
+        await request.node.services.publisher.publish(publication, remoteAddressOf(request), request.access),
       );
     });
   }

@@ -110,12 +110,12 @@ const messages = {
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
 export function addQueueRoutes(server: TypedServer, policies: DestinationPolicies): void {
   server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
-    if (listRequest !== null) return reply.send(await visibleQueuesPage(node.queueAdmin, access, listRequest));
-    return reply.type('application/json').send(streamList(visibleQueues(node.queueAdmin, access)));
+    if (listRequest !== null) return reply.send(await visibleQueuesPage(node.services.queueAdmin, access, listRequest));
+    return reply.type('application/json').send(streamList(visibleQueues(node.services.queueAdmin, access)));
   });
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {
-    const view = await node.queueAdmin.queue(name);
+    const view = await node.services.queueAdmin.queue(name);
     if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
     return reply.send({ ...view, policy: describePolicy(policies, name, view.topic) });
   });
@@ -123,14 +123,14 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
   server.get('/api/v1/policy', { schema: policy }, async ({ query, access, node }, reply) => {
     const { name } = parseDestination(query.destination)!;
     if (!sees(access, name)) return reply.code(403).send({ reason: `${name}: the user has no permission for it` });
-    const topic = isTopicBacklog(name) ? ((await node.queueAdmin.queue(name))?.topic ?? null) : null;
+    const topic = isTopicBacklog(name) ? ((await node.services.queueAdmin.queue(name))?.topic ?? null) : null;
     return reply.send(describePolicy(policies, name, topic));
   });
 
   const options = { preValidation: refuseCrossOriginRequests, schema: messages };
   server.get('/api/v1/queues/:name/messages', options, async ({ params: { name: queue }, query, node }, reply) => {
     const { from, limit, bytes: bodyBytes } = query;
-    const page = await node.queueAdmin.page({ queue, from, limit, bodyBytes });
+    const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes });
     return page === null ? reply.code(503).send(NO_MASTER) : reply.send(page);
   });
 }

@@ -153,7 +153,7 @@ function describeRevision(one: {
 /** Adds the routes for the settings of the broker. Every node accepts them and forwards changes to the master. */
 export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void {
   server.get('/api/v1/settings', { schema: read }, async ({ query, node }, reply) => {
-    const { value, confirmed } = await node.settings.read(query.revision ?? null);
+    const { value, confirmed } = await node.services.settings.read(query.revision ?? null);
     if (value === null)
       return reply
         .code(404)
@@ -169,7 +169,7 @@ export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void
   });
 
   server.get('/api/v1/settings/history', { schema: history }, async ({ node }) =>
-    (await node.settings.history()).value.map(describeRevision),
+    (await node.services.settings.history()).value.map(describeRevision),
   );
 
   const change = async (

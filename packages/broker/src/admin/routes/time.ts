@@ -60,7 +60,7 @@ const removeJob = {
 /** Adds the routes for clocks and scheduled jobs. Every node accepts them and forwards changes to the master. */
 export function addTimeRoutes(server: TypedServer): void {
   server.get('/api/v1/clocks', { schema: listClocks }, async ({ node }, reply) => {
-    const answer = await node.clocks.list();
+    const answer = await node.services.clocks.list();
     if (answer.missing.length > 0) reply.header(missingMembersHeader, answer.missing.join(', '));
     return reply.send(answer.items);
   });
@@ -68,13 +68,13 @@ export function addTimeRoutes(server: TypedServer): void {
   server.post(
     '/api/v1/clocks',
     { preValidation: [refuseCrossOriginRequests, requireJson], schema: setTime },
-    async ({ body, node }, reply) => sendOutcome(reply, await node.clocks.set(body)),
+    async ({ body, node }, reply) => sendOutcome(reply, await node.services.clocks.set(body)),
   );
 
-  server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.jobs.list());
+  server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.services.jobs.list());
 
   const options = { preValidation: refuseCrossOriginRequests, schema: removeJob };
   server.delete('/api/v1/jobs/:id', options, async ({ params: { id }, node }, reply) =>
-    sendOutcome(reply, await node.jobs.remove(id)),
+    sendOutcome(reply, await node.services.jobs.remove(id)),
   );
 }

@@ -10,7 +10,7 @@ import type { NodeSettings } from '../../config/load-config.ts';
 import type { SettingsDocument } from '../../config/settings-document.ts';
 import type { ProgramLog } from '../../logging/program-log.ts';
 import type { ClientTransports } from './client-transports.ts';
-import type { DestinationPolicies, RunningNode, SettingsCheck, SettingsFollower } from '@lockstep/node';
+import type { DestinationPolicies, OperatorServices, SettingsCheck, SettingsFollower } from '@lockstep/node';
 import type { LinkDialler } from '../../ports/clients/dial-broker.ts';
 import type { HttpsListener } from '../../ports/https-listener.ts';
 import type { NodeNetwork } from '../../ports/node-network.ts';
@@ -37,7 +37,7 @@ export interface ReloadOptions {
   readonly peers: Pick<NodeNetwork, 'renewTls'>;
   readonly destinations: Pick<DestinationPolicies, 'reload'>;
   readonly links: Pick<LinkDialler, 'renew'>;
-  readonly node: { readonly links: Pick<RunningNode['links'], 'reload'> };
+  readonly node: { readonly services: { readonly links: Pick<OperatorServices['links'], 'reload'> } };
   readonly log: ProgramLog;
   readonly auditFile: Pick<AuditFile, 'open' | 'reopen'>;
 }
@@ -164,7 +164,7 @@ export class Reloader implements SettingsFollower {
     clientTransports.security.reload(fresh.security);
     destinations.reload(fresh.destinations);
     links.renew(trust);
-    node.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
+    node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
     [this.#settings, this.#gaps] = [fresh, gaps];
     const ofLinks = fresh.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, trust.get(link.name) ?? null));
     this.#certificates = [...this.#certificates.filter(({ about }) => !about.startsWith('links.')), ...ofLinks];
