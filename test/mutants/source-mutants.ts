@@ -81,6 +81,11 @@ export const sourceMutants: readonly Mutant[] = [
         from: 'await this.#journal.sync();',
         to: 'await this.#journal.sync().catch(() => {});',
       },
+      {
+        file: `${storage}/journal.js`,
+        from: 'file.writeSynced(pieces, end)',
+        to: 'file.writeSynced(pieces, end).catch(() => {})',
+      },
     ],
   },
   {
