@@ -29,4 +29,8 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
   },
   { seed: 61, found: "a new master's time was ahead of the previous master's, so delayed messages arrived early" },
   { seed: 50027, found: 'a node that could not catch up with its master kept its clients without answering them' },
+  {
+    seed: 96,
+    found: 'a node published topic messages of a connection after others that it had skipped with a snapshot',
+  },
 ];

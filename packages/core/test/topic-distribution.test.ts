@@ -159,6 +159,68 @@ t.test('a duplicate replaces a committed message whose node has failed before it
   t.equal(cluster.received('a'), '1');
 });
 
+/** Node b has not applied its client's transaction, whose topic message a durable subscription has stored. */
+function commitAtLateNode(): Cluster {
+  const cluster = new Cluster();
+  cluster.subscribe('a', 'durable', { durableName: 'd' });
+  cluster.nodes.b.appliesLog = false;
+  cluster.commit('b', '1', { duplicateId: 'x' });
+  cluster.run();
+  return cluster;
+}
+
+t.test('a duplicate replaces a committed message that its node has skipped with a snapshot', async (t) => {
+  const cluster = commitAtLateNode();
+  cluster.catchUpBySnapshot('b');
+  cluster.run();
+  t.same([cluster.received('producer'), cluster.received('c')], ['closed', '']);
+  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
+  for (const name of ['a', 'c']) t.equal(cluster.received(name), '1');
+});
+
+t.test('a duplicate that overtakes a committed message is delivered by its RECEIPT, and only once', async (t) => {
+  const cluster = commitAtLateNode();
+  const token = cluster.send('c', '1', { duplicateId: 'x' }, 'again');
+  cluster.pass(confirmWaitMs);
+  t.equal(cluster.answerTo(token), 'RECEIPT');
+  t.equal(cluster.received('a'), '1', 'node b could fail now');
+  cluster.nodes.b.appliesLog = true;
+  cluster.run();
+  cluster.pass(confirmWaitMs);
+  for (const name of names) t.equal(cluster.received(name), '1');
+});
+
+t.test('the duplicate of a published transaction is not delivered, also after a change of master', async (t) => {
+  const cluster = commitAtLateNode();
+  cluster.nodes.b.appliesLog = true;
+  cluster.ask('c', 'c', { type: 'unsubscribe', subscription: 1 });
+  while (cluster.exchange());
+  cluster.run();
+  cluster.subscribe('c', 'late');
+  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
+  t.equal(cluster.received('late'), '');
+  cluster.nodes.a.broker.resign();
+  cluster.lead('c', names);
+  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
+  for (const name of ['a', 'b']) t.equal(cluster.received(name), '1');
+});
+
+t.test('no topic message of a connection follows those that its node has skipped with a snapshot', async (t) => {
+  const cluster = commitAtLateNode();
+  cluster.send('b', '2');
+  cluster.nodes.a.appliesLog = false;
+  cluster.commit('b', '3', { duplicateId: 'z' });
+  cluster.run();
+  cluster.catchUpBySnapshot('b');
+  cluster.nodes.a.appliesLog = true;
+  cluster.run();
+  t.equal(cluster.received('c'), '');
+  cluster.send('c', '1', { duplicateId: 'x' }, 'again');
+  cluster.send('c', '2', null, 'again');
+  cluster.send('c', '3', { duplicateId: 'z' }, 'again');
+  t.equal(cluster.received('c'), '1 2 3', 'the client repeats them in their order');
+});
+
 t.test('a full store does not refuse messages that only pass through the log', async (t) => {
   const cluster = new Cluster({ storeBytesMax: 0 });
   cluster.nodes.a.broker.master!.handleNodeDetached('c');
@@ -190,10 +252,7 @@ t.test('no-local excludes own messages that come from the log', async (t) => {
 
 t.test('a snapshot ends the subscriptions with an ERROR', async (t) => {
   const cluster = new Cluster();
-  const { broker, effects } = cluster.nodes.c;
-  const restore = broker.restore(() => {});
-  for (const chunk of cluster.nodes.a.broker.replica.snapshot()) restore.write(chunk);
-  restore.finish(effects);
+  cluster.catchUpBySnapshot('c');
   cluster.run();
   t.match(cluster.received('c'), /^ERROR: the subscription to \/topic\/t may have missed messages: .* snapshot$/);
 });

@@ -63,6 +63,8 @@ export class EdgeSession {
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
   isRefusalPending = false;
+  /** True once a snapshot has skipped one of its requests. Later topic messages would follow a gap. */
+  hasSkippedRequest = false;
   /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
   owner = '';
   /** Token of the request that registered the owner. */

@@ -1,5 +1,6 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { BrokerEffect } from '../model/effects.ts';
+import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
@@ -32,7 +33,7 @@ export class EdgeSessions {
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
-  readonly #closed = new Set<SessionId>();
+  readonly #closed = new RecentSet<SessionId>(closedMax);
 
   constructor(parts: EdgeParts) {
     this.#parts = parts;
@@ -117,6 +118,7 @@ export class EdgeSessions {
       else if (proposal.session !== null) asked.push(proposal.session);
     }
     for (const session of asked) {
+      session.hasSkippedRequest = true;
       session.dropSteps();
       session.takeLogged();
       this.abandon(session, effects);
@@ -354,7 +356,7 @@ export class EdgeSessions {
     if (session === undefined || session.hasEnded) return;
     effects.push(effect);
     this.#endSession(session, 'clean');
-    if (this.#closed.add(session.id).size > closedMax) this.#closed.delete(this.#closed.values().next().value!);
+    this.#closed.add(session.id);
   }
 
   /** Answers the session's first request, and runs the steps that have waited for it. */
@@ -367,7 +369,8 @@ export class EdgeSessions {
     const token = session.takeLogged();
     if (refusal !== null) session.isRefused = true;
     // The RECEIPT of a transaction also covers its topic messages.
-    if (topicSends !== null && topicSends.length > 0) this.#publish(topicSends, session, token, true);
+    if (topicSends !== null && topicSends.length > 0 && !session.hasSkippedRequest)
+      this.#publish(topicSends, session, token, true);
     else session.reply(token, refusal, effects);
     if (this.#stream.accepted !== 0) session.answerAccepted(this.#stream.accepted, effects);
     for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())

@@ -6,6 +6,8 @@ import { readPublicationHead } from '../model/commands/topics.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
+import { RecentSet } from '../model/recent-set.ts';
+import { committedTopicIdsMax } from '../state/duplicate-ids.ts';
 import type { Publication } from '../stream/messages.ts';
 import { readJobMessage, toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';
@@ -22,6 +24,8 @@ export class TopicMessages {
   readonly #context: EdgeContext;
   /** The highest received number, by the epoch of its stream. */
   readonly #lastNumbers = new Map<number, number>();
+  /** The positions of delivered messages that may arrive again as their duplicates: see `committedTopicIds`. */
+  readonly #delivered = new RecentSet<number>(committedTopicIdsMax);
 
   constructor(context: EdgeContext, topics: TopicFanOut, stream: ProposalStream) {
     this.#topics = topics;
@@ -33,7 +37,8 @@ export class TopicMessages {
   publish(published: Publication, owned: boolean): void {
     // Advisories are sent once, and may overtake the other messages of the master's series.
     const isNew = published.destination.startsWith(advisoryPrefix) || this.#isNew(published);
-    if (isNew && this.#topics.has(published.destination)) this.#deliver(published, owned);
+    if (isNew && this.#topics.has(published.destination) && this.#isFirstCopy(published.stored, published.message))
+      this.#deliver(published, owned);
   }
 
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
@@ -51,7 +56,9 @@ export class TopicMessages {
       return;
     }
     const message = readMessage(record, { position, destination, deadLetter: null });
-    this.#deliver({ ...head, destination, timestampMs: message.timestampMs, message }, false);
+    // A message in its own entry is not from a transaction.
+    if (head.stored === position || this.#isFirstCopy(head.stored, message))
+      this.#deliver({ ...head, destination, timestampMs: message.timestampMs, message }, false);
   }
 
   /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */
@@ -65,6 +72,11 @@ export class TopicMessages {
     }
     numbers.set(epoch, number);
     return true;
+  }
+
+  /** False: this node has delivered the message of a transaction, or the duplicate that took its place. */
+  #isFirstCopy(stored: number, { attributes }: Publication['message']): boolean {
+    return stored === 0 || (attributes?.duplicateId ?? '') === '' || this.#delivered.add(stored);
   }
 
   #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {

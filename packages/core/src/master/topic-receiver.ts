@@ -5,12 +5,13 @@ import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts'
 import type { Refusal } from '../model/requests.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import { jobCommandTopic } from '../schedule/job.ts';
-import { duplicateKey } from '../state/duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { NodeMessage, Publication } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { JobRemoval } from './job-removal.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
+import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { MasterContext } from './master-context.ts';
 
@@ -24,6 +25,8 @@ export class TopicReceiver {
   readonly #context: MasterContext;
   /** Log positions of topic messages in flight by duplicate id (`duplicateKey`). */
   readonly #idsInFlight = new Map<string, number>();
+  /** The positions in `committedTopicIds` that this master has published. */
+  readonly #published = new RecentSet<number>(committedTopicIdsMax);
   /** For messages that delete jobs; null: the message deletes none. */
   readonly #jobRemovals = new WeakMap<Publish, JobRemoval | null>();
   /** Nodes with waiting messages. */
@@ -156,8 +159,10 @@ export class TopicReceiver {
       publisher.requestConfirmation();
       return null;
     }
+    const id = duplicateIdOf(message);
     // A transaction has stored it.
     if (stored !== 0) {
+      if (id !== '') this.#published.add(stored);
       distribution.add(publication);
       return stored;
     }
@@ -172,9 +177,8 @@ export class TopicReceiver {
     }
     if (router.mustWait(destination)) return null;
     const route = router.route(destination, toTopicDelivery(epoch, number, publish), sender);
-    const id = duplicateIdOf(message);
     if (id !== '' && this.#isDuplicate({ destination, id, timestampMs })) {
-      this.#publishOrphan(publication, id);
+      this.#replaceOriginal(publication, id);
       return 'done';
     }
     // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
@@ -186,18 +190,13 @@ export class TopicReceiver {
   }
 
   /**
-   * Publishes a duplicate in the place of its original, if a transaction stored that and its node is gone. Subscribers
-   * may have received it, and then see the same message id again.
+   * Publishes a duplicate in the place of its original, if a transaction stored that and this master has not published
+   * it. The original's node may never do so, even if it is attached. Nodes drop the second of the two by its position.
    */
-  #publishOrphan(publication: Publication, id: string): void {
-    const { state, distribution, connections } = this.#context;
-    const key = duplicateKey({ destination: publication.destination, id });
-    const original = state.committedTopicIds.get(key);
-    if (original === undefined) return;
-    const node = state.openStream(original.epoch)?.node;
-    if (node !== undefined && connections.isAttached(node)) return;
-    state.committedTopicIds.delete(key);
-    distribution.add({ ...publication, stored: original.position });
+  #replaceOriginal(publication: Publication, id: string): void {
+    const { state, distribution } = this.#context;
+    const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
+    if (stored !== undefined && this.#published.add(stored)) distribution.add({ ...publication, stored });
   }
 
   #store(publication: Publication, route: string): number | Refusal | null {

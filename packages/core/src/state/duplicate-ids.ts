@@ -1,3 +1,6 @@
+/** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
+export const committedTopicIdsMax = 20_000;
+
 /** The duplicate id of a stored message. */
 export interface StoredDuplicateId {
   readonly destination: string;

@@ -9,7 +9,7 @@ import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { readContentSize } from '../model/commands/streamed-message-reader.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
-import { duplicateKey } from './duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
@@ -18,9 +18,6 @@ import type { ProposalStreamState, TransactionPart } from './proposal-stream-sta
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
 import { MissingCounter, Settler } from './settler.ts';
-
-/** More than clients have without a RECEIPT when their node fails. */
-const committedTopicIdsMax = 20_000;
 
 /**
  * Applies the commands that add and settle messages, one by one, in transactions or as an import. `stream` is that of a
@@ -101,17 +98,17 @@ export class MessageCommands {
       const { destination, timestampMs, attributes } = part;
       if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
-        if (stream !== null) this.#recordTopicId(stream.epoch, part);
+        if (stream !== null) this.#recordTopicId(part);
       } else this.#state.messages.release(part.position);
     }
     return true;
   }
 
-  #recordTopicId(epoch: number, { destination, position, attributes }: TransactionPart): void {
+  #recordTopicId({ destination, position, attributes }: TransactionPart): void {
     const id = attributes?.duplicateId ?? '';
     if (id === '' || !isTopic(destination) || isJob(destination, attributes)) return;
     const ids = this.#state.committedTopicIds;
-    ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), { epoch, position });
+    ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), position);
     if (ids.size > committedTopicIdsMax) ids.delete(ids.keys().next().value!);
   }
 

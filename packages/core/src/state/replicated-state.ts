@@ -48,10 +48,10 @@ export class ReplicatedState {
    */
   loggedMs = 0;
   /**
-   * The latest topic messages with a duplicate id that transactions have stored, by `duplicateKey`. The node of that
-   * epoch publishes them afterwards, unless it fails first. Not part of the replicated state.
+   * The positions of the latest topic messages with a duplicate id that transactions have stored, by `duplicateKey`.
+   * The producer's node publishes them afterwards, unless it fails first. Not part of the replicated state.
    */
-  readonly committedTopicIds: Map<string, { readonly epoch: number; readonly position: number }> = new Map();
+  readonly committedTopicIds: Map<string, number> = new Map();
 
   /** The stream of that epoch, unless its node has opened another one since. */
   openStream(epoch: number): ProposalStreamView | undefined {

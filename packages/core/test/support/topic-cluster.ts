@@ -64,6 +64,15 @@ export class Cluster {
     Object.assign(this.nodes[name], { isReachable: false, appliesLog: false });
   }
 
+  /** The node skips the entries that node a has applied. */
+  catchUpBySnapshot(name: Name): void {
+    const node = this.nodes[name];
+    const restore = node.broker.restore(() => {});
+    for (const chunk of this.nodes.a.broker.replica.snapshot()) restore.write(chunk);
+    restore.finish(node.effects);
+    Object.assign(node, { applied: this.nodes.a.applied, appliesLog: true });
+  }
+
   /** Returns the request's token. */
   ask(name: Name, session: string, request: Record<string, unknown>): number {
     const token = ++this.#token;
