@@ -29,6 +29,7 @@ const logEvents: readonly (readonly [name: string, text: RegExp])[] = [
   ['clients disconnected without a master', /^no master for \d+ ms: closed the client connections/],
   ['clients disconnected by a node without progress', /^this node is behind the master and makes no progress for/],
   ['clients disconnected by a removed node', /^this node is no longer a member and serves no clients/],
+  ['transactions whose topic message was refused', /^client must reconnect: its transaction is committed without/],
   ['new clients without a master', /^a new client found no master in time/],
 ];
 

@@ -33,4 +33,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
     seed: 96,
     found: 'a node published topic messages of a connection after others that it had skipped with a snapshot',
   },
+  { seed: 2253, found: 'a node closed a connection after a full disk without a reason in its log' },
 ];

@@ -173,7 +173,8 @@ t.test('a duplicate replaces a committed message that its node has skipped with 
   const cluster = commitAtLateNode();
   cluster.catchUpBySnapshot('b');
   cluster.run();
-  t.same([cluster.received('producer'), cluster.received('c')], ['closed', '']);
+  t.match(cluster.received('producer'), /^closed: .* with a snapshot$/);
+  t.equal(cluster.received('c'), '');
   t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
   for (const name of ['a', 'c']) t.equal(cluster.received(name), '1');
 });
@@ -235,7 +236,10 @@ t.test('a transaction whose topic message is refused after the commit has no ans
   reason = 'the disk is full';
   cluster.run();
   t.equal(cluster.answerTo(token), undefined);
-  t.equal(cluster.received('producer'), 'closed');
+  t.match(
+    cluster.received('producer'),
+    /^closed: its transaction is committed without a topic message: .*disk is full/,
+  );
 });
 
 t.test('no-local excludes own messages that come from the log', async (t) => {

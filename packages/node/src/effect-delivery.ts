@@ -148,9 +148,11 @@ export class EffectDelivery {
 
   /** Deliveries that the session has not received yet have returned to their queues. */
   #endSession(outbox: SessionOutbox, effect: Extract<BrokerEffect, { type: 'closeSession' | 'abandonSession' }>): void {
-    this.#parts.sessions.remove(outbox.session);
-    if (effect.type === 'abandonSession') outbox.endpoint.abandon();
-    else this.#pass(outbox, effect);
+    const { session, endpoint } = outbox;
+    this.#parts.sessions.remove(session);
+    if (effect.type === 'closeSession') return this.#pass(outbox, effect);
+    this.#parts.logger.info(`client must reconnect: ${effect.reason}`, { session, client: endpoint.client });
+    endpoint.abandon();
   }
 
   #reportSlowSubscriber(effect: SlowSubscriber, outbox: SessionOutbox | undefined): void {

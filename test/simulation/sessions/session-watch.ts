@@ -125,6 +125,7 @@ export class SessionWatch {
       'clients disconnected without a master',
       'clients disconnected by a node without progress',
       'clients disconnected by a removed node',
+      'transactions whose topic message was refused',
     ];
     if (!excuses.includes(event)) return;
     this.#excusedAt.set(node.name, node.nowMs());

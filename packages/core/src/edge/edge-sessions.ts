@@ -121,7 +121,7 @@ export class EdgeSessions {
       session.hasSkippedRequest = true;
       session.dropSteps();
       session.takeLogged();
-      this.abandon(session, effects);
+      this.abandon(session, 'this node has skipped the outcome of a request with a snapshot', effects);
     }
   }
 
@@ -141,14 +141,14 @@ export class EdgeSessions {
     const { bindings, temporaryQueues } = this.#parts.state;
     for (const session of this.#sessions.values()) {
       if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(bindings, position))
-        this.abandon(session, effects);
+        this.abandon(session, 'it has lost an exclusive queue while this node was away', effects);
       else if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, true);
     }
   }
 
   /** The stream is void, and so are all requests of its sessions. Abandons the sessions. */
-  abandonAll(effects: BrokerEffect[]): void {
-    for (const session of this.#sessions.values()) this.abandon(session, effects);
+  abandonAll(reason: string, effects: BrokerEffect[]): void {
+    for (const session of this.#sessions.values()) this.abandon(session, reason, effects);
     this.#parts.settlements.clear();
   }
 
@@ -159,8 +159,8 @@ export class EdgeSessions {
   }
 
   /** Ends a session without an ERROR, because the outcome of its requests is unknown. */
-  abandon(session: EdgeSession, effects: BrokerEffect[]): void {
-    this.#endByBroker({ type: 'abandonSession', session: session.id }, session, effects);
+  abandon(session: EdgeSession, reason: string, effects: BrokerEffect[]): void {
+    this.#endByBroker({ type: 'abandonSession', session: session.id, reason }, session, effects);
   }
 
   /** The master has accepted or refused the consumer. */
@@ -179,7 +179,8 @@ export class EdgeSessions {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
       // The rest of its transaction has taken effect, so neither a RECEIPT nor a refusal would be true.
-      if (isRefused && isCommitted) this.abandon(session, effects);
+      if (isRefused && isCommitted)
+        this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
       if (token === null) continue;
       if (isRefused) session.isRefused = true;
       session.reply(token, isRefused ? refusal : null, effects);

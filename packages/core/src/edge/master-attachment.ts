@@ -261,8 +261,8 @@ export class MasterAttachment {
       consumers.confirmEnd(consumer);
     } else if (consumer.isOpen) {
       // Another session was granted the client-id while this node was detached.
-      const isLost = message.refusal !== null && consumer.token === null;
-      if (isLost) this.#sessions.abandon(consumer.session, effects);
+      if (message.refusal !== null && consumer.token === null)
+        this.#sessions.abandon(consumer.session, message.refusal.message, effects);
       // Answer after this node has applied all durable subscriptions that earlier connections made with the client-id.
       const { session, token } = consumer;
       if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
@@ -287,8 +287,9 @@ export class MasterAttachment {
   /** The stream is void, and so are its requests in flight. All sessions are abandoned. */
   #reset(effects: BrokerEffect[]): void {
     const { stream, consumers, topics, localCopies, multiQueue, topicRequests, unbindings } = this.#parts;
-    this.#sessions.closeSubscribers(topics.subscribers(), 'the master has ended the sessions of this node', effects);
-    this.#sessions.abandonAll(effects);
+    const reason = 'the master has ended the sessions of this node';
+    this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);
+    this.#sessions.abandonAll(reason, effects);
     consumers.clear();
     topics.clear();
     localCopies.clear();

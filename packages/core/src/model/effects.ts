@@ -119,6 +119,8 @@ export interface StoredDelivery extends MessageReference {
 export interface AbandonSession {
   readonly type: 'abandonSession';
   readonly session: SessionId;
+  /** For the node's log. */
+  readonly reason: string;
 }
 
 /**

@@ -164,7 +164,7 @@ export class Cluster {
     };
     if (effect.type === 'reply') this.#answers.set(effect.token, effect.refusal?.code ?? 'RECEIPT');
     if (effect.type === 'closeSession') add(`ERROR: ${effect.message}`);
-    if (effect.type === 'abandonSession') add('closed');
+    if (effect.type === 'abandonSession') add(`closed: ${effect.reason}`);
     if (effect.type !== 'deliver') return;
     const body = bodyOf(effect.message);
     add(body);
