@@ -34,4 +34,6 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
     found: 'a node published topic messages of a connection after others that it had skipped with a snapshot',
   },
   { seed: 2253, found: 'a node closed a connection after a full disk without a reason in its log' },
+  { seed: 2848, found: 'a message in the stream overtook a topic message of its session' },
+  { seed: 2955, found: 'messages of a session were stored after its refused topic message' },
 ];

@@ -358,3 +358,75 @@ for (const level of [2, 3]) {
     t.equal(cluster.sentTypes.has('confirmRefusals'), level === 3);
   });
 }
+
+/** A cluster with a durable subscription, whose disk is full for as many messages as `disk.refusals` says. */
+function withFullDisk(): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
+  const disk = { refusals: 0 };
+  const cluster = new Cluster({ sendsRefused: () => (disk.refusals-- > 0 ? 'the disk is full' : null) });
+  cluster.subscribe('a', 'durable', { durableName: 'd' });
+  return { cluster, disk };
+}
+
+const sendLater = (cluster: Cluster, destination: string, body: string, session = 'producer'): number =>
+  cluster.ask('b', session, { type: 'send', destination, message: newMessage(body) });
+
+/** After the SEND to a queue, the second topic message goes through the node's stream. */
+const sendMixed = (cluster: Cluster): readonly number[] => [
+  sendLater(cluster, topic, 'first'),
+  sendLater(cluster, '/queue/q', 'x'),
+  sendLater(cluster, topic, 'second'),
+];
+
+t.test('no message of a session enters the log after its refused topic message', async (t) => {
+  const { cluster, disk } = withFullDisk();
+  disk.refusals = 1;
+  const tokens = [...sendMixed(cluster), sendLater(cluster, '/queue/q', 'y', 'other')];
+  cluster.run();
+  t.same(
+    tokens.map((token) => cluster.answerTo(token)),
+    ['store-full', 'behind-refused', 'behind-refused', 'RECEIPT'],
+  );
+  t.equal(cluster.received('c'), '');
+});
+
+t.test('no message of a session overtakes its topic message that waits at the master', async (t) => {
+  const { cluster, disk } = withFullDisk();
+  disk.refusals = 1;
+  // The master decides nothing more of node b until the node has confirmed this refusal.
+  sendLater(cluster, topic, 'refused', 'other');
+  const tokens = sendMixed(cluster);
+  cluster.run();
+  for (const token of tokens) t.equal(cluster.answerTo(token), 'RECEIPT');
+  const stored = cluster.log.commands.flatMap(({ bytes }) => /first|second/.exec(Buffer.from(bytes).toString()) ?? []);
+  t.same([...new Set(stored)], ['first', 'second'], 'the durable subscription has them in their order');
+  t.equal(cluster.received('c'), 'first second');
+});
+
+t.test('the next master accepts nothing after a refused topic message either', async (t) => {
+  const { cluster, disk } = withFullDisk();
+  disk.refusals = 1;
+  const first = sendLater(cluster, topic, '1');
+  cluster.exchange();
+  const later = [sendLater(cluster, topic, '2'), sendLater(cluster, '/queue/q', 'x')];
+  cluster.nodes.b.broker.edge.takeMessages();
+  cluster.run();
+  t.equal(cluster.answerTo(first), 'store-full');
+  cluster.nodes.a.broker.resign();
+  cluster.lead('c', names);
+  for (const token of later) t.equal(cluster.answerTo(token), 'behind-refused');
+  t.equal(cluster.received('c'), '');
+});
+
+t.test('no topic message of a later transaction follows one that was refused after its commit', async (t) => {
+  const { cluster, disk } = withFullDisk();
+  const unstored = { destination: '/topic/other', message: newMessage('1', { duplicateId: 'x' }) };
+  const sends = [{ destination: '/queue/q', message: newMessage('1') }, unstored];
+  cluster.ask('b', 'producer', { type: 'commit', sends, settlements: [] });
+  cluster.commit('b', '2', { duplicateId: 'y' });
+  while (cluster.exchange());
+  disk.refusals = 1;
+  cluster.run();
+  t.equal(cluster.received('c'), '');
+  t.equal(cluster.answerTo(cluster.send('c', '2', { duplicateId: 'y' }, 'again')), 'RECEIPT');
+  t.equal(cluster.received('c'), '2', 'the repetition takes its place');
+});

@@ -63,8 +63,8 @@ export class EdgeSession {
   isRefused = false;
   /** True if a refusal waits until all earlier requests are complete. */
   isRefusalPending = false;
-  /** True once a snapshot has skipped one of its requests. Later topic messages would follow a gap. */
-  hasSkippedRequest = false;
+  /** True once a topic message was refused, or a snapshot has skipped a request. No later message may follow. */
+  hasGap = false;
   /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
   owner = '';
   /** Token of the request that registered the owner. */

@@ -118,7 +118,7 @@ export class EdgeSessions {
       else if (proposal.session !== null) asked.push(proposal.session);
     }
     for (const session of asked) {
-      session.hasSkippedRequest = true;
+      session.hasGap = true;
       session.dropSteps();
       session.takeLogged();
       this.abandon(session, 'this node has skipped the outcome of a request with a snapshot', effects);
@@ -178,6 +178,7 @@ export class EdgeSessions {
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
+      if (isRefused) session.hasGap = true;
       // The rest of its transaction has taken effect, so neither a RECEIPT nor a refusal would be true.
       if (isRefused && isCommitted)
         this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
@@ -370,7 +371,7 @@ export class EdgeSessions {
     const token = session.takeLogged();
     if (refusal !== null) session.isRefused = true;
     // The RECEIPT of a transaction also covers its topic messages.
-    if (topicSends !== null && topicSends.length > 0 && !session.hasSkippedRequest)
+    if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
       this.#publish(topicSends, session, token, true);
     else session.reply(token, refusal, effects);
     if (this.#stream.accepted !== 0) session.answerAccepted(this.#stream.accepted, effects);

@@ -239,6 +239,7 @@ export class ProposalStream {
   resendFrom(from: number): void {
     this.#arena.preventReuse();
     const publications = this.publications.takeForResend();
+    this.#reportGaps(publications);
     let published = 0;
     const publishBefore = (number: number): void => {
       for (; published < publications.length && publications[published]!.after < number; published++)
@@ -253,6 +254,18 @@ export class ProposalStream {
       this.#send(proposal.type === 'settle' ? { ...proposal, canWait: false } : proposal, 0);
     }
     publishBefore(Infinity);
+  }
+
+  /** Names the sessions whose requests in flight the master must refuse. Refusals of topic messages are not in the log. */
+  #reportGaps(publications: readonly PendingPublication[]): void {
+    if (this.#context.options.featureLevel() < 4) return;
+    const sessions = new Set<EdgeSession | null>(publications.map(({ request }) => request.session));
+    for (let i = 0; i < this.size; i++) {
+      const proposal = this.#inFlight.at(i)!;
+      if (proposal.type !== 'settle') sessions.add(proposal.session);
+    }
+    for (const session of sessions)
+      if (session?.hasGap === true) this.#context.outbox.send({ type: 'refusedSession', session: session.key });
   }
 
   #propose(proposal: Proposal): void {

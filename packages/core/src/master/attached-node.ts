@@ -47,6 +47,11 @@ export class AttachedNode implements ConsumerNode {
     this.refused = new Map(refused);
   }
 
+  /** Whether a command or a topic message of the session was refused. */
+  isRefused(session: SessionKey): boolean {
+    return this.refused.has(session) || this.publisher.isRefused(session);
+  }
+
   add(consumer: DispatchConsumer): void {
     this.consumers.set(consumer.key, consumer);
     const { name } = consumer.queue.queue;

@@ -127,7 +127,9 @@ export class Mastership {
   handleNodeMessage(node: string, message: NodeMessage): boolean {
     const connection = this.#context.connections.of(node);
     if (connection.isBroken) return false;
-    if (connection.waiting.size > 0) connection.queueMessage(message);
+    // The waiting messages may wait for these answers.
+    const isAnswer = message.type === 'confirmed' || message.type === 'refusalsConfirmed';
+    if (connection.waiting.size > 0 && !isAnswer) connection.queueMessage(message);
     else this.#processOrQueue(connection, message);
     return !connection.isBroken;
   }

@@ -45,6 +45,7 @@ export class NodeMessageHandler {
     if (attachedNode === null) return 'accepted';
     switch (message.type) {
       case 'propose':
+        if (this.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
         return this.#proposals.propose(attachedNode, message);
       case 'settle':
         return this.#proposals.settle(attachedNode, message);
@@ -83,6 +84,9 @@ export class NodeMessageHandler {
       case 'refusalsConfirmed':
         attachedNode.publisher.forgetRefusals(message.number);
         return 'accepted';
+      case 'refusedSession':
+        attachedNode.publisher.refuseSession(message.session);
+        return 'accepted';
       case 'hurry':
         this.receiver.hurry(attachedNode);
         return 'accepted';
@@ -110,6 +114,7 @@ export class NodeMessageHandler {
   }
 
   #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
+    if (this.receiver.isUndecided(attachedNode, [message.session])) return 'later';
     const commands = this.#context.router.routeParts(attachedNode.epoch, message);
     if (commands === null) return 'later';
     return this.#proposals.commit(attachedNode, commands === message.commands ? message : { ...message, commands });

@@ -61,7 +61,8 @@ export class StreamProposals {
     if (commands.length === 0) return 'accepted';
     if (!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)) return 'invalid';
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
-    if (attachedNode.refused.size > 0 || !this.#limits.admitsAll(commands)) {
+    const hasRefusals = attachedNode.refused.size > 0 || attachedNode.publisher.isAnyRefused(sessions);
+    if (hasRefusals || !this.#limits.admitsAll(commands)) {
       return this.#proposePermitted(
         attachedNode,
         commands,
@@ -104,7 +105,7 @@ export class StreamProposals {
     if (attachedNode.number >= last) return 'accepted';
     if (!areNext(attachedNode, commands, commandType.transactionPart)) return 'invalid';
     removeCompletedRefusals(attachedNode.refused, lastCompleted);
-    const refusal = attachedNode.refused.has(session) ? predecessorRefused() : this.#refusalOfParts(commands);
+    const refusal = attachedNode.isRefused(session) ? predecessorRefused() : this.#refusalOfParts(commands);
     if (refusal !== null) return this.#refuse(attachedNode, session, last, refusal, lastCompleted);
     const settling: SettlementGroup[] = [];
     for (const group of groups) {
@@ -155,7 +156,7 @@ export class StreamProposals {
       const session = sessions[i]!;
       const number = attachedNode.number + 1 + i;
       // After a refusal, nothing more of the session enters the log: it would overtake what its client sends again.
-      const isBehind = attachedNode.refused.has(session) || newlyRefused.has(session);
+      const isBehind = attachedNode.isRefused(session) || newlyRefused.has(session);
       const refusal = isBehind ? predecessorRefused() : this.#limits.refusalOf(command, before);
       if (refusal === null) {
         decided.push(command);

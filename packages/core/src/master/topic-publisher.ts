@@ -32,6 +32,8 @@ export class TopicPublisher {
   readonly waiting: Fifo<WaitingPublication> = new Fifo();
   /** The number of leading messages that are decided. */
   decidedCount = 0;
+  /** The sessions of the messages that are not decided. Emptied when all are. */
+  readonly undecidedSessions: Set<SessionKey> = new Set();
   readonly #refusedSessions = new Set<SessionKey>();
   /** Refusals by number. The node must learn of them before it learns of later results. */
   readonly #refusals = new Map<number, Refusal>();
@@ -56,12 +58,21 @@ export class TopicPublisher {
   refuse(number: number, session: SessionKey): void {
     this.#unconfirmed = number;
     this.#request = 'none';
+    this.refuseSession(session);
+  }
+
+  /** Refuses the session's later messages, also those in the node's stream. */
+  refuseSession(session: SessionKey): void {
     this.#refusedSessions.add(session);
     dropOldest(this.#refusedSessions);
   }
 
   isRefused(session: SessionKey): boolean {
     return this.#refusedSessions.has(session);
+  }
+
+  isAnyRefused(sessions: readonly SessionKey[]): boolean {
+    return this.#refusedSessions.size > 0 && sessions.some((session) => this.#refusedSessions.has(session));
   }
 
   get hasUnconfirmedRefusal(): boolean {

@@ -7,7 +7,7 @@ import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import { jobCommandTopic } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
-import type { NodeMessage, Publication } from '../stream/messages.ts';
+import type { NodeMessage, Publication, SessionKey } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { JobRemoval } from './job-removal.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
@@ -64,6 +64,14 @@ export class TopicReceiver {
     this.#context.distribution.hurry();
   }
 
+  /** Whether one of the sessions has a message that is not decided. Its later commands must not overtake it. */
+  isUndecided(attachedNode: AttachedNode, sessions: readonly SessionKey[]): boolean {
+    const { undecidedSessions } = attachedNode.publisher;
+    if (undecidedSessions.size === 0) return false;
+    this.#decideWaiting(attachedNode);
+    return sessions.some((session) => undecidedSessions.has(session));
+  }
+
   get hasWork(): boolean {
     const { distribution } = this.#context;
     return this.#waiting.size > 0 || distribution.completed < distribution.last || this.#idsInFlight.size > 0;
@@ -101,6 +109,8 @@ export class TopicReceiver {
     this.#waiting.add(attachedNode);
     this.#context.turns.add(this);
     this.#decideWaiting(attachedNode);
+    if (message !== null && publisher.decidedCount < publisher.waiting.size)
+      publisher.undecidedSessions.add(message.from);
   }
 
   /**
@@ -127,6 +137,7 @@ export class TopicReceiver {
       publication.refusal = decided;
       publisher.refuse(publication.number, message!.from);
     }
+    if (publisher.undecidedSessions.size > 0) publisher.undecidedSessions.clear();
   }
 
   #completeWaiting(attachedNode: AttachedNode): void {
@@ -153,7 +164,7 @@ export class TopicReceiver {
     const { state, router, distribution } = this.#context;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
-    if (stored === 0 && publisher.isRefused(from)) return predecessorRefused();
+    if (publisher.isRefused(from)) return predecessorRefused();
     // A node that misses a refusal sends that message again, and behind a later number it would pass for a repetition.
     if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
       publisher.requestConfirmation();

@@ -154,6 +154,8 @@ export type NodeMessage =
   | { readonly type: 'confirmed'; readonly number: number }
   /** Answers `confirmRefusals`. */
   | { readonly type: 'refusalsConfirmed'; readonly number: number }
+  /** The session's requests in flight follow a topic message that was not published. Needs feature level 4. */
+  | { readonly type: 'refusedSession'; readonly session: SessionKey }
   /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
   | { readonly type: 'skip'; readonly number: number }
   /** Settles messages from `deliverFromMemory`. It takes effect at once and has no reply. */

@@ -159,6 +159,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   hurry: [62, {}],
   askAccepted: [75, {}],
   refusalsConfirmed: [64, { number }],
+  refusedSession: [77, { session: number }],
 });
 
 const fromMaster = codecOf<MasterMessage>({

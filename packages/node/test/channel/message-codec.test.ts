@@ -65,6 +65,7 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'confirmed', number: 1 }, '3d01'],
   [{ type: 'hurry' }, '3e'],
   [{ type: 'refusalsConfirmed', number: 1 }, '4001'],
+  [{ type: 'refusedSession', session: 1 }, '4d01'],
 ];
 const fromMaster: readonly [MasterMessage, string][] = [
   [

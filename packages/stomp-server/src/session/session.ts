@@ -51,8 +51,8 @@ export class Session {
   /** The broker knows the session, and must be told of its end. */
   #isAttached = false;
   #ending: Ending | null = null;
-  /** The session ends because the broker refused a request. */
-  #isRefusedByBroker = false;
+  /** The token of the first request that the broker has refused; Infinity: it has refused none. */
+  #refusedToken = Infinity;
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const context = new SessionContext(options, writer, broker, events);
@@ -244,15 +244,13 @@ export class Session {
     if (request === undefined) return;
     if (this.#connecting !== null) return this.#completeClaim(this.#connecting, reply.refusal);
     if (reply.refusal !== null) {
-      if (!this.#isRefusedByBroker) this.context.events.onRefused?.(reply.refusal.code);
+      if (this.#refusedToken === Infinity) this.context.events.onRefused?.(reply.refusal.code);
       const fault = refusedByBroker(request, reply.refusal.message);
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
-      // well; the ERROR reports the first refusal.
-      const ending = this.#isRefusedByBroker
-        ? this.#ending!
-        : { fault, receipt: request.receipts?.[0], how: 'clean' as const };
-      this.#isRefusedByBroker = true;
-      return this.#finish(ending);
+      // well, and their replies can arrive first; the ERROR reports the earliest request.
+      if (reply.token > this.#refusedToken) return this.#finish(this.#ending!);
+      this.#refusedToken = reply.token;
+      return this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean' });
     }
     if (request.receipts !== null) this.#writeReceipts(request, request.receipts);
     if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.finishNow();

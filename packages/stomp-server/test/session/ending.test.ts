@@ -112,3 +112,15 @@ t.test('an ERROR has at most 200 bytes of message, and the correct content-lengt
   const length = Number(/\ncontent-length:(\d+)\n/.exec(frame)![1]);
   t.equal(length, Buffer.byteLength(frame.slice(frame.indexOf('\n\n') + 2)));
 });
+
+t.test('an ERROR reports the earliest refused request, even if a later one is answered first', async () => {
+  const bench = SessionBench.connected('1.2');
+  bench.client('SEND', { destination: '/topic/a', receipt: 'a' });
+  bench.client('SEND', { destination: '/queue/b', receipt: 'b' });
+  const reply = { type: 'reply', session: bench.id } as const;
+  bench.session.handleEffect({ ...reply, token: 2, refusal: { code: 'behind-refused', message: 'behind' } });
+  bench.session.handleEffect({ ...reply, token: 1, refusal: { code: 'store-full', message: 'full' } });
+  const frames = bench.written();
+  t.equal(errorOf(frames), 'SEND /topic/a: full');
+  t.match(frames[0], /\nreceipt-id:a\n/);
+});
