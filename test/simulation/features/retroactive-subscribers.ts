@@ -49,10 +49,11 @@ export class RetroactiveSubscribers implements Feature {
       this.#subscribers = ['late1', 'late2', 'late3'].map((name) =>
         startClient(this.#context, name, new RetroactiveSubscriber()),
       );
-    const incomplete = this.#subscribers.find(({ received }) => received.length < retained);
+    const expected = Math.min(retained, this.#producer.sent);
+    const incomplete = this.#subscribers.find(({ received }) => received.length < expected);
     return incomplete === undefined
       ? null
-      : `a late subscriber has ${incomplete.received.length} of ${retained} retained messages`;
+      : `a late subscriber has ${incomplete.received.length} of ${expected} retained messages`;
   }
 
   get errors(): readonly string[] {
