@@ -36,4 +36,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
   { seed: 2253, found: 'a node closed a connection after a full disk without a reason in its log' },
   { seed: 2848, found: 'a message in the stream overtook a topic message of its session' },
   { seed: 2955, found: 'messages of a session were stored after its refused topic message' },
+  { seed: 3397, found: 'the correction of an attachment took a new delivery of the same message from its consumer' },
 ];

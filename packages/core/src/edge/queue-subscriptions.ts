@@ -137,8 +137,9 @@ export class QueueSubscriptions {
 
   /** The master has accepted the attachment and ignores numbers up to `through`. */
   handleAttached(through: number): void {
+    const type = this.#context.options.featureLevel() >= 4 ? 'withdraw' : 'release';
     for (const { number, consumer, positions } of this.#settledSinceAttach ?? []) {
-      if (number <= through) this.#context.outbox.send({ type: 'release', consumer, positions });
+      if (number <= through) this.#context.outbox.send({ type, consumer, positions });
     }
     this.#settledSinceAttach = null;
   }

@@ -9,6 +9,7 @@ import type { ConsumerMarks } from './consumer-marks.ts';
 import type { MasterPorts } from './master-ports.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
+type Release = Extract<NodeMessage, { type: 'release' | 'withdraw' }>;
 
 /**
  * Consumers of attaching nodes resumed in one turn. This takes some 20 ms of CPU time in a new process, and less later.
@@ -126,9 +127,9 @@ export class Attachments {
   }
 
   /** See `QueueDispatch.release`. */
-  release(attachedNode: AttachedNode, key: ConsumerKey, positions: readonly number[]): void {
+  release(attachedNode: AttachedNode, { type, consumer: key, positions }: Release): void {
     const consumer = attachedNode.consumers.get(key);
-    consumer?.queue.release(consumer, positions);
+    consumer?.queue.release(consumer, positions, type === 'withdraw');
   }
 
   /** See `QueueDispatch.handleUndeliverable`. */

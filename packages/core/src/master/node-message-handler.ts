@@ -66,7 +66,8 @@ export class NodeMessageHandler {
         return 'accepted';
       }
       case 'release':
-        this.#context.attachments.release(attachedNode, message.consumer, message.positions);
+      case 'withdraw':
+        this.#context.attachments.release(attachedNode, message);
         return 'accepted';
       case 'undeliverable':
         this.#context.attachments.handleUndeliverable(attachedNode, message.consumer, message.position);

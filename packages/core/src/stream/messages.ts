@@ -133,8 +133,10 @@ export type NodeMessage =
   /**
    * The consumer no longer holds these messages, although the last `attach` listed them: a settlement was not yet
    * applied on the node at that time, and is not repeated because its number is complete. Those that the consumer still
-   * holds become ready again; no delivery is counted.
+   * holds from that attachment become ready again; no delivery is counted. Needs feature level 4.
    */
+  | { readonly type: 'withdraw'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
+  /** The same for messages that expired on their way to the client. Below feature level 4, it also replaces `withdraw`. */
   | { readonly type: 'release'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
   /**
    * A message for a topic's subscribers and the queues bound to the topic; from earlier versions also a non-persistent

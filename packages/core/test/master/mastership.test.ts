@@ -210,6 +210,21 @@ t.test('a node that applies the opening of its stream before the master does is 
   t.same(types(bench.turn().get('a')), ['attached']);
 });
 
+t.test('a node withdraws only what its attachment has reported, and no later delivery of it', async (t) => {
+  const bench = new MasterBench();
+  const a = bench.node('a');
+  a.subscribe(2, queue, 1);
+  a.send(queue, '1', '2');
+  const [one] = deliveriesTo(bench.rest(), 'a').map((delivery) => Number(delivery.slice(2))) as [number];
+  bench.mastership.handleNodeDetached('a');
+  // The NACKs of consumer 1 have taken effect, and the delivery to consumer 2 was lost with the channel.
+  const idle = { ...attachedConsumer(2, queue), prefetchMessages: 0 };
+  a.attach([attachedConsumer(1, queue, [one, one + 1]), idle], 1);
+  t.same(deliveriesTo(bench.rest(), 'a'), [`1:${one}`]);
+  a.sendToMaster({ type: 'withdraw', consumer: 1, positions: [one, one + 1] });
+  t.same(deliveriesTo(bench.rest(), 'a'), [`1:${one + 1}`]);
+});
+
 t.test('a released message returns to its old place in the queue', async (t) => {
   const bench = new MasterBench();
   const a = bench.node('a');

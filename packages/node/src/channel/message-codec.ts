@@ -160,6 +160,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   askAccepted: [75, {}],
   refusalsConfirmed: [64, { number }],
   refusedSession: [77, { session: number }],
+  withdraw: [78, { consumer: number, positions: numbers }],
 });
 
 const fromMaster = codecOf<MasterMessage>({

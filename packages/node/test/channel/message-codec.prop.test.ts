@@ -120,6 +120,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   record({ type: typed('ownerConnected'), consumer: natural }),
   record({ type: typed('interest'), topic: text, consumers: natural }),
   record({ type: typed('release'), consumer: natural, positions: naturals }),
+  record({ type: typed('withdraw'), consumer: natural, positions: naturals }),
   record({ type: typed('publish'), from: natural, sender: text, ...published }),
   record({ type: typed('unbind'), number: natural, queue: text }),
   record({ type: typed('sync'), number: natural }),

@@ -51,6 +51,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   currentPriority: number;
   /** Null: unacknowledged messages never time out. */
   ackTimeout: AckTimeout | null = null;
+  /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
+  lastReported = 0;
   /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
   #positions: number[] = [];
   #deliveries: number[] = [];
@@ -76,6 +78,11 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** A message of it timed out: other consumers are served first. */
   get isServedLast(): boolean {
     return this.currentPriority === -Infinity;
+  }
+
+  /** Whether the delivery came before its node's last report. The numbers wrap after 2^32. */
+  wasReported(delivery: number): boolean {
+    return this.lastReported !== 0 && ((this.lastReported - delivery) | 0) >= 0;
   }
 
   /** Records that this consumer holds the message found by `list`, by the delivery of that number. */

@@ -10,6 +10,7 @@ import type { SelectorScan } from './selector-scan.ts';
 export interface DispatchContext<Queue extends ConsumerQueue> {
   /** Returns the next delivery number. */
   nextDelivery(): number;
+  readonly lastDelivery: number;
   /** Once it is spent, nothing more is delivered; the dispatcher calls again in the next turn. */
   readonly turnBudget: Pick<TurnBudget, 'isSpent' | 'spend'>;
   /** Returns the consumer that holds or settles a message with that `QueueMessages.holder`. */

@@ -68,7 +68,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   changedCapacity: Set<string> | null = null;
   /** Is told of each consumer that leaves a queue. */
   onUnsubscribed: ((queue: string) => void) | null = null;
-  #lastDelivery = 0;
+  lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly #deliveryTimes = new DeliveryTimes();
@@ -222,7 +222,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Records that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
   recordTime(nowMs: number): void {
-    this.#deliveryTimes.record(this.#lastDelivery + 1, nowMs);
+    this.#deliveryTimes.record(this.lastDelivery + 1, nowMs);
   }
 
   /** Describes the dispatch state of that queue. */
@@ -265,8 +265,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   nextDelivery(): number {
     this.turnBudget.spend();
     // 0 means never. The counter wraps after 2^32 deliveries; by then no message refers to an equal number.
-    this.#lastDelivery = this.#lastDelivery === 0xffff_ffff ? 1 : this.#lastDelivery + 1;
-    return this.#lastDelivery;
+    this.lastDelivery = this.lastDelivery === 0xffff_ffff ? 1 : this.lastDelivery + 1;
+    return this.lastDelivery;
   }
 
   findConsumer(holder: number): DispatchConsumer | undefined {

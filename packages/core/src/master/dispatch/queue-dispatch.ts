@@ -147,6 +147,7 @@ export class QueueDispatch implements QueueListener {
       this.#recordInFlight(consumer);
       consumer.recordDelivery(list, this.#context.nextDelivery());
     }
+    consumer.lastReported = this.#context.lastDelivery;
     this.#listIfReady(consumer);
   }
 
@@ -286,11 +287,15 @@ export class QueueDispatch implements QueueListener {
     if (this.queue.list.find(position)) this.onUnchanged();
   }
 
-  /** Makes those of the messages ready again that the consumer still holds. */
-  release(consumer: Consumer, positions: readonly number[]): void {
+  /**
+   * Makes those of the messages ready again that the consumer still holds. `onlyReported`: not those that were delivered
+   * after its node's attachment, which its client may have by now.
+   */
+  release(consumer: Consumer, positions: readonly number[], onlyReported: boolean): void {
     const { list } = this.queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
+      if (onlyReported && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.window.remove(list.size);
       this.#makeReady();
     }
