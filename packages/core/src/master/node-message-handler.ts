@@ -45,8 +45,7 @@ export class NodeMessageHandler {
     if (attachedNode === null) return 'accepted';
     switch (message.type) {
       case 'propose':
-        if (this.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
-        return this.#proposals.propose(attachedNode, message);
+        return this.#propose(attachedNode, message);
       case 'settle':
         return this.#proposals.settle(attachedNode, message);
       case 'commit':
@@ -92,10 +91,7 @@ export class NodeMessageHandler {
         this.receiver.hurry(attachedNode);
         return 'accepted';
       case 'askAccepted':
-        if (attachedNode.refused.size > 0) return 'accepted';
-        this.#context.proposer.answeredThrough = this.#context.proposer.position;
-        attachedNode.fastProducer.recordReceipt(this.#context.proposer.position);
-        connection.send({ type: 'accepted', number: attachedNode.number });
+        this.#reportAccepted(connection, attachedNode);
         return 'accepted';
       case 'sync': {
         const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
@@ -112,6 +108,19 @@ export class NodeMessageHandler {
         this.#context.advisories.handleNodeEvent(connection.node, message.event);
         return 'accepted';
     }
+  }
+
+  #reportAccepted(connection: EdgeConnection, attachedNode: AttachedNode): void {
+    if (attachedNode.refused.size > 0) return;
+    const { proposer } = this.#context;
+    proposer.answeredThrough = proposer.position;
+    attachedNode.fastProducer.recordReceipt(proposer.position);
+    connection.send({ type: 'accepted', number: attachedNode.number });
+  }
+
+  #propose(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'propose' }>): ProposalAcceptance {
+    if (this.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
+    return this.#proposals.propose(attachedNode, message);
   }
 
   #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
