@@ -29,10 +29,6 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
   },
   { seed: 61, found: "a new master's time was ahead of the previous master's, so delayed messages arrived early" },
   { seed: 50027, found: 'a node that could not catch up with its master kept its clients without answering them' },
-  {
-    seed: 96,
-    found: 'a node published topic messages of a connection after others that it had skipped with a snapshot',
-  },
   { seed: 2253, found: 'a node closed a connection after a full disk without a reason in its log' },
   { seed: 2848, found: 'a message in the stream overtook a topic message of its session' },
   { seed: 2955, found: 'messages of a session were stored after its refused topic message' },

@@ -148,11 +148,12 @@ export function stepper(
     let mustCheckAll = true;
     const stepped = (): boolean => {
       if (cluster.failure !== null) throw cluster.failure;
-      if (cluster.watchers.size > 0) for (const watcher of cluster.watchers) watcher();
       const { stepOwner } = simulation;
       if (mustCheckAll || stepOwner === null || !invariants.isUnchanged(cluster.viewOf(stepOwner)))
         invariants.check(cluster.views, simulation.nowMs);
       mustCheckAll = false;
+      // After the check, because a watcher may crash a node whose last write the invariants must know.
+      if (cluster.watchers.size > 0) for (const watcher of cluster.watchers) watcher();
       if (++steps % deepCheckEvery === 0) invariants.checkDeeply(cluster.views);
       return done();
     };
