@@ -100,6 +100,6 @@ export const streamMutants: readonly Mutant[] = [
   {
     name: 'later messages of a session are accepted after a refused one',
     trial,
-    edits: [{ file: proposals, from: 'attachedNode.refused.has(session) || newlyRefused.has(session)', to: 'false' }],
+    edits: [{ file: proposals, from: 'attachedNode.isRefused(session) || newlyRefused.has(session)', to: 'false' }],
   },
 ];
