@@ -33,4 +33,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
   { seed: 2848, found: 'a message in the stream overtook a topic message of its session' },
   { seed: 2955, found: 'messages of a session were stored after its refused topic message' },
   { seed: 3397, found: 'the correction of an attachment took a new delivery of the same message from its consumer' },
+  { seed: 7215, found: 'a master that had loaded a snapshot did not publish a duplicate in place of its original' },
 ];

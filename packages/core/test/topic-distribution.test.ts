@@ -179,6 +179,21 @@ t.test('a duplicate replaces a committed message that its node has skipped with 
   for (const name of ['a', 'c']) t.equal(cluster.received(name), '1');
 });
 
+for (const way of ['forwarded', 'relayed'] as const) {
+  t.test(`a master that does not know the original of a duplicate lets the nodes decide: ${way}`, async (t) => {
+    const cluster = commitAtLateNode();
+    cluster.send('a', '2', { duplicateId: 'y' }, 'other');
+    cluster.pass(confirmWaitMs);
+    cluster.catchUpBySnapshot('b');
+    cluster.nodes.a.broker.resign();
+    cluster.lead('b', way === 'forwarded' ? names : ['b', 'c']);
+    for (const [body, duplicateId] of ['1x', '2y', '1x'])
+      t.equal(cluster.answerTo(cluster.send('c', body!, { duplicateId: duplicateId! }, 'again')), 'RECEIPT');
+    for (const name of ['a', 'c']) t.equal(cluster.received(name), '2 1');
+    t.equal(cluster.idsOf('1'), 1);
+  });
+}
+
 t.test('a duplicate that overtakes a committed message is delivered by its RECEIPT, and only once', async (t) => {
   const cluster = commitAtLateNode();
   const token = cluster.send('c', '1', { duplicateId: 'x' }, 'again');

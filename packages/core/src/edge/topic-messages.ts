@@ -7,7 +7,7 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecentSet } from '../model/recent-set.ts';
-import { committedTopicIdsMax } from '../state/duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
 import type { Publication } from '../stream/messages.ts';
 import { readJobMessage, toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import type { EdgeContext } from './edge-context.ts';
@@ -37,8 +37,7 @@ export class TopicMessages {
   publish(published: Publication, owned: boolean): void {
     // Advisories are sent once, and may overtake the other messages of the master's series.
     const isNew = published.destination.startsWith(advisoryPrefix) || this.#isNew(published);
-    if (isNew && this.#topics.has(published.destination) && this.#isFirstCopy(published.stored, published.message))
-      this.#deliver(published, owned);
+    if (isNew && this.#topics.has(published.destination)) this.#deliverOnce(published, owned);
   }
 
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
@@ -56,9 +55,10 @@ export class TopicMessages {
       return;
     }
     const message = readMessage(record, { position, destination, deadLetter: null });
+    const published = { ...head, destination, timestampMs: message.timestampMs, message };
     // A message in its own entry is not from a transaction.
-    if (head.stored === position || this.#isFirstCopy(head.stored, message))
-      this.#deliver({ ...head, destination, timestampMs: message.timestampMs, message }, false);
+    if (head.stored === position) this.#deliver(published, false);
+    else this.#deliverOnce(published, false);
   }
 
   /** True if the message arrives for the first time. The log and a new master may repeat forwarded messages. */
@@ -74,9 +74,16 @@ export class TopicMessages {
     return true;
   }
 
-  /** False: this node has delivered the message of a transaction, or the duplicate that took its place. */
-  #isFirstCopy(stored: number, { attributes }: Publication['message']): boolean {
-    return stored === 0 || (attributes?.duplicateId ?? '') === '' || this.#delivered.add(stored);
+  /** Delivers either the message of a transaction or the duplicate that takes its place, whichever arrives first. */
+  #deliverOnce(published: Omit<Publication, 'type'>, owned: boolean): void {
+    const { destination, message } = published;
+    const id = message.attributes?.duplicateId ?? '';
+    if (published.stored === 0 || id === '') return this.#deliver(published, owned);
+    const stored =
+      published.stored === unknownOriginal
+        ? this.#context.state.committedTopicIds.get(duplicateKey({ destination, id }))
+        : published.stored;
+    if (stored !== undefined && this.#delivered.add(stored)) this.#deliver({ ...published, stored }, owned);
   }
 
   #deliver(published: Omit<Publication, 'type'>, owned: boolean): void {

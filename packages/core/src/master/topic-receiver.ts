@@ -5,7 +5,7 @@ import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts'
 import type { Refusal } from '../model/requests.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
 import { jobCommandTopic } from '../schedule/job.ts';
-import { committedTopicIdsMax, duplicateKey } from '../state/duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
@@ -203,11 +203,13 @@ export class TopicReceiver {
   /**
    * Publishes a duplicate in the place of its original, if a transaction stored that and this master has not published
    * it. The original's node may never do so, even if it is attached. Nodes drop the second of the two by its position.
+   * A master that has loaded a snapshot may not know the original, so each node then looks for it itself.
    */
   #replaceOriginal(publication: Publication, id: string): void {
-    const { state, distribution } = this.#context;
+    const { state, distribution, options } = this.#context;
     const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
-    if (stored !== undefined && this.#published.add(stored)) distribution.add({ ...publication, stored });
+    const isNeeded = stored === undefined ? options.featureLevel() >= 4 : this.#published.add(stored);
+    if (isNeeded) distribution.add({ ...publication, stored: stored ?? unknownOriginal });
   }
 
   #store(publication: Publication, route: string): number | Refusal | null {

@@ -1,6 +1,12 @@
 /** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
 export const committedTopicIdsMax = 20_000;
 
+/**
+ * Replaces the position of a duplicate's original if the master does not find it in `committedTopicIds`. No transaction
+ * can have this position. Needs feature level 4.
+ */
+export const unknownOriginal = 1;
+
 /** The duplicate id of a stored message. */
 export interface StoredDuplicateId {
   readonly destination: string;
