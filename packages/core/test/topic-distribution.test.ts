@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { MessageAttributes } from '../src/index.ts';
+import type { BrokerOptions, MessageAttributes } from '../src/index.ts';
 import { confirmIntervalMs, confirmWaitMs } from '../src/master/topic-distribution.ts';
 import { newMessage } from './support/test-bench.ts';
 import { Cluster, names, topic } from './support/topic-cluster.ts';
@@ -160,8 +160,8 @@ t.test('a duplicate replaces a committed message whose node has failed before it
 });
 
 /** Node b has not applied its client's transaction, whose topic message a durable subscription has stored. */
-function commitAtLateNode(): Cluster {
-  const cluster = new Cluster();
+function commitAtLateNode(options: Partial<BrokerOptions> = {}): Cluster {
+  const cluster = new Cluster(options);
   cluster.subscribe('a', 'durable', { durableName: 'd' });
   cluster.nodes.b.appliesLog = false;
   cluster.commit('b', '1', { duplicateId: 'x' });
@@ -193,6 +193,23 @@ for (const way of ['forwarded', 'relayed'] as const) {
     t.equal(cluster.idsOf('1'), 1);
   });
 }
+
+t.test('no duplicate replaces its original while nodes of older versions would deliver both', async (t) => {
+  const cluster = commitAtLateNode({ featureLevel: () => 2 });
+  t.equal(cluster.answerTo(cluster.send('c', '1', { duplicateId: 'x' }, 'again')), 'RECEIPT');
+  t.equal(cluster.received('c'), '');
+  cluster.nodes.b.appliesLog = true;
+  cluster.run();
+  t.equal(cluster.received('c'), '1');
+});
+
+t.test('the duplicate of a message does not replace an older transaction with the same id', async (t) => {
+  const cluster = commitAtLateNode({ duplicateAgeMs: 1000 });
+  cluster.catchUpBySnapshot('b');
+  cluster.pass(2000);
+  for (let i = 0; i < 2; i++) cluster.send('c', 'new', { duplicateId: 'x' }, 'again');
+  t.equal(cluster.received('c'), 'new');
+});
 
 t.test('a duplicate that overtakes a committed message is delivered by its RECEIPT, and only once', async (t) => {
   const cluster = commitAtLateNode();
@@ -375,9 +392,12 @@ for (const level of [2, 3]) {
 }
 
 /** A cluster with a durable subscription, whose disk is full for as many messages as `disk.refusals` says. */
-function withFullDisk(): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
+function withFullDisk(level = 4): { readonly cluster: Cluster; readonly disk: { refusals: number } } {
   const disk = { refusals: 0 };
-  const cluster = new Cluster({ sendsRefused: () => (disk.refusals-- > 0 ? 'the disk is full' : null) });
+  const cluster = new Cluster({
+    featureLevel: () => level,
+    sendsRefused: () => (disk.refusals-- > 0 ? 'the disk is full' : null),
+  });
   cluster.subscribe('a', 'durable', { durableName: 'd' });
   return { cluster, disk };
 }
@@ -444,4 +464,15 @@ t.test('no topic message of a later transaction follows one that was refused aft
   t.equal(cluster.received('c'), '');
   t.equal(cluster.answerTo(cluster.send('c', '2', { duplicateId: 'y' }, 'again')), 'RECEIPT');
   t.equal(cluster.received('c'), '2', 'the repetition takes its place');
+});
+
+t.test('a stored message follows a refused one while older nodes send the RECEIPT of a COMMIT early', async (t) => {
+  const { cluster, disk } = withFullDisk(2);
+  const unstored = { destination: '/topic/other', message: newMessage('1', { duplicateId: 'x' }) };
+  const sends = [unstored, { destination: topic, message: newMessage('2') }];
+  cluster.ask('b', 'producer', { type: 'commit', sends, settlements: [] });
+  while (cluster.exchange());
+  disk.refusals = 1;
+  cluster.run();
+  t.equal(cluster.received('c'), '2');
 });

@@ -164,7 +164,8 @@ export class TopicReceiver {
     const { state, router, distribution } = this.#context;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
-    if (publisher.isRefused(from)) return predecessorRefused();
+    // An older node has sent the RECEIPT for a stored message, so its client would not repeat it.
+    if (publisher.isRefused(from) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
     // A node that misses a refusal sends that message again, and behind a later number it would pass for a repetition.
     if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
       publisher.requestConfirmation();
@@ -207,9 +208,11 @@ export class TopicReceiver {
    */
   #replaceOriginal(publication: Publication, id: string): void {
     const { state, distribution, options } = this.#context;
+    // Older nodes would deliver both.
+    if (options.featureLevel() < 4) return;
     const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
-    const isNeeded = stored === undefined ? options.featureLevel() >= 4 : this.#published.add(stored);
-    if (isNeeded) distribution.add({ ...publication, stored: stored ?? unknownOriginal });
+    if (stored === undefined || this.#published.add(stored))
+      distribution.add({ ...publication, stored: stored ?? unknownOriginal });
   }
 
   #store(publication: Publication, route: string): number | Refusal | null {

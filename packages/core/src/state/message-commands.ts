@@ -155,7 +155,11 @@ export class MessageCommands {
     if (id === '') return true;
     // The queues that receive a topic's messages may change between two messages.
     const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
-    return this.#state.duplicateIds.admit({ destination, id, timestampMs });
+    const { duplicateIds, committedTopicIds } = this.#state;
+    if (!duplicateIds.admit({ destination, id, timestampMs })) return false;
+    // An older transaction may have used the id.
+    if (committedTopicIds.size > 0 && isTopic(destination)) committedTopicIds.delete(duplicateKey({ destination, id }));
+    return true;
   }
 }
 
