@@ -405,6 +405,10 @@ function withFullDisk(level = 4): { readonly cluster: Cluster; readonly disk: { 
 const sendLater = (cluster: Cluster, destination: string, body: string, session = 'producer'): number =>
   cluster.ask('b', session, { type: 'send', destination, message: newMessage(body) });
 
+const storedOrder = ({ log }: Cluster): readonly string[] => [
+  ...new Set(log.commands.flatMap(({ bytes }) => /first|second/.exec(Buffer.from(bytes).toString()) ?? [])),
+];
+
 /** After the SEND to a queue, the second topic message goes through the node's stream. */
 const sendMixed = (cluster: Cluster): readonly number[] => [
   sendLater(cluster, topic, 'first'),
@@ -432,8 +436,7 @@ t.test('no message of a session overtakes its topic message that waits at the ma
   const tokens = sendMixed(cluster);
   cluster.run();
   for (const token of tokens) t.equal(cluster.answerTo(token), 'RECEIPT');
-  const stored = cluster.log.commands.flatMap(({ bytes }) => /first|second/.exec(Buffer.from(bytes).toString()) ?? []);
-  t.same([...new Set(stored)], ['first', 'second'], 'the durable subscription has them in their order');
+  t.same(storedOrder(cluster), ['first', 'second'], 'the durable subscription has them in their order');
   t.equal(cluster.received('c'), 'first second');
 });
 
@@ -476,3 +479,35 @@ t.test('a stored message follows a refused one while older nodes send the RECEIP
   cluster.run();
   t.equal(cluster.received('c'), '2');
 });
+
+for (const command of ['SEND', 'COMMIT']) {
+  t.test(`a ${command} waits behind its session's topic message, and its node's confirmations do not`, async (t) => {
+    const { cluster, disk } = withFullDisk();
+    disk.refusals = 1;
+    // Node b learns of the refusal only after it has confirmed this message.
+    sendLater(cluster, '/topic/other', 'forwarded', 'other');
+    sendLater(cluster, topic, 'refused', 'other');
+    sendLater(cluster, topic, 'first');
+    const token = command === 'SEND' ? sendLater(cluster, '/queue/q', 'second') : cluster.commit('b', 'second');
+    cluster.run();
+    // Its `hurry` waits behind the command, so the master asks at its usual interval, long before the log takes over.
+    cluster.pass(confirmIntervalMs);
+    t.equal(cluster.answerTo(token), 'RECEIPT');
+    t.same(storedOrder(cluster), ['first', 'second']);
+  });
+}
+
+for (const level of [3, 4]) {
+  t.test(`a node names a refused session only to masters that know the frame: feature level ${level}`, async (t) => {
+    const { cluster, disk } = withFullDisk(level);
+    const { broker, effects } = cluster.nodes.b;
+    disk.refusals = 1;
+    sendLater(cluster, topic, '1');
+    cluster.exchange();
+    sendLater(cluster, '/queue/q', '2');
+    broker.edge.takeMessages();
+    cluster.run();
+    broker.edge.attach(effects);
+    t.equal(broker.edge.takeMessages().filter(({ type }) => type === 'refusedSession').length, level === 4 ? 1 : 0);
+  });
+}
