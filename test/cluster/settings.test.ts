@@ -41,7 +41,7 @@ t.test('users and policies change under load and through a fail-over, and all no
     const view = (await (await cluster.ask(master, '/api/v1/settings')).json()) as SettingsView;
     t.equal(view.revision, 5, 'each change is one revision');
     for (const node of cluster.nodes) t.match(await (await cluster.ask(node, '/api/v1/users')).text(), 'bob');
-    t.match(await readFile(`${slave.data}/formats.json`, 'utf8'), '"settings": 1');
+    t.match(await readFile(`${slave.data}/formats.json`, 'utf8'), '"settings": 2');
   };
   await underLoad(t, faults, { secured: true });
 });
@@ -109,6 +109,35 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
   const { code, stderr } = await lockstep('import', single, backup!, '--settings');
   t.same([code, stderr.includes('only --settings')], [0, false]);
   t.equal((await lockstep('check-config', config!)).code, 0, "the broker's users count");
+  await writeFile(`${single}/settings.json`, '{');
+  t.equal((await lockstep('check-config', config!)).code, 0, 'also if only its log has them');
+});
+
+t.test('a node reads its stored settings in both formats, and ignores them when a bit has changed', async (t) => {
+  const cluster = await ProcessCluster.start({ config: '', login: 'root:secret' });
+  t.teardown(async () => cluster.stop(!t.passing()));
+  const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  const file = `${c.data}/settings.json`;
+  for (const name of ['root', 'bob']) {
+    const body = { section: 'users', name, action: 'set', values: { password: hash } };
+    t.equal((await cluster.ask(a, '/api/v1/settings/entries', { method: 'POST', body })).status, 200);
+  }
+  await until('node c to store the users', async () => (await readFile(file, 'utf8')).includes('bob'));
+  await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
+  const text = await readFile(file, 'utf8');
+
+  await writeFile(file, JSON.stringify((JSON.parse(text) as { settings: object }).settings));
+  cluster.revive(c);
+  await until('node c to know the users of format 1', async () => (await statusOf(c, 'bob:secret')) === 200);
+  await cluster.kill(c);
+
+  await writeFile(file, text.replace('"revision": 2', '"revision": 6'));
+  for (const node of [a, b, c]) cluster.revive(node);
+  await cluster.settled();
+  t.equal((await run(a, 'users', 'remove', 'bob')).code, 0);
+  await until('node c to refuse the removed user', async () => (await statusOf(c, 'bob:secret')) === 401);
+  await until('node c to replace the file', async () => (await readFile(file, 'utf8')).includes('"revision": 3'));
+  t.match(await readFile(`${c.data}.log`, 'utf8'), 'settings.json is damaged');
 });
 
 t.test(

@@ -1,7 +1,8 @@
 import { settingsLevel } from '@lockstep/core';
 import type { Broker, SettingsRevision } from '@lockstep/core';
-import { decodeText, DiskError, encodeText } from '@lockstep/kernel';
-import type { Disk, NodeId, Timer } from '@lockstep/kernel';
+import { decodeText, DiskError } from '@lockstep/kernel';
+import type { Disk, Logger, NodeId, Timer } from '@lockstep/kernel';
+import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 
 import type { BrokerNodeOptions } from './node-options.ts';
@@ -28,8 +29,13 @@ export const settingsFileName = 'settings.json';
 const noSettings: SettingsRevision = { revision: 0, atMs: 0, author: '', changes: '', document: '{}' };
 const storeRetryMs = 5000;
 
-/** Returns the revision in the text of the file; null if it is damaged. */
-export function parseSettingsFile(text: string): SettingsRevision | null {
+/** Returns the revision in the bytes of the file; null if it is damaged. */
+export function parseSettingsFile(bytes: Uint8Array): SettingsRevision | null {
+  return (parseCheckedJson(bytes, 'settings') as SettingsRevision | null) ?? parseUnchecked(decodeText(bytes));
+}
+
+/** Format 1 has no checksum. */
+function parseUnchecked(text: string): SettingsRevision | null {
   try {
     const stored = JSON.parse(text) as SettingsRevision;
     const isWhole = Object.entries(noSettings).every(([key, value]) => typeof stored[key as 'author'] === typeof value);
@@ -40,35 +46,21 @@ export function parseSettingsFile(text: string): SettingsRevision | null {
 }
 
 /** Returns null if the file is missing or damaged. */
-async function readSettingsFile(disk: Disk): Promise<SettingsRevision | null> {
+async function readSettingsFile(disk: Disk, log: Logger): Promise<SettingsRevision | null> {
   try {
-    const file = await disk.open(settingsFileName, 'read');
-    try {
-      const bytes = new Uint8Array(await file.size());
-      await file.read(bytes, 0);
-      return parseSettingsFile(decodeText(bytes));
-    } finally {
-      await file.close();
-    }
+    const stored = parseSettingsFile(await readFile(disk, settingsFileName));
+    if (stored !== null) return stored;
   } catch (error) {
-    if (error instanceof DiskError) return null;
-    throw error;
+    if (!(error instanceof DiskError)) throw error;
+    if (error.code === 'ENOENT') return null;
   }
+  log.warn(`${settingsFileName} is damaged; the node accepts no client until it has read the settings from the log`);
+  return null;
 }
 
 /** Replaces the file atomically. @throws DiskError */
-export async function writeSettingsFile(disk: Disk, revision: SettingsRevision): Promise<void> {
-  const temporary = `${settingsFileName}.tmp`;
-  await disk.remove(temporary);
-  const file = await disk.open(temporary, 'create');
-  try {
-    await file.write([encodeText(JSON.stringify(revision))], 0);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(temporary, settingsFileName);
-  await disk.syncDirectory('.');
+export function writeSettingsFile(disk: Disk, revision: SettingsRevision): Promise<void> {
+  return writeCheckedJson(disk, settingsFileName, 'settings', revision);
 }
 
 /**
@@ -123,7 +115,7 @@ export class AppliedSettings {
   /** Call it before the log is opened. */
   async load(): Promise<void> {
     const isWitness = this.#options.cluster.witness === true;
-    this.#stored = isWitness ? null : await readSettingsFile(this.#options.disk);
+    this.#stored = isWitness ? null : await readSettingsFile(this.#options.disk, this.#options.log);
     this.#current = this.#stored ?? noSettings;
     this.#isKnown = isWitness || this.#stored !== null;
     this.#isCaughtUp = isWitness;

@@ -48,7 +48,7 @@ export function usableMemoryBytes(): number {
 /** Returns the broker's settings that the node of this data directory has applied last; null if that is unknown. */
 export function readStoredDocument(data: string): SettingsDocument | null {
   try {
-    const stored = parseSettingsFile(readFileSync(join(data, settingsFileName), 'utf8'));
+    const stored = parseSettingsFile(readFileSync(join(data, settingsFileName)));
     return stored === null ? null : (JSON.parse(stored.document) as SettingsDocument);
   } catch {
     return null;
@@ -57,7 +57,10 @@ export function readStoredDocument(data: string): SettingsDocument | null {
 
 /** See `ConfigSources.brokerHasUsers`. */
 export function brokerHasUsers(data: string): boolean {
-  const { users, ldap, oidc } = readStoredDocument(data) ?? {};
+  const document = readStoredDocument(data);
+  // The log replaces a damaged file. The node refuses clients until then, and afterwards if there are no users.
+  if (document === null) return existsSync(join(data, settingsFileName));
+  const { users, ldap, oidc } = document;
   return (Array.isArray(users) && users.length > 0) || (ldap ?? oidc) !== undefined;
 }
 

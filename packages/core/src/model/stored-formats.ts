@@ -36,7 +36,7 @@ export interface StoredFormats {
 }
 
 export const storedFormats: StoredFormats = {
-  versions: { command: commandVersion, state: stateSnapshotVersion, settings: 1 },
+  versions: { command: commandVersion, state: stateSnapshotVersion, settings: 2 },
   levels: { settings: 4 },
 
   unknownInCommand(bytes, from = 0, end = bytes.length) {
