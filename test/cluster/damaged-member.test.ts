@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -14,25 +14,30 @@ import { until } from '../harness/until.ts';
  */
 const config =
   'journal: { segmentBytes: 64KiB, snapshotBytes: 64KiB, cacheBytes: 1MiB }\ncluster: { electionMs: 5s }\n';
-const messages = 2000;
 const queue = '/queue/kept';
 
 function body(i: number): string {
   return `message ${i} `.padEnd(200, String(i % 10));
 }
 
-async function fill(node: ProcessNode, from: number, to: number, destination: string = queue): Promise<void> {
+/** The bodies in the queue. */
+const sent: string[] = [];
+
+async function fill(node: ProcessNode, count: number): Promise<void> {
   const client = await RawClient.connected(node.stompPort);
-  for (let i = from; i < to; i += 1) client.say(`SEND\ndestination:${destination}\nreceipt:${i}\n\n${body(i)}\0`);
-  await client.receipt(String(to - 1));
+  for (let left = count - 1; left >= 0; left -= 1) {
+    sent.push(body(sent.length));
+    client.say(`SEND\ndestination:${queue}\nreceipt:${left}\n\n${sent.at(-1)}\0`);
+  }
+  await client.receipt('0');
   client.drop();
 }
 
 /** Returns all bodies in order. The messages return to the queue. */
 async function readAll(node: ProcessNode): Promise<string[]> {
   const client = await RawClient.connected(node.stompPort);
-  client.say(`SUBSCRIBE\nid:0\ndestination:${queue}\nack:client\nprefetch-count:${messages}\n\n\0`);
-  await until('all messages', () => client.count('MESSAGE') >= messages);
+  client.say(`SUBSCRIBE\nid:0\ndestination:${queue}\nack:client\nprefetch-count:${sent.length}\n\n\0`);
+  await until('all messages', () => client.count('MESSAGE') >= sent.length);
   // A lost connection would count as a delivery.
   client.say('DISCONNECT\nreceipt:bye\n\n\0');
   await client.receipt('bye');
@@ -42,6 +47,10 @@ async function readAll(node: ProcessNode): Promise<string[]> {
 
 function logOf(node: ProcessNode): string {
   return readFileSync(`${node.data}.log`, 'utf8');
+}
+
+function bytesOf(node: ProcessNode, file: string): Buffer {
+  return readFileSync(join(node.data, file));
 }
 
 function filesIn(node: ProcessNode, directory: string, ending: string): string[] {
@@ -104,17 +113,26 @@ function snapshotIndex(node: ProcessNode): number {
   );
 }
 
-/** Changes a body in the log that the newest snapshot covers, or one that it does not. */
-function flipInLog(isCovered: boolean): Damage {
-  return (bytes, node) => {
-    const newest = snapshotIndex(node);
-    for (let at = bytes.indexOf('message '); at !== -1; at = bytes.indexOf('message ', at + 1)) {
-      const index = Number(bytes.readBigUInt64LE(recordAround(bytes, at) + 8));
-      if (index <= newest !== isCovered) continue;
-      bytes[at + 30]! ^= 0x20;
-      return;
-    }
-    throw new Error(`no message ${isCovered ? 'up to' : 'after'} entry ${newest}`);
+/** Returns the offset of a body in the log that the newest snapshot covers, or of one that it does not; -1: none. */
+function bodyInLog(bytes: Buffer, node: ProcessNode, isCovered: boolean): number {
+  const newest = snapshotIndex(node);
+  let at = bytes.indexOf('message ');
+  while (at !== -1 && Number(bytes.readBigUInt64LE(recordAround(bytes, at) + 8)) <= newest !== isCovered) {
+    at = bytes.indexOf('message ', at + 1);
+  }
+  return at;
+}
+
+function flipInLog(isCovered: boolean): Pick<Case, 'files' | 'damage'> {
+  const hasBody = (node: ProcessNode, file: string): boolean => bodyInLog(bytesOf(node, file), node, isCovered) !== -1;
+  return {
+    files: (node) =>
+      filesIn(node, 'journal', '.log')
+        .filter((file) => hasBody(node, file))
+        .slice(0, 1),
+    damage: (bytes, node) => {
+      bytes[bodyInLog(bytes, node, isCovered) + 30]! ^= 0x20;
+    },
   };
 }
 
@@ -128,20 +146,30 @@ interface Case {
   readonly named: boolean;
 }
 
-const sealedSegments = (node: ProcessNode): readonly string[] => filesIn(node, 'records', '.log');
+const damagedBefore = new Set<string>();
+
+/** Returns an intact retired segment with messages in all blocks that the cases change. */
+function sealedSegment(node: ProcessNode): readonly string[] {
+  const isFull = (bytes: Buffer): boolean =>
+    [1, 2, 5, 6].every((block) => bytes.subarray(block * 4096, (block + 1) * 4096).includes('message '));
+  return filesIn(node, 'records', '.log')
+    .filter((file) => !damagedBefore.has(file) && isFull(bytesOf(node, file)))
+    .slice(0, 1);
+}
+
 const storeFiles = (node: ProcessNode): readonly string[] => filesIn(node, 'records', '.store');
 const cases: readonly Case[] = [
-  { what: 'bits in sealed segments', files: sealedSegments, damage: flipBody, abstains: false, named: true },
+  { what: 'bits in a sealed segment', files: sealedSegment, damage: flipBody, abstains: false, named: true },
   {
     what: 'swapped blocks in a sealed segment',
-    files: (node) => sealedSegments(node).slice(1, 2),
+    files: sealedSegment,
     damage: swapBlocks,
     abstains: false,
     named: true,
   },
   {
     what: 'a misdirected write in a sealed segment',
-    files: (node) => sealedSegments(node).slice(0, 1),
+    files: sealedSegment,
     damage: misdirectBlock,
     abstains: false,
     named: true,
@@ -157,15 +185,13 @@ const cases: readonly Case[] = [
   },
   {
     what: 'the log after the snapshot',
-    files: (node) => filesIn(node, 'journal', '.log').slice(-1),
-    damage: flipInLog(false),
+    ...flipInLog(false),
     abstains: true,
     named: true,
   },
   {
     what: 'the log that the snapshot covers',
-    files: (node) => filesIn(node, 'journal', '.log').slice(0, 1),
-    damage: flipInLog(true),
+    ...flipInLog(true),
     abstains: false,
     named: true,
   },
@@ -178,39 +204,50 @@ const cases: readonly Case[] = [
   },
 ];
 
-/** Returns a stopped node with complete data, partly in store files and partly in segments. */
-async function prepareStoppedNode(cluster: ProcessCluster): Promise<ProcessNode> {
+/** Returns a slave with complete data, partly in store files and partly in segments. */
+async function prepareSlave(cluster: ProcessCluster): Promise<ProcessNode> {
   const master = await cluster.settled();
   const victim = cluster.nodes.find((node) => node !== master)!;
-  await fill(master, 0, messages / 2);
+  await fill(master, 1000);
   // After this absence the node needs a snapshot, and receives store files.
   await cluster.kill(victim);
-  await fill(master, messages / 2, (messages * 3) / 4);
+  await fill(master, 500);
   cluster.revive(victim);
   await waitUntilRejoined(cluster, victim);
-  await fill(master, (messages * 3) / 4, messages);
-  await waitUntilRejoined(cluster, victim);
-  await cluster.kill(victim);
+  await fill(master, 500);
   return victim;
 }
 
-const expected = Array.from({ length: messages }, (_, i) => body(i));
+/**
+ * Stops the node, and returns its files of this kind. Compaction and snapshots can remove all of them at any time, so it
+ * sends messages until the stopped node has some.
+ */
+async function stopWithFiles(
+  cluster: ProcessCluster,
+  node: ProcessNode,
+  { what, files }: Case,
+): Promise<readonly string[]> {
+  for (let round = 0; round < 20; round += 1) {
+    if (node.process === null) cluster.revive(node);
+    await fill(await cluster.settled(), round === 0 ? 3 : 150);
+    await waitUntilRejoined(cluster, node);
+    await cluster.kill(node);
+    const found = files(node);
+    if (found.length > 0) return found;
+  }
+  throw new Error(`${what}: there are no files to damage`);
+}
 
 t.test('damage to any file of one node loses no message, corrupts none, and is logged with its position', async (t) => {
   const cluster = await ProcessCluster.start({ config });
   t.teardown(async () => cluster.stop(!t.passing()));
-  const victim = await prepareStoppedNode(cluster);
-  for (const { what, files, damage, abstains, named } of cases) {
-    if (victim.process !== null) {
-      // Adds entries that no snapshot covers.
-      await fill(await cluster.settled(), 0, 3, '/queue/more');
-      await waitUntilRejoined(cluster, victim);
-      await cluster.kill(victim);
-    }
-    const damaged = files(victim).filter((file) => statSync(join(victim.data, file)).size > 0);
-    t.ok(damaged.length > 0, `${what}: there are files to damage`);
+  const victim = await prepareSlave(cluster);
+  for (const one of cases) {
+    const { what, damage, abstains, named } = one;
+    const damaged = await stopWithFiles(cluster, victim, one);
     for (const file of damaged) {
-      const bytes = readFileSync(join(victim.data, file));
+      damagedBefore.add(file);
+      const bytes = bytesOf(victim, file);
       damage(bytes, victim);
       writeFileSync(join(victim.data, file), bytes);
     }
@@ -218,7 +255,7 @@ t.test('damage to any file of one node loses no message, corrupts none, and is l
     cluster.revive(victim);
     await waitUntilRejoined(cluster, victim);
     // It serves its clients from its own log.
-    t.same(await readAll(victim), expected, `${what}: all messages are unchanged`);
+    t.same(await readAll(victim), sent, `${what}: all messages are unchanged`);
     const said = logOf(victim).slice(before);
     if (named) {
       const naming = damaged.filter((file) => new RegExp(`${file}[^"]* damaged at byte \\d+`).test(said));
