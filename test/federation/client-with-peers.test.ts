@@ -7,7 +7,7 @@ import { connect } from '@lockstep/client';
 import type { ClientSubscription, ConnectOptions, ReceivedMessage, StompClient } from '@lockstep/client';
 
 import { startActiveMq, startRabbitMq } from '../compatibility/index.ts';
-import type { Certificate, RestartableServer } from '../compatibility/index.ts';
+import type { Certificate, RabbitMq, RestartableServer } from '../compatibility/index.ts';
 import { Authority } from '../harness/certificates.ts';
 
 const [authority, directory] = [await Authority.create('ours'), t.testdir()];
@@ -24,7 +24,7 @@ async function next(messages: ClientSubscription): Promise<ReceivedMessage> {
   return value;
 }
 
-async function testWith(t: Test, broker: RestartableServer): Promise<void> {
+async function testWith(t: Test, broker: RestartableServer | RabbitMq): Promise<void> {
   const { host, login, passcode } = broker;
   const open = async (t: Test, uri: string, more: ConnectOptions = {}): Promise<StompClient> => {
     const client = await connect(uri, { host, login, passcode, connectTimeoutMs: 60_000, ...more });
@@ -110,6 +110,8 @@ async function testWith(t: Test, broker: RestartableServer): Promise<void> {
   await t.test(`SIGKILL of the broker during sends loses no message, and subscriptions continue`, async (t) => {
     const client = await open(t, uri);
     const messages = await client.subscribe('/queue/killed');
+    // RabbitMQ 3 can forget a queue that was declared just before SIGKILL, and then deletes its confirmed messages.
+    if ('control' in broker) await broker.control('eval', 'mnesia:sync_log().');
     const restarts: Promise<void>[] = [];
     function* numbers(): Generator<string> {
       for (let i = 1; i <= 400; i++) {
