@@ -150,6 +150,15 @@ export class Configurations {
     return this.#list.findLast((one) => one.index <= index) ?? this.#list[0]!;
   }
 
+  /**
+   * The oldest configuration with voters; null while it may be uncommitted. A node that has joined does not know the
+   * founding one. A leader appends a configuration only when the previous one is committed.
+   */
+  oldestCommitted(commitIndex: number): ConfigurationAt | null {
+    const oldest = this.#list.find((one) => one.configuration.voters.length > 0) ?? this.current;
+    return oldest.index <= commitIndex || oldest !== this.current ? oldest : null;
+  }
+
   append(configuration: ConfigurationAt): void {
     this.#list.push(configuration);
     this.#onChange(configuration);

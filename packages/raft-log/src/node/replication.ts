@@ -195,14 +195,17 @@ export class Replication {
 
   /**
    * Sends the shape of a snapshot, which is all that a witness needs. The witness then counts as having held the
-   * covered entries. That is safe: they are committed, this member has them in its snapshot, and the members that
+   * covered entries. That is safe: they are committed, this member has them, and the members that
    * committed them still hold them or know that they are committed.
    */
   #sendShape(peer: FollowerProgress): void {
-    const { id: from, term, log, now, outbox } = this.#member;
-    const index = log.snapshotIndex;
-    const configuration = log.configurations.at(index);
+    const { id: from, term, log, now, outbox, commitIndex } = this.#member;
     peer.shapeSentAt = now;
+    const oldest = log.configurations.oldestCommitted(commitIndex);
+    if (oldest === null) return;
+    // A shape needs a configuration, and the snapshot may be older than all that this member knows.
+    const index = Math.max(log.snapshotIndex, oldest.index);
+    const configuration = log.configurations.at(index);
     outbox.sendNow({ type: 'shape', from, to: peer.id, term, index, shapeTerm: log.termAt(index)!, configuration });
   }
 }

@@ -136,7 +136,8 @@ export class Scenario {
         term: Number(term!.slice(1)),
         index,
         snapshotTerm,
-        configuration,
+        // As in the driver, a snapshot does not contain the founding configuration.
+        configuration: configuration?.index === 0 ? null : configuration,
       });
     },
     'snapshot-sent': ([id, peer, index, outcome]) => {
