@@ -58,9 +58,10 @@ export class StoreLimits {
   refusalOf(command: Uint8Array, before: AdmittedMessages): Refusal | null {
     const message = this.#reader.read(command);
     if (message === null) return null;
-    const { commandBytesMax } = this.#options;
+    const { commandBytesMax, storeBytesMax } = this.#options;
     // Another node's limits may permit more than a log entry can hold.
     if (command.length > commandBytesMax) return tooLarge(message.destination, command.length, commandBytesMax);
+    if (message.size > storeBytesMax) return tooLarge(message.destination, message.size, storeBytesMax);
     return this.refusalFor(message, before);
   }
 

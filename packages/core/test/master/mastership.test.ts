@@ -436,7 +436,7 @@ t.test('a transaction is completed as a whole if some of its parts are in the lo
 t.test('a full store refuses only the messages and transactions that exceed its limit', async (t) => {
   const bench = new MasterBench({ storeBytesMax: 300 });
   const a = bench.node('a');
-  a.send(queue, '1', '2', 'x'.repeat(200), 'y'.repeat(200), '3');
+  a.send(queue, '1', '2', 'x'.repeat(100), 'y'.repeat(100), '3');
   bench.rest();
   const outcomes = ['1', '2', '3-3 store-full', '4-4 store-full', '5'];
   t.same(
@@ -449,10 +449,18 @@ t.test('a full store refuses only the messages and transactions that exceed its 
   t.equal(bench.state.queues.get(queue)!.list.length, 3);
 });
 
+t.test('a message that an empty store could not hold is too large', async (t) => {
+  const bench = new MasterBench({ storeBytesMax: 300 });
+  const a = bench.node('a');
+  a.send(queue, 'x'.repeat(301));
+  bench.rest();
+  t.same(bench.outcomes, [`${a.epoch}:1-1 too-large`]);
+});
+
 t.test('after a refused message, only the same session’s later messages are refused', async (t) => {
   const bench = new MasterBench({ storeBytesMax: 300 });
   const a = bench.node('a');
-  const large = 'x'.repeat(200);
+  const large = 'x'.repeat(100);
   a.sendFrom([1, 2, 3, 1, 1, 2], queue, '1', large, '3', '4', large, '6');
   a.sendFrom([2, 1, 1], queue, '7', '8', '9');
   t.ok(a.commit(['10'], [], 2));
