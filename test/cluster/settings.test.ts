@@ -85,7 +85,10 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
     (await run(b, 'policies', 'set', '>', 'retain=1', '--base-revision', '2')).stderr,
     /latest is 3.*- users bob/s,
   );
-  t.match(await run(a, 'import', backup!), { code: 0, stderr: /other settings; only --settings imports them/ });
+  t.match(await run(a, 'import', backup!, '--json'), {
+    code: 0,
+    stderr: /other settings; only --settings imports them/,
+  });
   t.equal(await statusOf(c, 'bob:secret'), 401, 'an import alone brings back no user');
 
   const d = await cluster.join('d');

@@ -62,7 +62,7 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
     if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
   }
   const takesAll = flags.only === undefined && flags.queue === undefined && count === 0;
-  if (!quiet && takesAll && flags.settings !== true && (await findSettings(file)) !== null)
+  if (takesAll && flags.settings !== true && (await findSettings(file)) !== null)
     printError(`${file} also has users, policies or other settings; only --settings imports them`);
   return damages.map(({ line, detail }) => ({ line, detail }));
 }
