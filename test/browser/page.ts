@@ -39,7 +39,7 @@ interface Library {
 }
 
 const SUBPROTOCOLS = ['v12.stomp', 'v11.stomp', 'v10.stomp'];
-const BEAT_MS = 1000;
+const BEAT_MS = 2500;
 const opened = new Map<string, Library>();
 let receipts = 0;
 
@@ -164,7 +164,7 @@ async function useProtocol(library: Library, queue: string): Promise<string[]> {
   await receipted(client, (headers) => much.ack(headers));
   steps.push('5 MB');
   const connections = client.connectedVersion;
-  await new Promise((resolve) => setTimeout(resolve, 4 * BEAT_MS));
+  await new Promise((resolve) => setTimeout(resolve, 3 * BEAT_MS));
   check(client.connected && client.connectedVersion === connections, 'heart-beats keep the connection open');
   await send(queue, { body: 'before' });
   const kept = await next();

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import t from 'tap';
 
+import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -58,7 +59,7 @@ t.test('Prometheus accepts every query of the dashboard', async (t) => {
 });
 
 t.test('nodes measure the times for receipts, end-to-end delivery, replication and fsync', async (t) => {
-  const cluster = await ProcessCluster.start({ nodes: 3 });
+  const cluster = await ProcessCluster.start({ config: stableMaster });
   t.teardown(() => cluster.stop(!t.passing()));
   const master = await cluster.settled();
   const slave = cluster.nodes.find((node) => node !== master)!;

@@ -7,8 +7,10 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 
 async function open(port: number): Promise<Client> {
   const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': '1000,1000' };
+  // By default, stompit ends the connection when a heart-beat is 100 ms late.
+  const options = { host: '127.0.0.1', port, connectHeaders, heartbeatDelayMargin: 5000 };
   return new Promise((resolve, reject) => {
-    stompit.connect({ host: '127.0.0.1', port, connectHeaders }, (error, client) => {
+    stompit.connect(options, (error, client) => {
       if (error === null) resolve(client);
       else reject(error);
     });

@@ -4,6 +4,7 @@ import t from 'tap';
 
 import type { NodeStatus } from '@lockstep/broker';
 
+import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -43,7 +44,7 @@ async function connected(port: number): Promise<string> {
 }
 
 t.test('every node reports the state of the broker', async (t) => {
-  const cluster = await ProcessCluster.start();
+  const cluster = await ProcessCluster.start({ config: stableMaster });
   t.teardown(async () => cluster.stop());
   const master = await cluster.settled();
   t.equal((await lockstep('send', cluster.failoverUri, '/queue/q', 'x', '--count', '20')).code, 0);
@@ -53,9 +54,10 @@ t.test('every node reports the state of the broker', async (t) => {
     t.same(await ask(node, '/healthz'), { code: 200, body: { status: 'well' } });
     const reason = node === master ? 'master' : `slave of ${master.id}`;
     t.same(await ask(node, '/readyz'), { code: 200, body: { ready: true, role, reason } });
-    const { status } = await until(`node ${node.id} to know that all entries are committed`, async () => {
+    const { status } = await until(`node ${node.id} to know that all entries are committed and written`, async () => {
       const status = await statusOf(node);
-      return status.commitIndex >= 20 && status.commitIndex === status.lastIndex ? { status } : null;
+      const isWritten = status.members.every(({ matchIndex }) => (matchIndex ?? status.lastIndex) === status.lastIndex);
+      return isWritten && status.commitIndex >= 20 && status.commitIndex === status.lastIndex ? { status } : null;
     });
     t.same(Object.keys(status).sort(), fields);
     t.match(status, {

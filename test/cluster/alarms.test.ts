@@ -22,7 +22,7 @@ async function writeCertificate(endsInDays: number): Promise<void> {
   await writeFile(join(directory, 'host.key'), host.private);
 }
 
-await writeCertificate(5.5);
+await writeCertificate(50);
 await writeFile(
   join(directory, 'lockstep.yaml'),
   `
@@ -83,6 +83,8 @@ t.test('an alarm reports a link that is down, until the remote broker answers', 
 });
 
 t.test('an alarm reports a certificate that expires soon, until it is replaced', async (t) => {
+  await writeCertificate(5.5);
+  node.child.kill('SIGHUP');
   t.match(await alarms.raised('certificate-ends'), { about: 'tls', reason: /expires on \d{4}-\d\d-\d\d, in 5 days$/ });
   await writeCertificate(50);
   node.child.kill('SIGHUP');

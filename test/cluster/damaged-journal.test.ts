@@ -78,6 +78,7 @@ t.test('a node logs the position of a damaged record, and fetches it from the ot
   t.teardown(async () => cluster.stop(!t.passing()));
   const victim = await findSlave(cluster);
   await fill(victim, '/queue/kept');
+  await waitUntilRejoined(cluster, victim);
   await cluster.kill(victim);
   const { file, at } = damageMessage(victim);
 
@@ -136,6 +137,7 @@ t.test('a node removes a torn write at the end of the journal, and starts', asyn
   t.teardown(async () => cluster.stop(!t.passing()));
   const victim = await findSlave(cluster);
   await fill(victim, '/queue/kept');
+  await waitUntilRejoined(cluster, victim);
   await cluster.kill(victim);
   const file = journalFile(victim);
   const bytes = readFileSync(file);

@@ -46,8 +46,9 @@ t.test('a master that cannot write stops with a remedy, and a slave takes over w
     execFileSync('prlimit', ['--pid', String(child.pid), '--fsize=1']);
     await ended;
     t.same({ code: child.exitCode, signal: child.signalCode }, { code: 1, signal: null });
+    await until('the last line', () => logOf(master).includes('this node stops'));
     t.match(
-      readFileSync(`${master.data}.log`, 'utf8'),
+      logOf(master),
       /"level":"fatal".*"advice":"free space for the data directory.*"msg":"this node stops: write journal\/\S+: EFBIG/,
     );
     const next = await cluster.master(master);

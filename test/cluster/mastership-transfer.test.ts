@@ -33,6 +33,11 @@ t.test('a master transfers mastership on SIGTERM before it stops, and no message
       const earlier = new Set(electionTimes(others));
       await cluster.kill(master, 'SIGTERM');
       t.equal(child.exitCode, 0, 'the master exits with code 0');
+      await until('the last line', () =>
+        logOf(master)
+          .slice(before)
+          .some(({ msg }) => msg === 'stopped'),
+      );
       const told = logOf(master).slice(before);
       const handed = told.findIndex(({ msg }) => msg === 'transferred mastership');
       t.ok(handed >= 0, 'the log reports the transfer');

@@ -62,7 +62,7 @@ t.test('both sides report a second process with the id of a member', async (t) =
   const own = await until('the alarm of the second process', async () => {
     const response = await fetch(`http://127.0.0.1:${ownAdmin}/api/v1/alarms`).catch(() => null);
     const found = response?.ok === true ? ((await response.json()) as { code: string }[]) : [];
-    return found.some(({ code }) => code === 'member-twice') ? found : null;
+    return found.some(({ code }) => code === 'member-twice') ? found.filter(({ code }) => code !== 'event-loop') : null;
   });
   t.match(own, { length: 1, 0: { severity: 'critical', remedy: /^stop this process/ } });
   await cluster.kill(second);

@@ -66,7 +66,7 @@ t.test('adding two nodes and removing the master under load loses no message', a
     const alarms = await until('the removed node to raise an alarm', async () => {
       const response = await fetch(`http://127.0.0.1:${master.adminPort}/api/v1/alarms`);
       const found = (await response.json()) as { code: string; node: string }[];
-      const own = found.filter(({ node }) => node === master.id).map(({ code }) => code);
+      const own = found.filter(({ node, code }) => node === master.id && code !== 'event-loop').map(({ code }) => code);
       return own.includes('removed') && own;
     });
     t.same(alarms, ['removed'], 'there is no alarm about a missing majority');

@@ -125,7 +125,7 @@ t.test('a node reads its stored settings in both formats, and ignores them when 
     const body = { section: 'users', name, action: 'set', values: { password: hash } };
     t.equal((await cluster.ask(a, '/api/v1/settings/entries', { method: 'POST', body })).status, 200);
   }
-  await until('node c to store the users', async () => (await readFile(file, 'utf8')).includes('bob'));
+  await until('node c to store the users', async () => (await readFile(file, 'utf8').catch(() => '')).includes('bob'));
   await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
   const text = await readFile(file, 'utf8');
 

@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { startRabbitMq } from '../compatibility/index.ts';
+import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
@@ -17,7 +18,7 @@ const { port, login, passcode } = remote;
 /** Starts a Lockstep broker that drains the queues of RabbitMQ. */
 async function startLocal(t: Test, nodes: number): Promise<ProcessCluster> {
   const link = { name: 'rabbit', peer: 'stomp', uri: `tcp://127.0.0.1:${port}`, login, passcode, drain: queues };
-  const config = JSON.stringify({ links: [link] });
+  const config = JSON.stringify({ ...patientSettings, links: [link] });
   const local = await ProcessCluster.start({ nodes, config, flags: ['--broker', 'local'] });
   t.teardown(async () => local.stop(!t.passing()));
   await until('the link to be up', async () => (await linkOf(local))?.state === 'open');

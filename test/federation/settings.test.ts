@@ -5,6 +5,7 @@ import t from 'tap';
 
 import { Authority } from '../harness/certificates.ts';
 import { ProgramRun } from '../harness/program-runs.ts';
+import { patientSettings } from '../harness/patient-settings.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
@@ -100,7 +101,12 @@ t.test('changed settings of links apply while the broker runs', async (t) => {
 t.test('messages of a static queue pass after SIGKILL, a transfer of mastership and a restart', async (t) => {
   const network = await Network.start([
     { name: 'hub' },
-    { name: 'branch', nodes: 3, links: [{ to: 'hub', duplex: false, static: ['/queue/archive'] }] },
+    {
+      name: 'branch',
+      nodes: 3,
+      settings: patientSettings,
+      links: [{ to: 'hub', duplex: false, static: ['/queue/archive'] }],
+    },
   ]);
   t.teardown(async () => network.stop(!t.passing()));
   const branch = network.broker('branch');

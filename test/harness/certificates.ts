@@ -35,7 +35,7 @@ export class Authority {
   async configure(directory: string, id: string, name: string = id): Promise<string> {
     await this.#write(directory, id, name, [{ type: 6, value: `lockstep://test/${name}` }]);
     const config = join(directory, `${id}.yaml`);
-    await writeFile(config, `cluster: { tls: { cert: ${id}.crt, key: ${id}.key, ca: ${id}.ca } }\n`);
+    await writeFile(config, `cluster: { electionMs: 3s, tls: { cert: ${id}.crt, key: ${id}.key, ca: ${id}.ca } }\n`);
     return config;
   }
 

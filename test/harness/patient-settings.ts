@@ -8,3 +8,6 @@ export const patientSettings: Readonly<Record<'cluster' | 'limits', Readonly<Rec
   cluster: { electionMs: `${3 * patience}s`, masterWait: `${120 * patience}s` },
   limits: { connectMs: `${60 * patience}s`, sendWait: `${120 * patience}s` },
 };
+
+/** The configuration for tests that expect the master to stay. The end of its process still causes an election at once. */
+export const stableMaster: string = JSON.stringify({ cluster: { electionMs: patientSettings.cluster['electionMs'] } });

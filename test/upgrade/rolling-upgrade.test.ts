@@ -69,7 +69,7 @@ async function upgradeFrom(t: Test, released: Launch, secured: boolean): Promise
   c.launch = released;
   cluster.revive(c);
   const { length } = logOf(c);
-  await until('the released version to stop', () => c.process === null);
+  await until('the released version to stop', () => c.process === null && logOf(c).includes('did not start', length));
   t.match(logOf(c).slice(length), /did not start: .* (?:written by a newer Lockstep|Lockstep \S+ wrote it)/);
   await replace(t, cluster, c, today);
 }
