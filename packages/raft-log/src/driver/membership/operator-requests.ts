@@ -150,8 +150,11 @@ export class OperatorRequests implements MemberControl {
     if (this.#pending.length === 0 || raft === null) return;
     const waiting: Pending[] = [];
     for (const pending of this.#pending) {
-      if (raft.role !== 'leader' || raft.term !== pending.term) pending.resolve(outcomeUnknown);
-      else if (raft.commitIndex >= pending.index) pending.resolve({ done: true });
+      const isLeading = raft.role === 'leader' && raft.term === pending.term;
+      // A leader that removes itself can commit all steps and resign between two ticks.
+      const isInLog = isLeading || raft.termAt(pending.index) === pending.term;
+      if (isInLog && raft.commitIndex >= pending.index) pending.resolve({ done: true });
+      else if (!isLeading) pending.resolve(outcomeUnknown);
       else waiting.push(pending);
     }
     this.#pending = waiting;
