@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -146,14 +146,12 @@ interface Case {
   readonly named: boolean;
 }
 
-const damagedBefore = new Set<string>();
-
-/** Returns an intact retired segment with messages in all blocks that the cases change. */
+/** Returns a retired segment with messages in all blocks that the cases change. */
 function sealedSegment(node: ProcessNode): readonly string[] {
   const isFull = (bytes: Buffer): boolean =>
     [1, 2, 5, 6].every((block) => bytes.subarray(block * 4096, (block + 1) * 4096).includes('message '));
   return filesIn(node, 'records', '.log')
-    .filter((file) => !damagedBefore.has(file) && isFull(bytesOf(node, file)))
+    .filter((file) => isFull(bytesOf(node, file)))
     .slice(0, 1);
 }
 
@@ -246,7 +244,6 @@ t.test('damage to any file of one node loses no message, corrupts none, and is l
     const { what, damage, abstains, named } = one;
     const damaged = await stopWithFiles(cluster, victim, one);
     for (const file of damaged) {
-      damagedBefore.add(file);
       const bytes = bytesOf(victim, file);
       damage(bytes, victim);
       writeFileSync(join(victim.data, file), bytes);
@@ -267,5 +264,8 @@ t.test('damage to any file of one node loses no message, corrupts none, and is l
       `${what}: ${abstains ? 'the node gives up its vote' : 'the node keeps its vote'}`,
     );
     t.notMatch(said, /no member has an intact copy|"level":50[^\n]*lost/, `${what}: no entry is reported as lost`);
+    // Until then some records are in two files, and the next case could damage the one that the node does not read.
+    if (one.files === sealedSegment)
+      await until('compaction to replace the segment', () => !existsSync(join(victim.data, damaged[0]!)));
   }
 });
