@@ -164,7 +164,7 @@ async function useProtocol(library: Library, queue: string): Promise<string[]> {
   await receipted(client, (headers) => much.ack(headers));
   steps.push('5 MB');
   const connections = client.connectedVersion;
-  await new Promise((resolve) => setTimeout(resolve, 3 * BEAT_MS));
+  await new Promise((resolve) => setTimeout(resolve, 4 * BEAT_MS));
   check(client.connected && client.connectedVersion === connections, 'heart-beats keep the connection open');
   await send(queue, { body: 'before' });
   const kept = await next();

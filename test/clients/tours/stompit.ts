@@ -78,7 +78,7 @@ export const stompIt: Library = {
       randomize: false,
       initialReconnectDelay: 100,
       useExponentialBackOff: false,
-      connect: { connectHeaders, heartbeatDelayMargin: 3000 },
+      connect: { connectHeaders },
     };
     const failover = new stompit.ConnectFailover(`failover:(${servers})`, options);
     return new Promise((resolve, reject) => {
