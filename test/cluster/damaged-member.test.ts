@@ -202,12 +202,11 @@ const cases: readonly Case[] = [
   },
 ];
 
-/** Returns a slave with complete data, partly in store files and partly in segments. */
+/** Returns a slave of a broker whose messages fill several segments. */
 async function prepareSlave(cluster: ProcessCluster): Promise<ProcessNode> {
   const master = await cluster.settled();
   const victim = cluster.nodes.find((node) => node !== master)!;
   await fill(master, 1000);
-  // After this absence the node needs a snapshot, and receives store files.
   await cluster.kill(victim);
   await fill(master, 500);
   cluster.revive(victim);
