@@ -100,7 +100,10 @@ function jobOf<S extends System>(
     let mustKeep = true;
     try {
       const { history, verdict } = await conduct(system, {
-        ...{ seconds: options.seconds, paceMs: options.pace, random: new SimRandom(seed), nemeses: chosen },
+        seconds: options.seconds,
+        paceMs: options.pace,
+        random: new SimRandom(seed),
+        nemeses: chosen,
         onFault: (what) => print(`${name}, seed ${seed}: ${what}`),
       });
       const summary = summarize(name, seed, history.events, verdict);

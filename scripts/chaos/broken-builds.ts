@@ -44,10 +44,14 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     edits: [
       {
         file: 'raft-log/build/src/node/raft-node.js',
-        from: 'leadership.ownTermCommitted && leadership.hasConfirmedQuorum',
+        from: 'leadership.ownTermCommitted && leadership.hasQuorumForRecentRound',
         to: 'leadership.ownTermCommitted',
       },
-      { file: 'raft-log/build/src/node/peers.js', from: 'this.isQuorumHeard = ', to: 'this.isQuorumHeard = true || ' },
+      {
+        file: 'raft-log/build/src/node/peers.js',
+        from: 'this.hasQuorumWithinElectionTimeout = ',
+        to: 'this.hasQuorumWithinElectionTimeout = true || ',
+      },
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/attachments.js',

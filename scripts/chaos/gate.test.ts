@@ -30,7 +30,9 @@ async function run(t: Test, { name, seconds, faults, build, secured = false }: G
   t.teardown(async () => system.stop(!t.passing()));
   t.comment(`logs and history in ${system.directory} if this fails`);
   const { history, verdict } = await conduct(system, {
-    ...{ seconds, paceMs: 50, random: new SimRandom(name) },
+    seconds,
+    paceMs: 50,
+    random: new SimRandom(name),
     nemeses: Object.fromEntries(faults.map((kind) => [kind, nemeses[kind]!])),
     onFault: (what) => t.comment(what),
   });

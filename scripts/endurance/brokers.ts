@@ -45,7 +45,8 @@ export interface BrokerOptions {
 
 function settingsFor(isSmall: boolean): Readonly<Record<string, unknown>> {
   return {
-    ...{ cluster, limits },
+    cluster,
+    limits,
     journal: isSmall ? { segmentBytes: smallSegmentBytes, cacheBytes: mebibyte } : { segmentBytes },
     duplicates: { ids: isSmall ? 100 : 10_000 },
     // Dead letters would pile up, since nobody consumes them.

@@ -24,7 +24,9 @@ t.test('rounds of mixed load leak no memory, file descriptors or disk space', as
   t.comment(`logs in ${brokers.directories.join(', ')} if this fails`);
   const rounds: Round[] = [];
   const broken = await endure(brokers, {
-    ...{ permanentMessages, messagesPerRound, paceMs: 500 },
+    permanentMessages,
+    messagesPerRound,
+    paceMs: 500,
     isDisturbed: (round) => round === warmUp - 1,
     isOver: (round) => {
       rounds.push(round);

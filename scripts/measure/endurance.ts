@@ -34,7 +34,9 @@ async function run(): Promise<void> {
       return round.hours * 60 >= minutes;
     };
     const brokenToStaying = await endure(brokers, {
-      ...{ permanentMessages: 2000, messagesPerRound: messages, paceMs: 2000 },
+      permanentMessages: 2000,
+      messagesPerRound: messages,
+      paceMs: 2000,
       isDisturbed: (round) => round % 3 === 2,
       isOver: onRound,
     });
@@ -77,8 +79,14 @@ for (const { quantity, node, verdict, median, most, trend, tolerance } of judgeR
   const interval = `${figure(trend.atLeast)} to ${figure(trend.atMost)}`;
   print(
     table.row([
-      ...[quantity, node, verdict],
-      ...[figure(median), figure(most), figure(trend.perHour), interval, figure(tolerance)],
+      quantity,
+      node,
+      verdict,
+      figure(median),
+      figure(most),
+      figure(trend.perHour),
+      interval,
+      figure(tolerance),
     ]),
   );
   if (verdict === 'grows') process.exitCode = 1;

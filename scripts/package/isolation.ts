@@ -9,8 +9,19 @@ import { optionalModules, unusedModules } from './program.config.ts';
 const realGlobals = join(process.cwd(), 'scripts/package/real-globals.ts');
 
 const replacedGlobals = [
-  ...['setTimeout', 'setInterval', 'setImmediate', 'clearTimeout', 'clearInterval', 'clearImmediate'],
-  ...['queueMicrotask', 'performance', 'structuredClone', 'Buffer', 'Uint8Array', 'TextDecoder', 'TextEncoder'],
+  'setTimeout',
+  'setInterval',
+  'setImmediate',
+  'clearTimeout',
+  'clearInterval',
+  'clearImmediate',
+  'queueMicrotask',
+  'performance',
+  'structuredClone',
+  'Buffer',
+  'Uint8Array',
+  'TextDecoder',
+  'TextEncoder',
   'ErrorOfAnyRealm',
 ];
 

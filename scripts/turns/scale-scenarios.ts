@@ -273,6 +273,15 @@ const hungSubscriber: TurnScenario = {
 };
 
 export const scaleScenarios: readonly TurnScenario[] = [
-  ...[pattern, patternAttach, connects, leave, tls, backup],
-  ...[longLists, permissions, heldMessages, delayed, hungSubscriber],
+  pattern,
+  patternAttach,
+  connects,
+  leave,
+  tls,
+  backup,
+  longLists,
+  permissions,
+  heldMessages,
+  delayed,
+  hungSubscriber,
 ];

@@ -219,12 +219,23 @@ const restart: TurnScenario = {
 const queue = encodeURIComponent('/queue/full');
 
 export const scenarios: readonly TurnScenario[] = [
-  ...[fanOut, plainFanOut, virtualTopic, composite, wildcard, disconnect, consumers, transaction],
+  fanOut,
+  plainFanOut,
+  virtualTopic,
+  composite,
+  wildcard,
+  disconnect,
+  consumers,
+  transaction,
   withMessages('purge', 'a queue with a million messages is purged', async ({ master }) =>
     ask(master, 'DELETE', `queues/${queue}/messages`),
   ),
   withMessages('move', 'a million messages are moved to another queue', async ({ master }) =>
     ask(master, 'POST', `queues/${queue}/move`, { to: '/queue/other' }),
   ),
-  ...[unsubscribe, expiry, reload, lists, restart],
+  unsubscribe,
+  expiry,
+  reload,
+  lists,
+  restart,
 ];

@@ -14,8 +14,10 @@ t.test('a node raises an alarm when the clock of its machine is set', async (t) 
   const clock = join(directory, 'clock');
   // These variables affect only the node, which is started next.
   Object.assign(process.env, {
-    ...{ LD_PRELOAD: library, FAKETIME_TIMESTAMP_FILE: clock },
-    ...{ FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1' },
+    LD_PRELOAD: library,
+    FAKETIME_TIMESTAMP_FILE: clock,
+    FAKETIME_CACHE_DURATION: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
   });
   const ports = ['--stomp', '127.0.0.1:0', '--admin', '127.0.0.1:0'];
   const node = new ProgramRun(['start', '--data', join(directory, 'data'), ...ports]);

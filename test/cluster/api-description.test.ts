@@ -120,7 +120,8 @@ t.test('every route is in the OpenAPI document, and its answers match their sche
   const { stdout } = await lockstep('passwd', 'ann', '--password', 'secret');
   const users = [{ name: 'ann', password: stdout.trim(), groups: ['ops'] }];
   const config = {
-    ...{ users, permissions: [{ match: '>', read: ['ops'], write: ['ops'], admin: ['ops'] }] },
+    users,
+    permissions: [{ match: '>', read: ['ops'], write: ['ops'], admin: ['ops'] }],
     links: [{ name: 'far', uri: `tcp://127.0.0.1:${farPort}` }],
   };
   const cluster = await ProcessCluster.start({ nodes: 2, config: JSON.stringify(config), login: 'ann:secret' });
@@ -138,7 +139,8 @@ t.test('every route is in the OpenAPI document, and its answers match their sche
   const authorization = `Basic ${btoa('ann:secret')}`;
   const ask = async (method: string, path: string, body?: object): Promise<Response> =>
     fetch(`http://127.0.0.1:${adminPort}${path}`, {
-      ...{ method, redirect: 'manual' },
+      method,
+      redirect: 'manual',
       headers: { authorization, ...(body === undefined ? {} : { 'content-type': 'application/json' }) },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),
     });

@@ -79,8 +79,13 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
   const file = join(directory, 'backup.jsonl');
   const [port, admin] = (await freePorts(2)) as [number, number];
   const former = new ProgramRun([
-    ...['start', '--data', join(directory, 'former')],
-    ...['--stomp', `127.0.0.1:${port}`, '--admin', `127.0.0.1:${admin}`],
+    'start',
+    '--data',
+    join(directory, 'former'),
+    '--stomp',
+    `127.0.0.1:${port}`,
+    '--admin',
+    `127.0.0.1:${admin}`,
   ]);
   await former.line(/"role":"master"/);
   t.match(await lockstep('send', `tcp://127.0.0.1:${port}`, '/queue/orders', 'one', 'two', 'three'), { code: 0 });

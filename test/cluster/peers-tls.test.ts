@@ -50,8 +50,16 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
       const other = cluster.nodes.find((node) => node !== first && node !== master)!;
       const asOther = await lockstep(
         'start',
-        ...['--data', first.data, '--node', first.id, '--broker', 'test', '--stomp', '127.0.0.1:0'],
-        ...['--config', await ours.configure(cluster.directory, `${first.id}-other`, other.id)],
+        '--data',
+        first.data,
+        '--node',
+        first.id,
+        '--broker',
+        'test',
+        '--stomp',
+        '127.0.0.1:0',
+        '--config',
+        await ours.configure(cluster.directory, `${first.id}-other`, other.id),
       );
       t.equal(asOther.code, 2);
       t.match(asOther.stderr, new RegExp(`is for CN:${other.id}, .*: must be for node ${first.id}`));

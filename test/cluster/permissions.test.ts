@@ -94,7 +94,8 @@ t.test('the admin API allows each user exactly what the permissions grant', asyn
     const allowed: User[] = [];
     for (const user of users) {
       const { status } = await fetch(url, {
-        ...{ method, headers: headersOf(user) },
+        method,
+        headers: headersOf(user),
         ...(method === 'POST' ? { body: '{"to":7}' } : {}),
       });
       if (status !== 401 && status !== 403) allowed.push(user);

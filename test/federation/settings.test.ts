@@ -168,7 +168,9 @@ t.test('both sides of a link verify certificates', async (t) => {
   await writeFile(
     config,
     JSON.stringify({
-      ...{ broker: 'hub', data: join(directory, 'hub'), tls: await ours.certify(directory, 'hub') },
+      broker: 'hub',
+      data: join(directory, 'hub'),
+      tls: await ours.certify(directory, 'hub'),
       listeners: [{ stomps: '127.0.0.1:0', clientCertificates: 'required' }],
       users: [{ name: 'branch', link: true }],
     }),

@@ -67,19 +67,24 @@ export class Slapd {
     const config = join(folder, 'slapd.conf');
     const lines = [
       ...['core', 'cosine', 'nis', 'inetorgperson'].map((name) => `include /etc/ldap/schema/${name}.schema`),
-      ...[
-        'modulepath /usr/lib/ldap',
-        'moduleload back_mdb',
-        'moduleload ppolicy',
-        'moduleload otp',
-        'sasl-host localhost',
-      ],
-      ...[`TLSCertificateFile ${tls.cert}`, `TLSCertificateKeyFile ${tls.key}`],
+
+      'modulepath /usr/lib/ldap',
+      'moduleload back_mdb',
+      'moduleload ppolicy',
+      'moduleload otp',
+      'sasl-host localhost',
+      `TLSCertificateFile ${tls.cert}`,
+      `TLSCertificateKeyFile ${tls.key}`,
       // Like Active Directory, it accepts any name with an empty password.
       'allow bind_anon_dn',
-      ...['database mdb', `suffix "${suffix}"`, `directory ${folder}`, 'dbnosync'],
-      ...[`rootdn "${account.bindDn}"`, `rootpw ${account.passcode}`],
-      ...['access to attrs=userPassword by anonymous auth by * none', 'access to * by * read'],
+      'database mdb',
+      `suffix "${suffix}"`,
+      `directory ${folder}`,
+      'dbnosync',
+      `rootdn "${account.bindDn}"`,
+      `rootpw ${account.passcode}`,
+      'access to attrs=userPassword by anonymous auth by * none',
+      'access to * by * read',
       ...more,
     ];
     writeFileSync(config, `${lines.join('\n')}\n`);

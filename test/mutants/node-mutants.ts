@@ -67,7 +67,7 @@ export const nodeMutants: readonly Mutant[] = [
   },
   {
     name: 'a master dispatches messages without a majority',
-    edits: [edit('raft-node', ' && leadership.hasConfirmedQuorum', " && this.role === 'leader'")],
+    edits: [edit('raft-node', ' && leadership.hasQuorumForRecentRound', " && this.role === 'leader'")],
   },
   {
     name: 'a resumed node answers a read without a majority',
@@ -95,7 +95,7 @@ export const nodeMutants: readonly Mutant[] = [
   amongNodes(
     'a leader without a majority does not step down',
     steady,
-    edit('leader-state', 'if (this.#peers.isQuorumHeard)', 'if (true)'),
+    edit('leader-state', 'if (this.#peers.hasQuorumWithinElectionTimeout)', 'if (true)'),
   ),
   amongNodes(
     'a member votes for a candidate that lacks entries',

@@ -36,7 +36,9 @@ const connection = 'stomp-server/build/src/connection';
 const faults: readonly Fault[] = [
   {
     name: 'all consumers of a pattern are added and ended in one turn',
-    ...{ file: `${edge}/multi-queue-subscriptions.js`, from: 'turnBudget.spend(step.value);', to: '' },
+    file: `${edge}/multi-queue-subscriptions.js`,
+    from: 'turnBudget.spend(step.value);',
+    to: '',
     shownBy: [
       'a pattern matches no queue',
       'a pattern matches all queues',
@@ -46,39 +48,51 @@ const faults: readonly Fault[] = [
   },
   {
     name: 'a browser searches all queues in one turn',
-    ...{ file: `${edge}/local-copy-subscription.js`, from: 'share.spend(message / deliveryCost);', to: '' },
+    file: `${edge}/local-copy-subscription.js`,
+    from: 'share.spend(message / deliveryCost);',
+    to: '',
     shownBy: ['a browser matches all queues'],
   },
   {
     name: 'a list is read in one turn',
-    ...{ file: 'kernel/build/src/turn-budget.js', from: 'budget.spend(step.value);', to: '' },
+    file: 'kernel/build/src/turn-budget.js',
+    from: 'budget.spend(step.value);',
+    to: '',
     shownBy: ['all subscriptions are listed'],
   },
   {
     name: 'each page reads the whole list',
-    ...{ file: 'node/build/src/admin/paging.js', from: 'if (query.readsAll !== true)', to: 'if (true)' },
+    file: 'node/build/src/admin/paging.js',
+    from: 'if (query.readsAll !== true)',
+    to: 'if (true)',
     shownBy: ['all queues are listed'],
   },
   {
     name: 'the first frame of every client is processed at once',
-    ...{ file: `${connection}/frame-queue.js`, from: 'if (clients.isSpent)', to: 'if (false)' },
+    file: `${connection}/frame-queue.js`,
+    from: 'if (clients.isSpent)',
+    to: 'if (false)',
     shownBy: ['all clients send CONNECT', 'all clients subscribe'],
   },
   {
     name: 'frames wait behind connections that end',
-    ...{ file: `${connection}/input-scheduler.js`, from: 'new TurnQueue(clock, 64)', to: 'this.frames' },
+    file: `${connection}/input-scheduler.js`,
+    from: 'new TurnQueue(clock, 64)',
+    to: 'this.frames',
     shownBy: ['a client sends while all others leave'],
   },
   {
     name: 'a backup reads all records in one turn',
     file: 'node/build/src/admin/backup-service.js',
-    ...{ from: 'await pause(0);\n        const found', to: 'const found' },
+    from: 'await pause(0);\n        const found',
+    to: 'const found',
     shownBy: ['a backup is made'],
   },
   {
     name: 'all delayed messages are passed in one turn',
     file: `${dispatch}/message-picker.js`,
-    ...{ from: 'this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass', to: 'true ? cursorDecision.pass' },
+    from: 'this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass',
+    to: 'true ? cursorDecision.pass',
     shownBy: ['a consumer finds only delayed messages'],
   },
   {
@@ -92,7 +106,9 @@ const faults: readonly Fault[] = [
 
 const delayFault: Fault = {
   name: 'all delayed messages are checked for removal in one turn',
-  ...{ file: `${dispatch}/delayed-messages.js`, from: 'entriesPerTurn = 2500', to: 'entriesPerTurn = Infinity' },
+  file: `${dispatch}/delayed-messages.js`,
+  from: 'entriesPerTurn = 2500',
+  to: 'entriesPerTurn = Infinity',
   shownBy: ['a consumer finds only delayed messages'],
 };
 

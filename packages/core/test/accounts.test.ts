@@ -114,7 +114,7 @@ t.test('a message in transfer is present until the other broker has it', async (
     bench.rest();
     return position;
   };
-  enter({ type: 'incarnate', after: 0, self });
+  enter({ type: 'setIncarnation', after: 0, self });
   const series = {
     ...self,
     link: 'l',

@@ -10,8 +10,10 @@ import type { UnsentRequest } from './support/test-bench.ts';
 
 const claim = (of: string, clientId: string): UnsentRequest => ({ type: 'claim', session: session(of), clientId });
 const claimAs = (of: string, clientId: string, login: string): UnsentRequest => ({
-  ...{ type: 'claim', session: session(of) },
-  ...{ clientId, login },
+  type: 'claim',
+  session: session(of),
+  clientId,
+  login,
 });
 const confirm = (of: string): UnsentRequest => ({ type: 'confirmClient', session: session(of) });
 

@@ -109,7 +109,9 @@ t.test('durableChange tells whether a SUBSCRIBE creates, replaces or keeps a dur
 t.test('a guest can use the same client-id as a client with a login', async (t) => {
   const bench = new Bench();
   const claim = (of: string, more: object = {}): UnsentRequest => ({
-    ...{ type: 'claim', session: session(of), clientId: 'billing' },
+    type: 'claim',
+    session: session(of),
+    clientId: 'billing',
     ...more,
   });
   t.same(replies(bench.do(claim('guest', { isGuest: true }), claim('c', { login: 'ann' }))), ['guest', 'c']);

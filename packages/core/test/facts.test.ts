@@ -56,9 +56,19 @@ t.test('describeQueue reports the limits and unacknowledged messages of each con
   const [c, d] = dispatch!.consumers;
   const size = 'h:1\n'.length + 1;
   t.same(c, {
-    ...{ node: bench.options.node, consumer: 1, state: 'served', exclusive: false },
-    ...{ messages: 1, bytes: size, messagesMax: 1, bytesMax: 1 << 24, isFull: true, longestSinceMs: 1000 },
-    ...{ selector: '', selectsNone: false, reserved: 0 },
+    node: bench.options.node,
+    consumer: 1,
+    state: 'served',
+    exclusive: false,
+    messages: 1,
+    bytes: size,
+    messagesMax: 1,
+    bytesMax: 1 << 24,
+    isFull: true,
+    longestSinceMs: 1000,
+    selector: '',
+    selectsNone: false,
+    reserved: 0,
   });
   t.match(d, { consumer: 2, messages: 2, messagesMax: 2, isFull: true, longestSinceMs: 1000 });
 });
@@ -84,7 +94,11 @@ t.test('describeMessage tells whether a message is ready, held, settling or gone
   const [held] = tags(bench.do(send('p', queue, '1'), send('p', queue, '2')));
   const next = held! + 1;
   t.match(bench.broker.status.describeMessage(next), {
-    ...{ position: next, destination: queue, size: 5, count: 0, deadLetter: null },
+    position: next,
+    destination: queue,
+    size: 5,
+    count: 0,
+    deadLetter: null,
     holder: { state: 'ready', consumer: null, sinceMs: null },
   });
   const holder = { state: 'held', consumer: { consumer: 1, node: bench.options.node }, sinceMs: 1000 };

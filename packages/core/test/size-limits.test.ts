@@ -3,7 +3,9 @@ import { MasterBench } from './support/master-bench.ts';
 import { Bench, newMessage, replies, send, session } from './support/test-bench.ts';
 
 const commit = (of: string, ...bodies: readonly string[]): Parameters<Bench['do']>[0] => ({
-  ...{ type: 'commit', session: session(of), settlements: [] },
+  type: 'commit',
+  session: session(of),
+  settlements: [],
   sends: bodies.map((body) => ({ destination: '/queue/q', message: newMessage(body) })),
 });
 

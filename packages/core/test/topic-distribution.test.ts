@@ -490,7 +490,7 @@ for (const command of ['SEND', 'COMMIT']) {
     sendLater(cluster, topic, 'first');
     const token = command === 'SEND' ? sendLater(cluster, '/queue/q', 'second') : cluster.commit('b', 'second');
     cluster.run();
-    // Its `hurry` waits behind the command, so the master asks at its usual interval, long before the log takes over.
+    // Its `expedite` waits behind the command, so the master asks at its usual interval, long before the log takes over.
     cluster.pass(confirmIntervalMs);
     t.equal(cluster.answerTo(token), 'RECEIPT');
     t.same(storedOrder(cluster), ['first', 'second']);

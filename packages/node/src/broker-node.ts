@@ -72,8 +72,14 @@ export class BrokerNode implements RunningNode {
     this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, host, onTopicDrop });
     this.appliedSettings = new AppliedSettings(options, this.#broker, run);
     this.#host = new SessionHost({
-      ...{ node, run, clock, turns, logger: options.log },
-      ...{ broker: this.#broker, windowBytes: this.#limits.windowBytes, channelLimits: this.#limits.channel },
+      node,
+      run,
+      clock,
+      turns,
+      logger: options.log,
+      broker: this.#broker,
+      windowBytes: this.#limits.windowBytes,
+      channelLimits: this.#limits.channel,
       leaseMs: options.cluster.leaseMs,
       masterWaitMs: options.cluster.masterWaitMs,
       log,
@@ -82,7 +88,9 @@ export class BrokerNode implements RunningNode {
     });
     access?.useDirectory(createDestinationDirectory(this.#broker.replica));
     this.#clients = new ClientServer(options, {
-      ...{ host: this.#host, turns, sessionIds },
+      host: this.#host,
+      turns,
+      sessionIds,
       otherListeners: () => {
         const others = this.log.status.members.filter(({ id }) => id !== node);
         return others.map(({ id }) => this.log.aboutMember(id));
@@ -249,9 +257,17 @@ export class BrokerNode implements RunningNode {
   async #openLog(): Promise<void> {
     const { broker, node, cluster, journal, clock, random, disk, network, log } = this.#options;
     this.#log = await ReplicatedLog.open({
-      ...{ broker, node, clock, random, disk, network, log },
+      broker,
+      node,
+      clock,
+      random,
+      disk,
+      network,
+      log,
       members: cluster.members,
-      ...{ listen: cluster.listen, secret: cluster.secret, tls: cluster.tls ?? null },
+      listen: cluster.listen,
+      secret: cluster.secret,
+      tls: cluster.tls ?? null,
       witness: cluster.witness ?? false,
       levelMax: this.#options.levelMax ?? null,
       about: cluster.witness === true ? '' : listenerUris(this.listeners),
@@ -269,7 +285,10 @@ export class BrokerNode implements RunningNode {
       },
     });
     this.#services = createNodeServices({
-      ...{ options: this.#options, log: this.#log, broker: this.#broker, host: this.#host },
+      options: this.#options,
+      log: this.#log,
+      broker: this.#broker,
+      host: this.#host,
       clientLimits: this.#clients,
       topicDrops: this.#topicDrops,
       appliedSettings: this.appliedSettings,

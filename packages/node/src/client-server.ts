@@ -63,7 +63,11 @@ export class ClientServer {
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#listeners = new ClientListeners({
-      ...{ network, clock, log, listeners, excessWaitMs },
+      network,
+      clock,
+      log,
+      listeners,
+      excessWaitMs,
       count: this.connections,
       budget: this.budget,
       accept: (connection, release, by) => this.serve(connection, release, by.kind, this.#accessControls.get(by)),
@@ -169,8 +173,13 @@ export class ClientServer {
       session: sessionIds.next(),
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
-      ...{ budget: this.budget, heartBeatTimers: this.#heartBeatTimers },
-      ...{ flow: defaultFlowOptions, producers: this.producers, turns, clock, log },
+      budget: this.budget,
+      heartBeatTimers: this.#heartBeatTimers,
+      flow: defaultFlowOptions,
+      producers: this.producers,
+      turns,
+      clock,
+      log,
       ...(access === undefined ? {} : { access }),
       onLink,
       onClosed: () => {

@@ -56,7 +56,10 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
   const watch = createMonitoring({ ...parts, links: linking.links, backlogs: linking.backlogs });
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({
-    ...{ node: options.node, clock: options.clock, log: options.log, questions: parts.questions },
+    node: options.node,
+    clock: options.clock,
+    log: options.log,
+    questions: parts.questions,
     members: () => log.status.members,
     isMaster: () => node.broker.isMaster,
     pressure: () => log.disk.state.pressure,
@@ -90,7 +93,10 @@ function memberUsersOf({
   if (access === undefined) return null;
   const probe = new LoginProbe({ clock, network, listenersOf: (member) => log.aboutMember(member) });
   const users = new MemberUsers({
-    ...{ node, clock, questions, members: () => log.status.members },
+    node,
+    clock,
+    questions,
+    members: () => log.status.members,
     hasUsers: () => access.hasUsers,
     knowsSettings: () => appliedSettings.isKnown,
     hasMaster: () => master() !== null,

@@ -10,7 +10,11 @@ const member = (name: string, port: number, part: MemberRole = 'voter'): LogMemb
   id: id(name),
   address: { host: '127.0.0.1', port },
   part,
-  ...{ reachable: true, alive: true, standing: 'voter', matchIndex: 1, lag: 0 },
+  reachable: true,
+  alive: true,
+  standing: 'voter',
+  matchIndex: 1,
+  lag: 0,
 });
 const members = { members: [member('a', 1), member('b', 2), member('w', 3, 'witness')], raft: null };
 const add = (name: string, host: string, port: number, witness = false) =>

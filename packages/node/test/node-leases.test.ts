@@ -9,12 +9,14 @@ interface Watch {
   pass(ms: number): Promise<void>;
 }
 
-function watch(isOver = (silentMs: number, leaseMs: number): boolean => silentMs >= leaseMs): Watch {
+function watch(): Watch {
   const world = new SimWorld(1);
   const expired: string[] = [];
   const { clock } = world.host('a').start();
   const leases = new NodeLeases({
-    ...{ clock, leaseMs: 1000, clientsMs: 10_000, isExpired: isOver },
+    clock,
+    leaseMs: 1000,
+    clientsMs: 10_000,
     onExpired: (node, gone) => expired.push(gone ? `${node} gone` : node),
   });
   return { leases, expired, pass: async (ms) => void (await world.simulation.runUntil(world.simulation.nowMs + ms)) };

@@ -71,15 +71,25 @@ function statusOf(log: ReplicatedLogStatus, leadership: LeadershipState | null):
 t.test('a master reports the progress, role and reachability of all members', async (t) => {
   const peers = [peer(b, { standing: 'abstaining' }), peer(c, { alive: false, matchIndex: 4 })];
   t.strictSame(statusOf(logStatus({ peers }), leading), {
-    ...{ broker: 'paris', node: 'a', role: 'master', master: 'a', term: 3, commitIndex: 9, lastIndex: 10 },
+    broker: 'paris',
+    node: 'a',
+    role: 'master',
+    master: 'a',
+    term: 3,
+    commitIndex: 9,
+    lastIndex: 10,
     members: [
       { id: 'a', address: '127.0.0.1:1', role: 'master', matchIndex: 10, lagEntries: 0, alive: true },
       { id: 'b', address: '127.0.0.1:2', role: 'learner', matchIndex: 9, lagEntries: 1, alive: true },
       { id: 'c', address: '127.0.0.1:3', role: 'slave', matchIndex: 4, lagEntries: 1, alive: false },
     ],
     producers: { held: 0, parkedBytes: 0, holds: 0, refused: {} },
-    ...{ version: '1', connections: 2, droppedReplies: 0, failover: 'failover:(x)' },
-    ...{ disk: null, masters: [] },
+    version: '1',
+    connections: 2,
+    droppedReplies: 0,
+    failover: 'failover:(x)',
+    disk: null,
+    masters: [],
   });
 });
 
@@ -96,8 +106,12 @@ t.test('a slave reports whether other members are alive, but not their progress'
   const status = statusOf(logStatus({ role: 'follower', leader: b }), following);
   t.match(status, { role: 'slave', master: 'b' });
   t.strictSame(status.members[1], {
-    ...{ id: 'b', address: '127.0.0.1:2', role: 'master' },
-    ...{ matchIndex: null, lagEntries: null, alive: true },
+    id: 'b',
+    address: '127.0.0.1:2',
+    role: 'master',
+    matchIndex: null,
+    lagEntries: null,
+    alive: true,
   });
 });
 

@@ -122,8 +122,15 @@ t.test('the session of a slow topic subscriber is closed without waiting for its
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
   bench.host.submit({
-    ...{ type: 'subscribe', session: 'c' as SessionId, token: 2, subscription: 2 },
-    ...{ destination: '/topic/t', prefetchMessages: 1, prefetchBytes: 1, attributes: null, options: null },
+    type: 'subscribe',
+    session: 'c' as SessionId,
+    token: 2,
+    subscription: 2,
+    destination: '/topic/t',
+    prefetchMessages: 1,
+    prefetchBytes: 1,
+    attributes: null,
+    options: null,
   });
   await bench.settle();
   for (let token = 1; token <= 20; token++) bench.send('p', token, kib * kib, '/topic/t');

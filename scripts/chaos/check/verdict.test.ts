@@ -20,10 +20,16 @@ const broken = (...steps: readonly Step[]): readonly string[] =>
 const sent = (id: string, more: Partial<SentMessage> = {}): Step => ({ type: 'sent', id, channel: 'q', ...more });
 const confirmed = (id: string): Step => ({ type: 'confirmed', id });
 const delivered = (id: string, consumer = 'c', isMarked = false): Step => ({
-  ...{ type: 'delivered', id, channel: 'q', consumer, isMarked },
+  type: 'delivered',
+  id,
+  channel: 'q',
+  consumer,
+  isMarked,
 });
 const acknowledged = (id: string, consumer = 'c', transaction?: string): Step => ({
-  ...{ type: 'acknowledged', id, consumer },
+  type: 'acknowledged',
+  id,
+  consumer,
   ...(transaction === undefined ? {} : { transaction }),
 });
 const settled = (id: string, consumer = 'c'): Step => ({ type: 'settled', id, consumer });

@@ -98,7 +98,8 @@ export class Producer {
     const id = `${name}-${number}`;
     const group = groups === undefined ? undefined : `${name}/${number % groups}`;
     const message: SentMessage = {
-      ...{ id, channel },
+      id,
+      channel,
       ...(group === undefined ? {} : { group }),
       ...(ttlMs === undefined ? {} : { ttlMs }),
       ...(isUnique === undefined ? {} : { isUnique }),

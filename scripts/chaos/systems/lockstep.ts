@@ -102,8 +102,10 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     const clock = join(directory, 'clock');
     writeFileSync(clock, '+0\n');
     const variables = {
-      ...{ LD_PRELOAD: fakeClock, FAKETIME_TIMESTAMP_FILE: clock },
-      ...{ FAKETIME_CACHE_DURATION: '1', FAKETIME_DONT_FAKE_MONOTONIC: '1' },
+      LD_PRELOAD: fakeClock,
+      FAKETIME_TIMESTAMP_FILE: clock,
+      FAKETIME_CACHE_DURATION: '1',
+      FAKETIME_DONT_FAKE_MONOTONIC: '1',
     };
     // Clients meet nodes with and without client threads in one run.
     const threads = id === 'b' && build === null ? { LOCKSTEP_CLIENT_THREADS: '2' } : {};

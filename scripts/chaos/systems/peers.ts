@@ -103,8 +103,13 @@ export async function startRabbitMq(): Promise<System> {
       .map((node, i) => `cluster_formation.classic_config.nodes.${i + 1} = ${node}\n`)
       .join('cluster_formation.peer_discovery_backend = classic_config\n');
   const plans = names.map((node, i) => ({
-    ...{ node, directory: join(directory, String(i)), home: directory, mapper, settings: settingsOf(node) },
-    ...{ port: ports[i * 2]!, distribution: ports[i * 2 + 1]! },
+    node,
+    directory: join(directory, String(i)),
+    home: directory,
+    mapper,
+    settings: settingsOf(node),
+    port: ports[i * 2]!,
+    distribution: ports[i * 2 + 1]!,
   }));
   const portMapper = await spawnPortMapper(mapper, directory);
   const running = new NodeProcesses(directory, async (i) => spawnRabbitMq(plans[i]!));
@@ -127,7 +132,11 @@ export async function startRabbitMq(): Promise<System> {
     throw error;
   }
   return {
-    ...{ ...untold, name: 'RabbitMQ, quorum queues', directory, dialect: rabbitMqDialect, settled },
+    ...untold,
+    name: 'RabbitMQ, quorum queues',
+    directory,
+    dialect: rabbitMqDialect,
+    settled,
     // The receipt of an ACK says that the broker has read it. A fault can still bring the message back, marked as
     // redelivered: https://www.rabbitmq.com/docs/3.13/semantics#tx
     // It has no atomic transactions and no message groups.
@@ -156,7 +165,10 @@ export async function startActiveMq(): Promise<System> {
       <transportConnector name="stomp" uri="stomp+nio://127.0.0.1:${ports[i]}"/>
     </transportConnectors>`;
     return spawnActiveMq({
-      ...{ name: 'chaos', directory: join(directory, String(i)), attributes: 'advisorySupport="false"', elements },
+      name: 'chaos',
+      directory: join(directory, String(i)),
+      attributes: 'advisorySupport="false"',
+      elements,
       store,
     });
   });
@@ -182,7 +194,11 @@ export async function startActiveMq(): Promise<System> {
     throw error;
   }
   return {
-    ...{ ...untold, name: 'ActiveMQ, shared store', directory, dialect: activeMqDialect, settled },
+    ...untold,
+    name: 'ActiveMQ, shared store',
+    directory,
+    dialect: activeMqDialect,
+    settled,
     // `redelivered` survives a restart only on queues, and only if a policy asks for it (`persistJMSRedelivered`):
     // https://activemq.apache.org/per-destination-policies
     exemptRules: new Set([...exemptRules, 'unmarkedRepeats'] as const),

@@ -21,7 +21,9 @@ async function startWithUsers(t: Test): Promise<{ browser: Browser; adminPort: n
   const config = join(directory, 'lockstep.yaml');
   const [stompPort = 0] = await freePorts(1);
   const settings = {
-    ...{ data: 'data', listeners: [{ stomp: stompPort }], admin: '127.0.0.1:0' },
+    data: 'data',
+    listeners: [{ stomp: stompPort }],
+    admin: '127.0.0.1:0',
     users: [
       { name: 'ann', password, groups: ['shop', 'everybody-who-may-read-the-newsletters'] },
       { name: 'kim', password, groups: ['operators'] },

@@ -89,8 +89,13 @@ const behaviours: readonly Behaviour[] = [
     observe: async (context) => {
       const client = await context.client();
       client.say('SUBSCRIBE', {
-        ...{ id: 1, destination: context.queue(), ack: 'client', 'prefetch-count': 10 },
-        ...{ durable: 'true', 'auto-delete': 'false', 'x-queue-type': 'stream' },
+        id: 1,
+        destination: context.queue(),
+        ack: 'client',
+        'prefetch-count': 10,
+        durable: 'true',
+        'auto-delete': 'false',
+        'x-queue-type': 'stream',
       });
       return client.describeReaction();
     },

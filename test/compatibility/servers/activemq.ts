@@ -69,7 +69,10 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
   const policy = policies === undefined ? '' : `<destinationPolicy>${entries}</destinationPolicy>`;
   const spawn = async (): ReturnType<typeof spawnActiveMq> =>
     spawnActiveMq({
-      ...{ name: 'peer', directory, attributes, storeAttributes },
+      name: 'peer',
+      directory,
+      attributes,
+      storeAttributes,
       elements: policy + elements(port, tlsPort, keys, own?.elements),
     });
   let child = await spawn();

@@ -14,8 +14,12 @@ export function keyStores({ cert, key, ca }: Certificate, directory: string): st
   const store = ['-keystore', trusted, '-storetype', 'PKCS12', '-storepass', password];
   run('keytool', ['-importcert', '-noprompt', '-alias', 'authority', '-file', ca, ...store]);
   const attributes = {
-    ...{ keyStore: `file:${own}`, keyStoreType: 'PKCS12', keyStorePassword: password },
-    ...{ trustStore: `file:${trusted}`, trustStoreType: 'PKCS12', trustStorePassword: password },
+    keyStore: `file:${own}`,
+    keyStoreType: 'PKCS12',
+    keyStorePassword: password,
+    trustStore: `file:${trusted}`,
+    trustStoreType: 'PKCS12',
+    trustStorePassword: password,
   };
   return Object.entries(attributes)
     .map(([name, value]) => `${name}="${value}"`)

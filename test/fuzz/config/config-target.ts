@@ -117,13 +117,13 @@ function checkConfiguration(lines: readonly string[]): Outcomes {
   );
   try {
     const settings = loadConfig({
-      ...{
-        file: { yaml: parseYamlFile('l.yaml', yaml), directory: '/etc/lockstep' },
-        environment,
-        flags: {},
-        anonymous: false,
-      },
-      ...{ memoryBytes: 8 * 1024 ** 3, workingDirectory: '/srv', exists: () => false },
+      file: { yaml: parseYamlFile('l.yaml', yaml), directory: '/etc/lockstep' },
+      environment,
+      flags: {},
+      anonymous: false,
+      memoryBytes: 8 * 1024 ** 3,
+      workingDirectory: '/srv',
+      exists: () => false,
       resolvePath: (directory, path) => (path.startsWith('/') ? path : `${directory}/${path}`),
     });
     requireNumbers(settings, 'settings');

@@ -84,13 +84,12 @@ async function createExport(seed: string): Promise<readonly string[]> {
       owner: 'ann',
     },
     ...Array.from({ length: 1 + random.below(6) }, (_, i) => ({
-      ...{
-        queue: `/queue/${random.pick(['a', 'b'])}`,
-        timestamp: 1_700_000_000_000 + i,
-        envelope: 2,
-        headers: 'k:v\n',
-      },
-      ...{ body: `message ${i}`, ...(random.chance(0.2) ? { attributes: { priority: 7, expiresAtMs: 2e12 } } : {}) },
+      queue: `/queue/${random.pick(['a', 'b'])}`,
+      timestamp: 1_700_000_000_000 + i,
+      envelope: 2,
+      headers: 'k:v\n',
+      body: `message ${i}`,
+      ...(random.chance(0.2) ? { attributes: { priority: 7, expiresAtMs: 2e12 } } : {}),
     })),
     { queue: '/dsub/c.n', topic: '/topic/t', timestamp: 1, envelope: 0, headers: '', bodyBase64: '/w==' },
   ];

@@ -10,8 +10,16 @@ const [from, to] = ['b', 'a'] as [NodeId, NodeId];
 
 export function identityOf(name: string): LocalIdentity {
   return {
-    ...{ broker: 'east', node: name as NodeId, clusterId: 'x1', state: 'founded', incarnation: `${name}1`, about: '' },
-    ...{ levels: { min: 1, max: 2 }, level: 2, witness: false, run: `${name} 1` },
+    broker: 'east',
+    node: name as NodeId,
+    clusterId: 'x1',
+    state: 'founded',
+    incarnation: `${name}1`,
+    about: '',
+    levels: { min: 1, max: 2 },
+    level: 2,
+    witness: false,
+    run: `${name} 1`,
   };
 }
 
@@ -48,7 +56,10 @@ function drawMessage(random: SimRandom): PeerMessage {
     { type: 'snapshotPiece', index: count(), offset: count(), bytes },
     { type: 'recordsWant', request: count(), from: count(), to: count(), bytesMax: count() },
     {
-      ...{ type: 'records', request: count(), from: count(), next: count() },
+      type: 'records',
+      request: count(),
+      from: count(),
+      next: count(),
       appliedIndex: count(),
       lacking: [count()],
       bytes,

@@ -37,12 +37,16 @@ class PeerNode {
     const takesChannels = random.chance(0.5);
     this.#transport = await PeerTransport.open(
       {
-        ...{
-          local: () => identityOf('a'),
-          peers: new Map([['b' as NodeId, { host: 'b', port: 7000 }]]),
-          listen: address,
-        },
-        ...{ secret, tls: null, clock: this.clock, random, network, frameBytesMax: 100_000, bufferedBytesMax: 100_000 },
+        local: () => identityOf('a'),
+        peers: new Map([['b' as NodeId, { host: 'b', port: 7000 }]]),
+        listen: address,
+        secret,
+        tls: null,
+        clock: this.clock,
+        random,
+        network,
+        frameBytesMax: 100_000,
+        bufferedBytesMax: 100_000,
         log: { ...silentLogger, warn: (text) => void this.warnings.push(text) },
         parseRecords: (bytes) => {
           this.parsed++;
@@ -50,7 +54,11 @@ class PeerNode {
         },
       },
       {
-        ...{ reachable() {}, connectionRefused() {}, removed() {}, duplicate() {}, hasLeft: () => false },
+        reachable() {},
+        connectionRefused() {},
+        removed() {},
+        duplicate() {},
+        hasLeft: () => false,
         history: () => [],
         message: (message) => void this.messages.push(message),
         authenticated: () => void this.authenticated++,

@@ -9,7 +9,7 @@ import type { SimRandom } from '@lockstep/testkit';
 import type { Delivered } from './grammar.ts';
 
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
-type Answerable = Exclude<Request, { type: 'endSession' | 'confirmClient' | 'hurry' | 'expireQueue' }>;
+type Answerable = Exclude<Request, { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' }>;
 
 interface Consumer {
   readonly session: SessionId;
@@ -122,7 +122,7 @@ export class FuzzBroker implements BrokerPort {
       for (const consumer of client.consumers.values()) this.#putBack(consumer);
       return;
     }
-    if (request.type === 'confirmClient' || request.type === 'hurry' || request.type === 'expireQueue') return;
+    if (request.type === 'confirmClient' || request.type === 'expedite' || request.type === 'expireQueue') return;
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);

@@ -55,14 +55,25 @@ const DESTINATIONS = [
 const COMPOSITES = ['/queue/a,/topic/t', '/queue/a,b.c, bare', '/topic/t,/queue/a,/temp-queue/r,t'];
 const WILDCARDS = ['/topic/>', '/topic/*', '/exchange/amq.topic/#', '/topic/VirtualTopic.*'];
 const ODD_DESTINATIONS = [
-  ...['', '/queue/', '/nothing/x', '/queue/>', '/queue/\u0001', '/queue/a,', ',', '/topic/>.a', '/queue/*.b,/topic/>'],
-  ...['/dsub/x', '/topic/ActiveMQ.Advisory.Queue', '/remote-temp-queue/1.x.paris', '/temp-queue/', '/temp-queue/>'],
-  ...[
-    '/queue/Consumer.a.VirtualTopic.v',
-    '/queue/Consumer.a.VirtualTopic.>',
-    'a,'.repeat(101),
-    `/queue/${'d'.repeat(256)}`,
-  ],
+  '',
+  '/queue/',
+  '/nothing/x',
+  '/queue/>',
+  '/queue/\u0001',
+  '/queue/a,',
+  ',',
+  '/topic/>.a',
+  '/queue/*.b,/topic/>',
+  '/dsub/x',
+  '/topic/ActiveMQ.Advisory.Queue',
+  '/remote-temp-queue/1.x.paris',
+  '/temp-queue/',
+  '/temp-queue/>',
+
+  '/queue/Consumer.a.VirtualTopic.v',
+  '/queue/Consumer.a.VirtualTopic.>',
+  'a,'.repeat(101),
+  `/queue/${'d'.repeat(256)}`,
 ];
 const ODD_COMMANDS = [
   'send',

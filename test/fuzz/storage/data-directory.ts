@@ -96,7 +96,13 @@ export async function createDirectory(seed: number): Promise<DataDirectory> {
   const node = 'a' as NodeId;
   const members = isAlone ? [node] : [node, 'b' as NodeId, 'c' as NodeId];
   await storage.writeIdentity({
-    ...{ formatVersion: 1, broker: 'paris', node, clusterId: 'c1', incarnation: 'i1', members, state: 'founded' },
+    formatVersion: 1,
+    broker: 'paris',
+    node,
+    clusterId: 'c1',
+    incarnation: 'i1',
+    members,
+    state: 'founded',
   });
   const entries: string[] = [];
   const snapshots = new Map<number, string>();

@@ -101,9 +101,15 @@ class Publisher implements ClientScript {
     const random = this.#random;
     const id = `${this.#name}-${++this.#sent}`;
     const message: SentMessage = {
-      ...{ id, topic: random.chance(this.#storedShare) ? keptTopic : plainTopic, isRed: random.chance(0.5) },
-      ...{ connection: `${this.#name} ${this.#connections}`, sentAt: this.#ledger.now(), receiptAt: Infinity },
-      ...{ isRepeated: false, isGuaranteed: this.#context.featureLevel() >= 3, messageId: '' },
+      id,
+      topic: random.chance(this.#storedShare) ? keptTopic : plainTopic,
+      isRed: random.chance(0.5),
+      connection: `${this.#name} ${this.#connections}`,
+      sentAt: this.#ledger.now(),
+      receiptAt: Infinity,
+      isRepeated: false,
+      isGuaranteed: this.#context.featureLevel() >= 3,
+      messageId: '',
     };
     this.#ledger.messages.set(id, message);
     if (random.chance(0.3)) return this.#send(client, message, []);

@@ -18,7 +18,11 @@ class TestConsumer {
   constructor() {
     const { clock } = new SimWorld(1).host('clients').start();
     this.#consumer = new SlowConsumer({
-      ...{ name: 'hc1', checker: this.checker, random: new SimRandom(1), clock, prefetch: 4 },
+      name: 'hc1',
+      checker: this.checker,
+      random: new SimRandom(1),
+      clock,
+      prefetch: 4,
     });
     this.connect();
   }

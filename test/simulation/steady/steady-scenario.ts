@@ -43,7 +43,13 @@ export function drawSteadyScenario(seed: number, random: SimRandom): SteadyScena
   const segmentBytes = (kind === 'links' ? 16 : 64) * 1024;
   return {
     cluster: {
-      ...{ nodes, spares: [], old: [], witnesses: [], readsMs: null, faultsMs: 0, logStart: 0 },
+      nodes,
+      spares: [],
+      old: [],
+      witnesses: [],
+      readsMs: null,
+      faultsMs: 0,
+      logStart: 0,
       sizes: {
         segmentBytes,
         snapshotBytes: segmentBytes,
@@ -54,8 +60,14 @@ export function drawSteadyScenario(seed: number, random: SimRandom): SteadyScena
       },
       patience: { leaseMs: 10_000, masterWaitMs: 20_000 },
       load: {
-        ...{ producers: 0, consumers: 0, messages: 0, paceMs: 0, fills: [] },
-        ...{ automatic: false, sessions: false, features: [] },
+        producers: 0,
+        consumers: 0,
+        messages: 0,
+        paceMs: 0,
+        fills: [],
+        automatic: false,
+        sessions: false,
+        features: [],
       },
     },
     condition: drawCondition(kind, random.fork('condition')),

@@ -18,8 +18,8 @@ const patternQueue = /^\/queue\/Consumer\.\*\.VirtualTopic\./;
 export function parseQueueName(text: string): string | null {
   const found = parseDestination(text);
   if (found?.kind !== 'queue') return null;
-  const isOne = !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || patternQueue.test(found.name);
-  return isOne ? found.name : null;
+  const namesOneQueue = !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || patternQueue.test(found.name);
+  return namesOneQueue ? found.name : null;
 }
 
 /**

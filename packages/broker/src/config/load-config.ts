@@ -176,7 +176,9 @@ function load(sources: ConfigSources, document: SettingsDocument | null): Loaded
     ...(document?.['users'] === undefined ? {} : { isReplicated: true }),
   };
   const settings: NodeSettings = {
-    ...{ ...settled, security, warnings: findWarnings(yaml, values, merged) },
+    ...settled,
+    security,
+    warnings: findWarnings(yaml, values, merged),
     unprotected: unprotected.map(formatProblem),
     missingSecrets: missingSecrets.map(formatProblem),
     localKeys: Object.keys(pickDocument(local.values)),

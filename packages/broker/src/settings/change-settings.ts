@@ -64,8 +64,11 @@ export async function changeSettings(
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
     const outcome = await node.services.settings.add({
-      ...{ revision, atMs: Math.floor(host.clock.wallMs()), author: request.author ?? '' },
-      ...{ changes: summarizeDifferences(plan.differences), document },
+      revision,
+      atMs: Math.floor(host.clock.wallMs()),
+      author: request.author ?? '',
+      changes: summarizeDifferences(plan.differences),
+      document,
     });
     if (outcome.done) return { done: true, revision, changed: true, ...plan, pending: outcome.pending };
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);

@@ -54,7 +54,10 @@ t.test('a new secret of the members is named among the keys that wait for a rest
   const ignore = (): void => {};
   const reloader = new Reloader([]);
   reloader.begin({
-    ...{ settings, read, secret: readSecret(settings), https: null },
+    settings,
+    read,
+    secret: readSecret(settings),
+    https: null,
     clientTransports: { security: { reload: ignore, external: { forgetRefusals: ignore } } },
     destinations: { reload: ignore },
     links: { renew: ignore },

@@ -20,7 +20,7 @@ export function Alarms(): JSX.Element {
         ) : (
           <ul class="alarms" aria-label="Alarms">
             {alarms
-              .toSorted((a, b) => weight(b) - weight(a) || b.sinceMs - a.sinceMs)
+              .toSorted((a, b) => severityRank(b) - severityRank(a) || b.sinceMs - a.sinceMs)
               .map((alarm) => (
                 <AlarmItem key={`${alarm.node} ${alarm.code} ${alarm.about}`} alarm={alarm} />
               ))}
@@ -52,6 +52,6 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
   );
 }
 
-function weight({ severity }: Alarm): number {
+function severityRank({ severity }: Alarm): number {
   return severity === 'critical' ? 1 : 0;
 }

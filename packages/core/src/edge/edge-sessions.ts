@@ -57,7 +57,7 @@ export class EdgeSessions {
   #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     if (session.unloggedSince !== 0 && this.#mustHold(session, request)) {
       session.hold(request);
-      this.#hurry(session);
+      this.#expedite(session);
     } else if (request.type === 'send') this.#send(session, request, effects);
     else if (request.type === 'settle') this.#settle(session, request, effects);
     else this.#handleOther(session, request, effects);
@@ -88,8 +88,8 @@ export class EdgeSessions {
     switch (request.type) {
       case 'endSession':
         return this.#endSession(session, request.how);
-      case 'hurry':
-        return this.#hurry(session);
+      case 'expedite':
+        return this.#expedite(session);
       case 'commit':
         return this.#commit(session, request, effects);
       case 'registerOwner':
@@ -337,13 +337,13 @@ export class EdgeSessions {
   #runInTurn(session: EdgeSession, step: UnloggedStep, effects: BrokerEffect[]): void {
     if (session.mayRun(step)) return this.#runStep(session, step, effects);
     session.addWaitingStep(step);
-    this.#hurry(session);
+    this.#expedite(session);
   }
 
   /** Has settlements that can wait written at once, because the session waits for their result now. */
-  #hurry(session: EdgeSession): void {
-    if (session.hasBatchedSettlements) this.#parts.settlements.hurry();
-    else this.#stream.hurry();
+  #expedite(session: EdgeSession): void {
+    if (session.hasBatchedSettlements) this.#parts.settlements.expedite();
+    else this.#stream.expedite();
   }
 
   #runStep(session: EdgeSession, step: UnloggedStep, effects: BrokerEffect[]): void {

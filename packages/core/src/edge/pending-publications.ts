@@ -81,7 +81,7 @@ export class PendingPublications {
     const { options, outbox } = this.#context;
     const isNew = this.#awaited > Math.max(this.#reported, this.#lastNumber - this.#waiting.size);
     this.#reported = this.#awaited;
-    if (isNew && hasFeature(options, 'confirmedTopics')) outbox.send({ type: 'hurry' });
+    if (isNew && hasFeature(options, 'confirmedTopics')) outbox.send({ type: 'expedite' });
   }
 
   /** Returns all waiting publications for a master that knows nothing of them. */

@@ -177,7 +177,7 @@ export class ProposalStream {
   }
 
   /** Sends a command that can't wait if the last one can, since the master then writes both. */
-  hurry(): void {
+  expedite(): void {
     const last = this.#inFlight.at(this.size - 1);
     if (last?.type === 'settle' && last.canWait) this.settle([], [], false);
   }

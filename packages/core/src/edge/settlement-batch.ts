@@ -75,7 +75,7 @@ export class SettlementBatch {
   }
 
   /** A client waits for the outcome now, although its requests could wait. */
-  hurry(): void {
+  expedite(): void {
     this.#hasWaitingClient = true;
   }
 

@@ -21,7 +21,7 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly received: number;
       readonly refused: readonly RefusedNumber[];
     }
-  | { readonly type: 'detour'; readonly series: SeriesId }
+  | { readonly type: 'reroute'; readonly series: SeriesId }
   | { readonly type: 'beginReceived'; readonly series: SeriesId }
   | { readonly type: 'endReceived'; readonly series: SeriesId }
   | {

@@ -146,7 +146,7 @@ export interface LinkPort {
 
   bound(link: string): BoundSeries<BoundCopy> | null;
   /** Returns the number up to which messages bound to the link were also sent by other links. */
-  detouredTo(link: string): number;
+  reroutedUpTo(link: string): number;
   /** Links with bound messages. */
   boundLinks(): Iterable<string>;
   /** `lane`: see `seriesLane`. */

@@ -42,7 +42,10 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const distribution = new TopicDistribution(ports, topicDispatcher);
   const advisories = new Advisories(ports, topicDispatcher, starts);
   const dispatcher: Dispatcher = new Dispatcher(state, {
-    ...{ ...options, now, timers, advisories },
+    ...options,
+    now,
+    timers,
+    advisories,
     canDispatch: (queue) => attachments.canDispatch(queue),
     onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
   });
@@ -53,8 +56,19 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const changes = new BindingChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
   return {
-    ...{ ...ports, expired, starts, topicDispatcher, distribution, advisories, dispatcher, writer, settlements },
-    ...{ marks, attachments, changes, collectors },
+    ...ports,
+    expired,
+    starts,
+    topicDispatcher,
+    distribution,
+    advisories,
+    dispatcher,
+    writer,
+    settlements,
+    marks,
+    attachments,
+    changes,
+    collectors,
     leaseExpiry: new LeaseExpiry(ports),
     router: new TopicRouter(ports, changes, collectors),
     retention: new TopicRetention(ports, changes, settlements),

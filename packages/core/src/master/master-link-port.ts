@@ -98,7 +98,7 @@ export class MasterLinkPort implements LinkPort {
     if (self.broker === broker && self.incarnation > 0 && numberOffset === 0) return self;
     if (this.#proposed === self.incarnation) return null;
     const incarnation = Math.max(Math.floor(this.now()), self.incarnation + 1);
-    if (this.propose({ type: 'incarnate', after: self.incarnation, self: { broker, incarnation } }))
+    if (this.propose({ type: 'setIncarnation', after: self.incarnation, self: { broker, incarnation } }))
       this.#proposed = self.incarnation;
     return null;
   }
@@ -111,8 +111,8 @@ export class MasterLinkPort implements LinkPort {
     return this.#state.links.bound.get(link)?.series ?? null;
   }
 
-  detouredTo(link: string): number {
-    return this.#state.links.bound.get(link)?.detouredTo ?? 0;
+  reroutedUpTo(link: string): number {
+    return this.#state.links.bound.get(link)?.reroutedUpTo ?? 0;
   }
 
   boundLinks(): Iterable<string> {

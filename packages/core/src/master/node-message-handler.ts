@@ -87,8 +87,8 @@ export class NodeMessageHandler {
       case 'receipted':
         attachedNode.receipted.set(message.session, message.number);
         return 'accepted';
-      case 'hurry':
-        this.receiver.hurry(attachedNode);
+      case 'expedite':
+        this.receiver.expedite(attachedNode);
         return 'accepted';
       case 'askAccepted':
         this.#reportAccepted(connection, attachedNode);

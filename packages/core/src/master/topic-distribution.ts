@@ -113,7 +113,7 @@ export class TopicDistribution {
   }
 
   /** A client waits until the present messages are complete. */
-  hurry(): void {
+  expedite(): void {
     this.#awaited = this.last;
   }
 

@@ -60,9 +60,9 @@ export class TopicReceiver {
   }
 
   /** A client of the node waits for the messages received so far. */
-  hurry({ publisher }: AttachedNode): void {
+  expedite({ publisher }: AttachedNode): void {
     publisher.awaited = publisher.lastReceived;
-    this.#context.distribution.hurry();
+    this.#context.distribution.expedite();
   }
 
   /** Whether one of the sessions has a message that is not decided. Its later commands must not overtake it. */
@@ -131,7 +131,7 @@ export class TopicReceiver {
       if (decided === null) return;
       // A duplicate waits for its original, which may be any earlier message.
       publication.completeWith = this.#context.distribution.last;
-      if (publication.number <= publisher.awaited) this.#context.distribution.hurry();
+      if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
       if (typeof decided === 'number') publication.position = decided;
       else publication.message = null;
       if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.addPublished(message!) ?? null;

@@ -136,7 +136,7 @@ export type Request =
       readonly mayWrite: (queue: string) => boolean;
     }
   /** The client now waits for the results of the session's earlier requests, also of those with `canWait`. */
-  | { readonly type: 'hurry'; readonly session: SessionId }
+  | { readonly type: 'expedite'; readonly session: SessionId }
   /** A transaction: takes effect in one step or is refused completely. Its sends keep their order. */
   | {
       readonly type: 'commit';

@@ -56,7 +56,7 @@ type Item =
       readonly id: SeriesId;
       readonly peer: LinkedBroker;
       readonly settled: number;
-      readonly detouredTo: number;
+      readonly reroutedUpTo: number;
     }
   /** Bound in the last series before it. */
   | { readonly kind: typeof kind.bound; readonly copy: BoundCopy };
@@ -76,9 +76,9 @@ export function captureLinkState(links: ReplicatedLinkState): readonly Item[] {
   for (const interest of links.interests.all()) items.push({ kind: kind.interest, interest });
   for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
   for (const forward of links.forwards.values()) items.push({ kind: kind.forward, forward });
-  for (const [, { series, detouredTo }] of sortByKey(links.bound)) {
+  for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
-    items.push({ kind: kind.series, id, peer, settled, detouredTo });
+    items.push({ kind: kind.series, id, peer, settled, reroutedUpTo });
     for (const copy of series.items()) items.push({ kind: kind.bound, copy });
   }
   return items;
@@ -128,7 +128,7 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
       writeSeries(out, item.id);
       writePeer(out, item.peer);
       out.number(item.settled);
-      out.number(item.detouredTo);
+      out.number(item.reroutedUpTo);
       break;
     case kind.bound:
       writeCopy(out, item.copy);
@@ -216,7 +216,7 @@ export class LinkItemReader {
         break;
       case kind.series: {
         const [id, peer, settled] = [readSeries(input), readPeer(input), input.number()];
-        this.#bound = { series: BoundSeries.restore<BoundCopy>(id, peer, settled, []), detouredTo: input.number() };
+        this.#bound = { series: BoundSeries.restore<BoundCopy>(id, peer, settled, []), reroutedUpTo: input.number() };
         links.bound.set(id.link, this.#bound);
         break;
       }

@@ -64,7 +64,7 @@ export class LinkCommands {
   #applyEntry(position: number, entry: LinkEntry): void {
     const links = this.#links;
     switch (entry.type) {
-      case 'incarnate':
+      case 'setIncarnation':
         if (links.self.incarnation === entry.after) links.setIdentity(entry.self);
         break;
       case 'openSeries':
@@ -84,8 +84,8 @@ export class LinkCommands {
         this.#release(bound, () => bound.series.end(entry.received, entry.refused));
         break;
       }
-      case 'detour':
-        this.#detour(entry.series);
+      case 'reroute':
+        this.#reroute(entry.series);
         break;
       case 'beginReceived':
         this.#findReceived(entry.series).begin(entry.series);
@@ -172,7 +172,7 @@ export class LinkCommands {
     const { bound, self } = this.#links;
     if (bound.has(link)) return;
     const id = { ...self, link, opened };
-    bound.set(link, { series: new BoundSeries(id, peer), detouredTo: 0 });
+    bound.set(link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
   #bind({ type, link, messages }: Entry<'bind' | 'bindExclusive'>): void {
@@ -234,9 +234,9 @@ export class LinkCommands {
   }
 
   /** Settles a series. Topic copies that were also sent by other links are not returned from this one. */
-  #release({ series, detouredTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>): void {
-    const detoured = new Set<BoundCopy>();
-    for (let number = series.settled + 1; number <= detouredTo; number++) detoured.add(series.at(number)!);
+  #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>): void {
+    const rerouted = new Set<BoundCopy>();
+    for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
     const { gone, back } = settle();
     const transfer = { series: series.id, broker: series.peer.broker };
     for (const { item, number } of gone) {
@@ -245,7 +245,7 @@ export class LinkCommands {
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {
-      if (item.forward !== null && !detoured.has(item) && reason !== 'gone') addForward(this.#state, item.forward);
+      if (item.forward !== null && !rerouted.has(item) && reason !== 'gone') addForward(this.#state, item.forward);
       else if (item.place !== null && reason !== 'gone') {
         this.#putBack(item, reason);
         continue;
@@ -271,14 +271,14 @@ export class LinkCommands {
     return undefined;
   }
 
-  #detour(id: SeriesId): void {
+  #reroute(id: SeriesId): void {
     const bound = this.#findBound(id);
     if (bound === undefined) return;
     const { series } = bound;
-    for (let number = Math.max(series.settled, bound.detouredTo) + 1; number <= series.last; number++) {
+    for (let number = Math.max(series.settled, bound.reroutedUpTo) + 1; number <= series.last; number++) {
       const { forward } = series.at(number)!;
       if (forward !== null) addForward(this.#state, forward);
     }
-    bound.detouredTo = series.last;
+    bound.reroutedUpTo = series.last;
   }
 }

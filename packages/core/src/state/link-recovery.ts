@@ -87,7 +87,7 @@ export class LinkRecovery {
 
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
-    if (entry.type === 'incarnate' && entry.after === links.self.incarnation) {
+    if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
       // The broker's first link comes after the loss, or a master has found the repair unfinished.
       if (entry.after === 0 || entry.self.broker === links.self.broker) this.finish(0, noFurtherLosses);
       return links.setIdentity(entry.self);
@@ -126,7 +126,7 @@ export class LinkRecovery {
     this.#state.links.numberOffset = 0;
   }
 
-  /** Makes up for a lost `incarnate`, `endSeries` or `openSeries`. */
+  /** Makes up for a lost `setIncarnation`, `endSeries` or `openSeries`. */
   #restoreSeries(id: SeriesId): void {
     const { links } = this.#state;
     if (id.incarnation > links.self.incarnation) links.setIdentity({ broker: id.broker, incarnation: id.incarnation });
@@ -138,7 +138,7 @@ export class LinkRecovery {
       this.#apply({ type: 'endSeries', series: known.id, received: known.settled, refused: [] });
     }
     const peer = known?.peer ?? { broker: '', incarnation: 0 };
-    links.bound.set(id.link, { series: new BoundSeries(id, peer), detouredTo: 0 });
+    links.bound.set(id.link, { series: new BoundSeries(id, peer), reroutedUpTo: 0 });
   }
 
   #bind(entry: BindEntry, note: SeriesNote | null): void {
@@ -227,8 +227,8 @@ export class LinkRecovery {
 
   #replaceSeries(link: string, settled: number, copies: readonly BoundCopy[]): void {
     const { bound } = this.#state.links;
-    const { series, detouredTo } = bound.get(link)!;
-    bound.set(link, { series: BoundSeries.restore(series.id, series.peer, settled, copies), detouredTo });
+    const { series, reroutedUpTo } = bound.get(link)!;
+    bound.set(link, { series: BoundSeries.restore(series.id, series.peer, settled, copies), reroutedUpTo });
   }
 
   /** Marks the bound messages up to that number as redelivered. */

@@ -41,7 +41,7 @@ export interface BoundCopy {
 export interface BoundLink {
   readonly series: BoundSeries<BoundCopy>;
   /** Topic copies up to this number were also sent by other links. */
-  detouredTo: number;
+  reroutedUpTo: number;
 }
 
 /** Changes for the master's links, which remove them after reading. */

@@ -152,7 +152,7 @@ export type NodeMessage =
    */
   | { readonly type: 'sync'; readonly number: number }
   /** A client waits until the node's topic messages are complete. Needs feature level 3. */
-  | { readonly type: 'hurry' }
+  | { readonly type: 'expedite' }
   /** Clients wait until the master has accepted the node's commands so far. Needs feature level 4. */
   | { readonly type: 'askAccepted' }
   /** Answers `confirm`. */

@@ -9,7 +9,7 @@ import { newMessage, noRecords, subscribe } from '../support/test-bench.ts';
 const session = 's' as SessionId;
 const settlement = { subscription: 1, outcome: 'ack' as const, tags: [2] };
 const ack: Request = { type: 'settle', session, token: 2, settlement, canWait: true };
-const hurry: Request = { type: 'hurry', session };
+const expedite: Request = { type: 'expedite', session };
 
 /** A node whose client has one unacknowledged message of `/queue/q`. The test acts as the master. */
 class Node {
@@ -60,8 +60,8 @@ class Node {
 t.test('an ACK without a receipt can wait until its client waits for a result', async (t) => {
   const node = new Node();
   t.same(node.turn(ack), ['2 can wait']);
-  t.same(node.turn(hurry), [' now'], 'an empty settlement makes the master write the delayed one');
-  t.same(node.turn(hurry), [], 'the request is sent once');
+  t.same(node.turn(expedite), [' now'], 'an empty settlement makes the master write the delayed one');
+  t.same(node.turn(expedite), [], 'the request is sent once');
 });
 
 t.test('a session’s delayed ACKs are written before its unstored topic messages', async (t) => {
@@ -77,7 +77,7 @@ t.test('a message to a queue needs no extra request to write the delayed ACKs be
   const node = new Node();
   t.same(node.turn(ack), ['2 can wait']);
   t.same(node.turn(store), []);
-  t.same(node.turn(hurry), []);
+  t.same(node.turn(expedite), []);
 });
 
 t.test('an ACK for a queue with a size limit does not wait', async (t) => {

@@ -30,10 +30,20 @@ class Node {
 }
 
 const attached = (applied: number): MasterMessage => ({
-  ...{ type: 'attached', applied, number: 0, windowBytes: 1000, leaseExpired: false, timeMs: 1 },
+  type: 'attached',
+  applied,
+  number: 0,
+  windowBytes: 1000,
+  leaseExpired: false,
+  timeMs: 1,
 });
 const delivery = (applied: number): MasterMessage => ({
-  ...{ type: 'deliver', applied, consumers: [1], positions: [applied], sizes: [1], counts: [0] },
+  type: 'deliver',
+  applied,
+  consumers: [1],
+  positions: [applied],
+  sizes: [1],
+  counts: [0],
 });
 
 t.test('a node waits for its log until it is attached and has applied what its deliveries need', (t) => {

@@ -18,7 +18,7 @@ class LinkedBench extends Bench {
 
   constructor() {
     super();
-    this.enter({ type: 'incarnate', after: 0, self: here }, { type: 'openSeries', link: 'l', peer });
+    this.enter({ type: 'setIncarnation', after: 0, self: here }, { type: 'openSeries', link: 'l', peer });
     this.series = { ...here, link: 'l', opened: this.applied };
   }
 
@@ -100,7 +100,7 @@ t.test('a bound message is not delivered locally, and is deleted once the receiv
   t.same(deliveries(bench.do(subscribe('c', 1, '/queue/q'))), ['c/1 2']);
   bench.bind('/queue/q', first);
   // Entries that a new master proposes again have no effect.
-  bench.enter({ type: 'openSeries', link: 'l', peer }, { type: 'incarnate', after: 0, self: here });
+  bench.enter({ type: 'openSeries', link: 'l', peer }, { type: 'setIncarnation', after: 0, self: here });
   bench.settleSeries(1);
   t.same([...bench.records.positions], [second]);
   bench.check(t);
@@ -163,7 +163,7 @@ t.test('a topic message is stored for each broker with demand until that broker 
   bench.enter({ type: 'bindTopic', link: 'l', messages: [{ position, to: ['b'] }] });
   bench.check(t);
   // The message takes another route as well. A receiver detects the duplicate by its number.
-  bench.enter({ type: 'detour', series: bench.series }, { type: 'detour', series: bench.series });
+  bench.enter({ type: 'reroute', series: bench.series }, { type: 'reroute', series: bench.series });
   bench.check(t);
   bench.enter({ type: 'bindTopic', link: 'l', messages: [{ position, to: ['z'] }] });
   bench.settleSeries(2, { number: 1, reason: 'destination' });

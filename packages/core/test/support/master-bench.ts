@@ -201,8 +201,15 @@ export function attachedConsumer(
   held: readonly number[] = [],
 ): AttachedConsumer {
   return {
-    ...{ consumer, destination, prefetchMessages: 1000, prefetchBytes: 1 << 20, window: 0 },
-    ...{ attributes: null, binding: null, held, heldInMemory: [] },
+    consumer,
+    destination,
+    prefetchMessages: 1000,
+    prefetchBytes: 1 << 20,
+    window: 0,
+    attributes: null,
+    binding: null,
+    held,
+    heldInMemory: [],
   };
 }
 

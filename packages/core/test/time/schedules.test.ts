@@ -61,8 +61,12 @@ t.test('a job with a crontab sends its messages at each of its times', async (t)
     send('p', q, 'm', schedule({ cron: '* * * * *', delayMs: 1000, periodMs: 500, repeat: 2 })),
   );
   t.same(timedDeliveries(series, 122_000), [
-    ...['61000 c/1 m', '61500 c/1 m', '62000 c/1 m'],
-    ...['121000 c/1 m', '121500 c/1 m', '122000 c/1 m'],
+    '61000 c/1 m',
+    '61500 c/1 m',
+    '62000 c/1 m',
+    '121000 c/1 m',
+    '121500 c/1 m',
+    '122000 c/1 m',
   ]);
 });
 

@@ -147,7 +147,7 @@ export class Bridge<M extends BridgedMessage> {
       case 'pass':
         this.#send(message.message, null, nowMs);
         break;
-      case 'begun':
+      case 'progress':
         this.#settle(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
         break;
       case 'taken':

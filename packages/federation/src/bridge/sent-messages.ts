@@ -39,7 +39,7 @@ export class SentMessages<M> {
     this.#sizes = [];
     this.#outcomes.clear();
     const progress = { id: series, received: settled, ended: false, refused: [] };
-    out.push({ type: 'toLink', message: { type: 'begun', progress } });
+    out.push({ type: 'toLink', message: { type: 'progress', progress } });
   }
 
   /**

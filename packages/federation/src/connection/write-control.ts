@@ -154,9 +154,8 @@ function readLimit(value: unknown): readonly [account: string, limit: number] {
 
 /** As JSON. An unlimited grant is null there. */
 export function writeControl(message: ControlMessage): string {
-  return JSON.stringify(
-    message.type === 'demand' ? { type: 'demand', advert: groupRoutes(message.announcement) } : message,
-  );
+  if (message.type === 'demand') return JSON.stringify({ type: 'demand', advert: groupRoutes(message.announcement) });
+  return JSON.stringify(message.type === 'progress' ? { ...message, type: 'begun' } : message);
 }
 
 /** Reads what `writeControl` wrote. Returns null for any other text. */
@@ -194,7 +193,7 @@ function readMessage(fields: Fields): ControlMessage | null {
     case 'end':
       return { type, series: readSeries(fields['series']) };
     case 'begun':
-      return { type, progress: readProgress(fields['progress']) };
+      return { type: 'progress', progress: readProgress(fields['progress']) };
     case 'taken':
       return { type, upTo: readNatural(fields['upTo']), refused: readRefused(fields['refused']) };
     case 'ended':

@@ -121,7 +121,7 @@ export class IncomingMessages<M> {
     } else if (nowMs >= this.nextMs) {
       this.#proposedUpTo = progress.received;
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, stalledMsMax);
-      out.push({ type: 'send', message: { type: 'begun', progress } });
+      out.push({ type: 'send', message: { type: 'progress', progress } });
     }
   }
 
@@ -135,7 +135,7 @@ export class IncomingMessages<M> {
     this.#beginningSeries = null;
     this.#series = compareSeries(progress.id, series) === 0 && !progress.ended ? series : null;
     this.#confirmedUpTo = this.#proposedUpTo = progress.received;
-    out.push({ type: 'send', message: { type: 'begun', progress } });
+    out.push({ type: 'send', message: { type: 'progress', progress } });
   }
 
   #answerEnd(series: SeriesId, out: LinkAction<M>[]): void {

@@ -34,7 +34,7 @@ export interface LinkOptions {
   /** Shortest time between two announcements of demand. */
   readonly announceEveryMs: number;
   /** After the link has been down for this long, its topic messages also take another route, if there is one. */
-  readonly detourMs: number;
+  readonly rerouteAfterMs: number;
 }
 
 /** The committed state and the dispatcher's knowledge that a link reads. */
@@ -45,7 +45,7 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
    */
   availableCredit(all: boolean): Iterable<AvailableCredit>;
   /** Whether topic messages are bound to the link that have not taken another route yet, and there is one. */
-  hasDetour(): boolean;
+  canReroute(): boolean;
   /** Whether another link is connected to a broker with the same id and a different incarnation. */
   isTwin(peer: LinkedBroker): boolean;
 }

@@ -47,7 +47,7 @@ export class Link<M> implements LinkCapacity {
   #upSinceMs = 0;
   /** The remote broker has received credit for all destinations on this connection. */
   #hasGrantedAll = false;
-  #isDetouring = false;
+  #isRerouting = false;
   #resumed: string[] = [];
   #lastError: LinkDetails['lastError'] = null;
 
@@ -99,10 +99,10 @@ export class Link<M> implements LinkCapacity {
   /** When the next `tick` is due; Infinity: time alone changes nothing. */
   get nextMs(): number {
     if (this.#state !== 'open') {
-      const detourMs =
-        this.#downSinceMs === null || this.#isDetouring ? Infinity : this.#downSinceMs + this.#options.detourMs;
+      const rerouteAfterMs =
+        this.#downSinceMs === null || this.#isRerouting ? Infinity : this.#downSinceMs + this.#options.rerouteAfterMs;
       const retryMs = this.#state === 'waiting' && this.#options.connects ? this.#retryMs : Infinity;
-      return Math.min(retryMs, this.#store.hasDetour() ? detourMs : Infinity);
+      return Math.min(retryMs, this.#store.canReroute() ? rerouteAfterMs : Infinity);
     }
     const rateMs = this.#rateLimitedUntilMs > this.#nowMs ? this.#rateLimitedUntilMs : Infinity;
     return Math.min(
@@ -267,7 +267,7 @@ export class Link<M> implements LinkCapacity {
       out.push({ type: 'connect' });
     }
     if (this.#state !== 'open') {
-      this.#detour(nowMs, out);
+      this.#reroute(nowMs, out);
       return;
     }
     for (const destination of this.#refusedDestinations.takeEnded(nowMs)) this.#resumed.push(destination);
@@ -277,12 +277,12 @@ export class Link<M> implements LinkCapacity {
   }
 
   /** Sends topic messages over another route as well. Receivers detect duplicates by number, so no reply is needed. */
-  #detour(nowMs: number, out: LinkAction<M>[]): void {
+  #reroute(nowMs: number, out: LinkAction<M>[]): void {
     const series = this.#store.bound();
-    if (this.#isDetouring || series === null || this.#downSinceMs === null) return;
-    if (nowMs < this.#downSinceMs + this.#options.detourMs || !this.#store.hasDetour()) return;
-    this.#isDetouring = true;
-    out.push({ type: 'propose', command: { type: 'detour', series: series.id } });
+    if (this.#isRerouting || series === null || this.#downSinceMs === null) return;
+    if (nowMs < this.#downSinceMs + this.#options.rerouteAfterMs || !this.#store.canReroute()) return;
+    this.#isRerouting = true;
+    out.push({ type: 'propose', command: { type: 'reroute', series: series.id } });
   }
 
   /** Whether the remote broker uses this side's demand. */
@@ -320,7 +320,7 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = null;
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
-    this.#isDetouring = false;
+    this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
     this.#demand.openLink(this.name, hello.broker, this.#options.filter);
@@ -369,7 +369,7 @@ export class Link<M> implements LinkCapacity {
       case 'closeAccounts':
         for (const account of message.accounts) this.#outgoing.credit.close(account);
         return null;
-      case 'begun':
+      case 'progress':
         return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
         this.#recordRefusals(message.upTo, message.refused);

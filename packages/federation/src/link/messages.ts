@@ -45,7 +45,7 @@ export type LinkMessage<M> =
    * The reply to `begin`: the sender continues after `received`. Also sent unasked when a transfer in between was not
    * stored.
    */
-  | { readonly type: 'begun'; readonly progress: SeriesProgress }
+  | { readonly type: 'progress'; readonly progress: SeriesProgress }
   | {
       readonly type: 'handOver';
       readonly series: SeriesId;

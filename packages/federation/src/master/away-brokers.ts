@@ -64,7 +64,7 @@ export class AwayBrokers {
       if (series === null || this.#links.get(name)?.state === 'open') continue;
       for (const { forward } of series.items()) {
         if (forward?.to.some(([addressee]) => addressee === broker) !== true) continue;
-        this.#port.propose({ type: 'detour', series: series.id });
+        this.#port.propose({ type: 'reroute', series: series.id });
         break;
       }
     }

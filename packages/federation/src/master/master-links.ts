@@ -285,7 +285,7 @@ export class MasterLinks {
         if (all) this.#creditWatch.open(name);
         return this.#creditWatch.availableFor(name, this.#links.get(name)!.peer);
       },
-      hasDetour: () => this.#forwards.hasDetour(port, name),
+      canReroute: () => this.#forwards.canReroute(port, name),
       isTwin: ({ broker, incarnation }) =>
         [...this.#links.values()].some(
           (other) => other.name !== name && other.peer === broker && other.peerIncarnation !== incarnation,

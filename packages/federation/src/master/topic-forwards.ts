@@ -63,13 +63,13 @@ export class TopicForwards<M> {
     return assigned;
   }
 
-  /** See `LinkStore.hasDetour`. */
-  hasDetour(port: LinkPort, link: string): boolean {
+  /** See `LinkStore.canReroute`. */
+  canReroute(port: LinkPort, link: string): boolean {
     const series = port.bound(link);
     if (series === null) return false;
     // Messages for the same brokers take the same route.
     const checked = new Set<string>();
-    for (let number = Math.max(series.settled, port.detouredTo(link)) + 1; number <= series.last; number++) {
+    for (let number = Math.max(series.settled, port.reroutedUpTo(link)) + 1; number <= series.last; number++) {
       const { forward, destination, size: bytes } = series.at(number)!;
       if (forward === null) continue;
       const brokers = forward.to.map(([broker]) => broker);

@@ -64,9 +64,21 @@ export class BridgeBench {
     const { near, memory } = this;
     memory.drained.setDrains(this.#options.drains ?? []);
     this.bridge = new Bridge<Mail>({
-      ...{ broker: 'paris', peer: 'stomp:far', link: 'l', product: 'rabbitmq', reportsConsumers: false },
-      ...{ fetches: true, listed: ['/queue/q'], drains: [], replies: null, filter: passAll, prefetch: 5 },
-      ...{ openedMs: ++this.#opened, memory, store: this.#store, sizeOf },
+      broker: 'paris',
+      peer: 'stomp:far',
+      link: 'l',
+      product: 'rabbitmq',
+      reportsConsumers: false,
+      fetches: true,
+      listed: ['/queue/q'],
+      drains: [],
+      replies: null,
+      filter: passAll,
+      prefetch: 5,
+      openedMs: ++this.#opened,
+      memory,
+      store: this.#store,
+      sizeOf,
       ...this.#options,
     });
     near.step({ type: 'connected' });

@@ -13,7 +13,7 @@ const defaults = {
   reconnect: { ms: 100, msMax: 10_000 },
   refusalPause: { ms: 1000, msMax: 30_000 },
   announceEveryMs: 0,
-  detourMs: 1000,
+  rerouteAfterMs: 1000,
 } as const;
 
 /** One broker's side of a link, with a log that commits at once. */
@@ -59,7 +59,7 @@ export class Side {
             queueSpace: Infinity,
           },
         ],
-        hasDetour: () => false,
+        canReroute: () => false,
         isTwin: () => this.isTwin,
       },
       new SimRandom(1),

@@ -262,7 +262,7 @@ t.test('messages that the log of the receiver did not accept are requested again
     waits.push(lyon.link.nextMs - lyon.nowMs);
     lyon.nowMs = lyon.link.nextMs;
     lyon.step({ type: 'tick' });
-    t.match(lyon.outbox, [{ type: 'begun', progress: { received: 0 } }]);
+    t.match(lyon.outbox, [{ type: 'progress', progress: { received: 0 } }]);
     talk(paris, lyon);
   }
   t.same(waits, [1000, 2000, 4000, 8000, 16_000, 30_000, 30_000]);

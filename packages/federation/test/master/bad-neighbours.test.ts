@@ -87,7 +87,7 @@ t.test('messages that a remote broker repeats on a link, even late, take effect 
     const net = pair();
     const said: LinkMessage<ForwardedMessage>[] = [];
     net.tamper = (from, message) => {
-      if (from !== net.at(side) || !['handOver', 'taken', 'begun', 'grant'].includes(message.type)) return [message];
+      if (from !== net.at(side) || !['handOver', 'taken', 'progress', 'grant'].includes(message.type)) return [message];
       said.push(message);
       return [message, ...said];
     };

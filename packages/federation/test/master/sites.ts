@@ -44,7 +44,7 @@ export const plainLink: BrokerLink = {
   bytesPerSecondMax: Infinity,
   messageBytesMax: Infinity,
   statics: [],
-  detourMs: 5000,
+  rerouteAfterMs: 5000,
   announceEveryMs: 0,
   refusalPause: { ms: 50, msMax: 2000 },
   reconnect: { ms: 20, msMax: 2000 },

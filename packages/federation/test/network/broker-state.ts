@@ -30,7 +30,7 @@ export interface BoundMail {
   readonly position: number;
   readonly arrivedMs: number;
   /** A topic's message has also been sent over another link. */
-  detoured: boolean;
+  rerouted: boolean;
 }
 
 /** Gets the effects of committed entries. */
@@ -144,8 +144,8 @@ export class BrokerState {
         this.#release(series.end(command.received, command.refused), listener);
         break;
       }
-      case 'detour':
-        this.#detour(command.series);
+      case 'reroute':
+        this.#reroute(command.series);
         break;
       case 'beginReceived':
         this.#receivedFor(command.series).begin(command.series);
@@ -195,7 +195,7 @@ export class BrokerState {
       mail: this.#leaving(stored.mail),
       position,
       arrivedMs: stored.arrivedMs,
-      detoured: true,
+      rerouted: true,
     });
   }
 
@@ -215,7 +215,7 @@ export class BrokerState {
         mail,
         position,
         arrivedMs: forward.arrivedMs,
-        detoured: false,
+        rerouted: false,
       });
   }
 
@@ -241,7 +241,7 @@ export class BrokerState {
   #release({ gone, back }: ReleasedMessages<BoundMail>, listener: StateListener): void {
     for (const { item } of gone) this.queues.get(item.destination)?.delete(item.position);
     for (const { item, reason } of back) {
-      const { destination, mail, position, detoured } = item;
+      const { destination, mail, position, rerouted } = item;
       const stored = this.queues.get(destination)?.get(position);
       if (stored !== undefined) {
         stored.bound = false;
@@ -249,7 +249,7 @@ export class BrokerState {
         if (reason !== 'gone' && stored.refusals < refusalsMax) continue;
         this.queues.get(destination)!.delete(position);
         listener.settled(stored.mail, 'dropped');
-      } else if (mail.to.length > 0 && !detoured && reason !== 'gone') this.#putBack(item);
+      } else if (mail.to.length > 0 && !rerouted && reason !== 'gone') this.#putBack(item);
     }
   }
 
@@ -259,10 +259,10 @@ export class BrokerState {
     this.forwards.set(position, { mail, position, arrivedMs, to: new Map([...rest, ...mail.to]) });
   }
 
-  #detour(id: SeriesId): void {
+  #reroute(id: SeriesId): void {
     for (const bound of this.#seriesOf(id)?.items() ?? []) {
-      if (bound.detoured) continue;
-      bound.detoured = true;
+      if (bound.rerouted) continue;
+      bound.rerouted = true;
       this.#putBack(bound);
     }
   }

@@ -139,7 +139,7 @@ export class Mastership {
         refusalPause: { ms: 50, msMax: 2000 },
         reconnect: { ms: 20, msMax: 2000 },
         announceEveryMs: 10,
-        detourMs: plan.detourMs,
+        rerouteAfterMs: plan.rerouteAfterMs,
       },
       this.demand,
       storeFor(this, plan.name),
@@ -214,11 +214,11 @@ function storeFor(master: Mastership, link: string): LinkStore<Mail> {
         };
       }
     },
-    hasDetour: () => {
-      for (const { detoured, mail } of state.bound.get(link)?.items() ?? []) {
+    canReroute: () => {
+      for (const { rerouted, mail } of state.bound.get(link)?.items() ?? []) {
         const brokers = mail.to.map(([to]) => to);
         const message = { ...mail, arrivedMs: -Infinity, bytes: 0 };
-        if (!detoured && routes.routeTopicMessage(message, brokers, world.nowMs).byLink.size > 0) return true;
+        if (!rerouted && routes.routeTopicMessage(message, brokers, world.nowMs).byLink.size > 0) return true;
       }
       return false;
     },

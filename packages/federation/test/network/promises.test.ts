@@ -18,7 +18,7 @@ class Scene {
 
   constructor() {
     const filter = { include: [], exclude: [] };
-    const link = { from: 'a', duplex: true, filter, inFlightMax: 100, detourMs: 1000 };
+    const link = { from: 'a', duplex: true, filter, inFlightMax: 100, rerouteAfterMs: 1000 };
     this.network = new Network<SimBroker>(
       this.world,
       [

@@ -36,17 +36,17 @@ export function drawScenario(random: SimRandom): Scenario {
   const count = isLarge ? 20 + random.below(81) : 3 + random.below(most - 2);
   const brokers = Array.from({ length: count }, (_, i) => `b${i}`);
   const inFlightMax = random.pick([2, 10, 100]);
-  const detourMs = random.pick([50, 1500]);
+  const rerouteAfterMs = random.pick([50, 1500]);
   const isOneWay = random.chance(0.2);
   const plans = pairsOf(shape, count, random).flatMap(([one, other], i): readonly LinkPlan[] => {
     const [from, to] = random.chance(0.5) ? [brokers[one]!, brokers[other]!] : [brokers[other]!, brokers[one]!];
     // Two links between the same brokers can be for queues and for topics.
     const half = i < count - 1 ? '/queue/>' : '/topic/>';
     const filter = shape === 'twins' && count % 2 === 0 ? { include: [half], exclude: [] } : all;
-    if (!isOneWay) return [{ name: `l${i}`, from, to, duplex: true, filter, inFlightMax, detourMs }];
+    if (!isOneWay) return [{ name: `l${i}`, from, to, duplex: true, filter, inFlightMax, rerouteAfterMs }];
     return [
-      { name: `l${i}a`, from, to, duplex: false, filter, inFlightMax, detourMs },
-      { name: `l${i}b`, from: to, to: from, duplex: false, filter, inFlightMax, detourMs },
+      { name: `l${i}a`, from, to, duplex: false, filter, inFlightMax, rerouteAfterMs },
+      { name: `l${i}b`, from: to, to: from, duplex: false, filter, inFlightMax, rerouteAfterMs },
     ];
   });
   const isQuiet = random.chance(0.15);

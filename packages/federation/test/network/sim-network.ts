@@ -10,7 +10,7 @@ export interface LinkPlan {
   readonly duplex: boolean;
   readonly filter: LinkFilterOptions;
   readonly inFlightMax: number;
-  readonly detourMs: number;
+  readonly rerouteAfterMs: number;
 }
 
 /** A broker, as the network sees it. */

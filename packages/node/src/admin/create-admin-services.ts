@@ -52,7 +52,14 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
   const pager = new Pager(clock);
   const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
   const common = {
-    ...{ node, clock, broker, records, questions, pager, work, replica: broker.replica },
+    node,
+    clock,
+    broker,
+    records,
+    questions,
+    pager,
+    work,
+    replica: broker.replica,
     members: () => records.status.members,
     isMaster: () => broker.isMaster,
     wake: () => host.wake(),
@@ -75,7 +82,10 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
     sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
   });
   return {
-    ...{ work, clients, backups, imports },
+    work,
+    clients,
+    backups,
+    imports,
     queueAdmin: new QueueService(common),
     clocks: new ClockService(common),
     forecasts: new ForecastService(common),

@@ -159,15 +159,14 @@ export class ImportService {
     before?.silence.cancel();
     const { id, number } = block;
     const running: RunningImport = {
-      ...{
-        id,
-        number,
-        messages,
-        mastership: broker.mastershipNumber,
-        reader: new ExportFileReader(),
-        isOver: false,
-      },
-      ...{ outcome: Promise.resolve(interrupted), silence: this.#silence(id) },
+      id,
+      number,
+      messages,
+      mastership: broker.mastershipNumber,
+      reader: new ExportFileReader(),
+      isOver: false,
+      outcome: Promise.resolve(interrupted),
+      silence: this.#silence(id),
     };
     this.#running = running;
     running.outcome = this.#store(running, block);

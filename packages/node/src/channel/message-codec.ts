@@ -97,12 +97,21 @@ const refusal: FrameField<Refusal | null> = {
 };
 
 const consumerRequest: Fields<ConsumerRequest> = {
-  ...{ consumer: number, destination: text, prefetchMessages: number, prefetchBytes: number, window: number },
+  consumer: number,
+  destination: text,
+  prefetchMessages: number,
+  prefetchBytes: number,
+  window: number,
   binding: nullable(struct({ topic: text, selector: text, notFrom: text })),
   attributes: nullable(
     struct<ConsumerAttributes>({
-      ...{ priority: float, exclusive: flag, maxDeliveries: floatOr(null), redeliveryDelayMs: floatOr(null) },
-      ...{ redeliveryBackoff: floatOr(null), selector: text, ackTimeoutMs: float },
+      priority: float,
+      exclusive: flag,
+      maxDeliveries: floatOr(null),
+      redeliveryDelayMs: floatOr(null),
+      redeliveryBackoff: floatOr(null),
+      selector: text,
+      ackTimeoutMs: float,
     }),
   ),
 };
@@ -112,7 +121,10 @@ const attachedTopic = struct(interest);
 
 const attributes = encoded(encodeAttributes, decodeAttributes, null);
 const published: Fields<PublishedMessage> = {
-  ...{ number, stored: number, destination: text, timestampMs: float },
+  number,
+  stored: number,
+  destination: text,
+  timestampMs: float,
   message: struct<PublishedMessage['message']>({ envelope: byte, attributes, headerBlock: bytes, body: bytes }),
 };
 
@@ -166,7 +178,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   ownerConnected: [17, { consumer: number }],
   unbind: [20, { number, queue: text }],
   confirmed: [61, { number }],
-  hurry: [62, {}],
+  expedite: [62, {}],
   askAccepted: [75, {}],
   refusalsConfirmed: [64, { number }],
   refusedSession: [77, { session: number }],

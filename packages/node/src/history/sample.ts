@@ -72,7 +72,7 @@ export function findRow({ rows }: Sample, key: number): QueueFigures | null {
 export function* mergeSamples(older: Sample, newer: Sample, keepsRates: boolean): Steps<Sample> {
   const rows = new DataView(new ArrayBuffer(older.rows.byteLength + newer.rows.byteLength));
   const olderMs = older.toMs - older.fromMs;
-  const weight = olderMs / (olderMs + newer.toMs - newer.fromMs);
+  const olderShare = olderMs / (olderMs + newer.toMs - newer.fromMs);
   let length = 0;
   for (let i = 0, j = 0; i < older.rows.byteLength || j < newer.rows.byteLength;) {
     yield 2;
@@ -84,8 +84,8 @@ export function* mergeSamples(older: Sample, newer: Sample, keepsRates: boolean)
     if (isInNewer) j += rowBytes;
     const { depth, consumers } = isInNewer || newer.isComplete ? after : before;
     if (!keepsRates && depth + consumers === 0) continue;
-    const inPerSecond = before.inPerSecond * weight + after.inPerSecond * (1 - weight);
-    const outPerSecond = before.outPerSecond * weight + after.outPerSecond * (1 - weight);
+    const inPerSecond = before.inPerSecond * olderShare + after.inPerSecond * (1 - olderShare);
+    const outPerSecond = before.outPerSecond * olderShare + after.outPerSecond * (1 - olderShare);
     writeRow(rows, length, key, { depth, consumers, inPerSecond, outPerSecond });
     length += rowBytes;
   }

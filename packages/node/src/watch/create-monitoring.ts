@@ -80,7 +80,10 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
     { event: 'alarms', always: false, read: async () => (await alarms.list()).items },
   ]);
   const history = new BrokerHistory({
-    ...{ clock, disk: options.disk, questions, isMaster },
+    clock,
+    disk: options.disk,
+    questions,
+    isMaster,
     eachQueue: () => broker.status.eachQueueCounters(),
     readFigures: createFiguresReader(overview, clock),
   });
@@ -103,7 +106,8 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
   const users = access === undefined ? null : new UserAlarms({ ...asking, access, secret: cluster.secret, isMaster });
   const lookups = options.alarms?.lookups ?? (() => []);
   return new AlarmService({
-    ...{ ...asking, clock },
+    ...asking,
+    clock,
     book: new AlarmRegistry({
       node,
       clock,

@@ -1,7 +1,6 @@
 /** Upper bounds of the buckets in milliseconds. Longer durations count in one additional bucket. */
 const boundsMs = [
-  ...[0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500],
-  ...[1000, 2500, 5000, 10_000, 30_000, 60_000, 600_000, 3_600_000],
+  0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000, 60_000, 600_000, 3_600_000,
 ] as const;
 
 export interface DurationBucket {

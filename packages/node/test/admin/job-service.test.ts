@@ -24,7 +24,10 @@ function serviceOf(turns: number): JobService {
     replica: { scheduledJobs: () => [{ position: 17, size: 1, nextMs: 5 }] as unknown as readonly ScheduledJob[] },
   };
   return new JobService({
-    ...{ clock, broker, records: { readPayloads: async () => [] }, wake: () => {} },
+    clock,
+    broker,
+    records: { readPayloads: async () => [] },
+    wake: () => {},
     questions: {
       onQuestion: (one) => {
         answer = one;
@@ -43,12 +46,11 @@ t.test('the master removes a job and answers when the removal is complete', asyn
 
 t.test('a job cannot be removed without a master, and a job with an unreadable record is not listed', async (t) => {
   const without = new JobService({
-    ...{
-      clock: {} as Clock,
-      broker: { master: { queueAdmin: null } } as never,
-      records: { readPayloads: async () => [] },
-    },
-    ...{ wake: () => {}, questions: { onQuestion: () => {}, ask: async () => null, askLeader: async () => null } },
+    clock: {} as Clock,
+    broker: { master: { queueAdmin: null } } as never,
+    records: { readPayloads: async () => [] },
+    wake: () => {},
+    questions: { onQuestion: () => {}, ask: async () => null, askLeader: async () => null },
   });
   t.match(await without.remove('17'), { done: false, why: 'no-leader' });
   t.same(await serviceOf(0).list(), [], 'the record of job 17 cannot be read');

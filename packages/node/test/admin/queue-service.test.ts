@@ -47,7 +47,9 @@ async function start(): Promise<Set> {
   bench.attach('p');
   let token = 0;
   return {
-    ...{ bench, service, master },
+    bench,
+    service,
+    master,
     async carryOut(request, meanwhile = () => {}) {
       let outcome: QueueAdminResult | null = null;
       void service.carryOut(request).then((one) => (outcome = one));
@@ -217,7 +219,11 @@ t.test('a queue is shown with its depth and state, and its messages with headers
     queue: '/queue/q',
     messages: [
       {
-        ...{ id: `${first}`, state: 'ready', bodyBytes: 4, body: 'bo', truncated: true },
+        id: `${first}`,
+        state: 'ready',
+        bodyBytes: 4,
+        body: 'bo',
+        truncated: true,
         headers: { colour: 'red', 'message-id': `${first}`, destination: '/queue/q', 'content-length': '4' },
       },
       { id: `${second}`, state: 'set-aside', headers: {} },

@@ -24,8 +24,12 @@ t.test('an alarm that lasts is logged once when it starts and once when it ends'
     publishAdvisory: ({ details }) => advisories.push(`${details['event']} ${details['about']}`),
   });
   const link: AlarmCondition = {
-    ...{ code: 'link-down', severity: 'warning', about: 'lyon', afterMs: 1000 },
-    ...{ reason: 'link lyon is down', remedy: 'start it' },
+    code: 'link-down',
+    severity: 'warning',
+    about: 'lyon',
+    afterMs: 1000,
+    reason: 'link lyon is down',
+    remedy: 'start it',
   };
   const other = { ...link, about: 'nice', reason: 'link nice is down', severity: 'critical', afterMs: 0 } as const;
 

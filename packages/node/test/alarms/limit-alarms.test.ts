@@ -26,7 +26,9 @@ t.test('an alarm is raised if waiting messages exceed the store limit before the
   const codes = (pressure: 'none' | 'hard'): readonly string[] =>
     storeAlarms({
       broker: { isMaster: true, replica: { indexBytes: 0, storeBytes: 937 } },
-      ...{ indexBytesMax: 1000, storeBytesMax: 1000, disk: { pressure } },
+      indexBytesMax: 1000,
+      storeBytesMax: 1000,
+      disk: { pressure },
     }).map(({ code }) => code);
   t.same(codes('none'), ['store-full']);
   t.same(codes('hard'), [], 'the alarm of the disk covers it');

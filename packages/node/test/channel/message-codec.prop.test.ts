@@ -124,7 +124,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   record({ type: typed('publish'), from: natural, sender: text, ...published }),
   record({ type: typed('unbind'), number: natural, queue: text }),
   record({ type: typed('sync'), number: natural }),
-  record({ type: typed('hurry') }),
+  record({ type: typed('expedite') }),
   record({ type: typed('askAccepted') }),
   record({ type: typed('refusalsConfirmed'), number: natural }),
   record({ type: typed('refusedSession'), session: natural }),

@@ -16,8 +16,13 @@ const refusal = { code: 'store-full', message: 'f' } as const;
 const request = { consumer: 1, destination: 'q', prefetchMessages: 2, prefetchBytes: 300, window: 4 };
 const binding = { topic: 't', selector: 's', notFrom: 'n' };
 const attributes = {
-  ...{ priority: 1, exclusive: true, maxDeliveries: 2, redeliveryDelayMs: null, redeliveryBackoff: 4 },
-  ...{ selector: 's', ackTimeoutMs: 5 },
+  priority: 1,
+  exclusive: true,
+  maxDeliveries: 2,
+  redeliveryDelayMs: null,
+  redeliveryBackoff: 4,
+  selector: 's',
+  ackTimeoutMs: 5,
 };
 const attached = { ...request, binding: null, attributes: null, held: [5], heldInMemory: [-2] };
 const group = { consumer: 1, destination: 'q', positions: [2, 3] };
@@ -63,7 +68,7 @@ const fromNode: readonly [NodeMessage, string][] = [
   [{ type: 'ownerConnected', consumer: 1 }, '1101'],
   [{ type: 'unbind', number: 1, queue: 'q' }, '14010171'],
   [{ type: 'confirmed', number: 1 }, '3d01'],
-  [{ type: 'hurry' }, '3e'],
+  [{ type: 'expedite' }, '3e'],
   [{ type: 'refusalsConfirmed', number: 1 }, '4001'],
   [{ type: 'refusedSession', session: 1 }, '4d01'],
   [{ type: 'receipted', session: 1, number: 2 }, '550102'],

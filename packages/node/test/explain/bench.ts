@@ -8,17 +8,19 @@ export const nowMs = 1_000_000;
 
 export function consumer(more: Partial<ConsumerDetails> = {}): ConsumerDetails {
   return {
-    ...{
-      node: 'b',
-      consumer: 7,
-      state: 'served',
-      exclusive: false,
-      messages: 0,
-      bytes: 0,
-      messagesMax: 10,
-      bytesMax: 1 << 24,
-    },
-    ...{ isFull: false, longestSinceMs: null, selector: '', selectsNone: false, reserved: 0 },
+    node: 'b',
+    consumer: 7,
+    state: 'served',
+    exclusive: false,
+    messages: 0,
+    bytes: 0,
+    messagesMax: 10,
+    bytesMax: 1 << 24,
+    isFull: false,
+    longestSinceMs: null,
+    selector: '',
+    selectsNone: false,
+    reserved: 0,
     ...more,
   };
 }
@@ -46,15 +48,23 @@ export function queue(depth: number, more: Partial<DispatchDetails> | null, know
     known,
     paused: false,
     bound: [],
-    ...{ topic: null, inPerSecond: 0, outPerSecond: 0 },
+    topic: null,
+    inPerSecond: 0,
+    outPerSecond: 0,
     dispatch: more === null ? null : dispatch(more),
   };
 }
 
 export function subscription(more: Partial<NodeSubscription> = {}): NodeSubscription {
   return {
-    ...{ session: 'b-1-1', client: '127.0.0.1:5000', consumer: 7, unsettled: 1 },
-    ...{ waitingMessages: 0, waitingBytes: 0, droppedMessages: 0, unsentBytes: 0 },
+    session: 'b-1-1',
+    client: '127.0.0.1:5000',
+    consumer: 7,
+    unsettled: 1,
+    waitingMessages: 0,
+    waitingBytes: 0,
+    droppedMessages: 0,
+    unsentBytes: 0,
     ...more,
   };
 }
@@ -65,7 +75,9 @@ export function view(more: Partial<NodeClientsView> = {}): NodeClientsView {
     node: 'b' as NodeId,
     waiting: null,
     heldUpBy: null,
-    ...{ applied: 5000, waitsForApply: false, standsStill: false },
+    applied: 5000,
+    waitsForApply: false,
+    standsStill: false,
     clients: 1,
     total: subscriptions.length,
     subscriptions,

@@ -56,14 +56,12 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
   const members = new Members();
   const { clock } = bench.world.host('explainer').start();
   const explainer = new Explainer({
-    ...{
-      node: a,
-      clock,
-      broker: bench.broker,
-      questions: members.questions,
-      topicDrops: () => [],
-      topicBacklogBytes: 1000,
-    },
+    node: a,
+    clock,
+    broker: bench.broker,
+    questions: members.questions,
+    topicDrops: () => [],
+    topicBacklogBytes: 1000,
     readRecords: (positions) => {
       const read = bench.readPayloads(positions);
       bench.reads.pop()!.answer();
@@ -80,7 +78,10 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
     leaseLeftMs: () => null,
     links: { details: [], remoteDemand: () => [], lostDemand: () => [], locate: async () => null },
     intake: () => ({
-      ...{ storeBytes: 0, storeBytesMax: Infinity, indexBytes: 0, indexBytesMax: Infinity },
+      storeBytes: 0,
+      storeBytesMax: Infinity,
+      indexBytes: 0,
+      indexBytesMax: Infinity,
       disk: { pressure: 'none', reason: null },
     }),
     ...more,
@@ -98,7 +99,10 @@ t.test('the master asks all reachable nodes for their clients', async (t) => {
   await bench.settle();
   const explanation = await explainer.explain('q');
   t.match(explanation, {
-    ...{ subject: '/queue/q', kind: 'queue', by: a, confirmed: true },
+    subject: '/queue/q',
+    kind: 'queue',
+    by: a,
+    confirmed: true,
     summary: '2 messages (20 bytes), 1 ready, 1 unacknowledged or being settled; 1 consumer',
     reasons: [{ code: 'windows-full', consumers: [{ node: a, session: 's', client: '127.0.0.1:5000' }] }],
   });
@@ -143,7 +147,9 @@ t.test('a message is reported as held, as waiting like its queue, as unknown, or
   await bench.settle();
   const [held, ready] = [...bench.live];
   t.match(await explainer.explain(`${held}`), {
-    ...{ subject: `${held}`, kind: 'message', confirmed: true },
+    subject: `${held}`,
+    kind: 'message',
+    confirmed: true,
     reasons: [{ code: 'held', consumer: { session: 's' } }],
   });
   t.match(await explainer.explain(`${ready}`), { reasons: [{ code: 'windows-full' }] });
@@ -168,7 +174,8 @@ t.test('a topic is reported with the slow subscribers of other nodes', async (t)
   const behind = subscription({ consumer: null, waitingMessages: 3, waitingBytes: 300 });
   members.answers.set(b, view({ subscriptions: [behind] }));
   t.match(await explainer.explain('/topic/t'), {
-    ...{ kind: 'topic', summary: '1 subscriber, 3 messages waiting' },
+    kind: 'topic',
+    summary: '1 subscriber, 3 messages waiting',
     reasons: [{ code: 'subscriber-behind', node: b, backlogBytesMax: 1000 }],
   });
 });
@@ -207,7 +214,9 @@ t.test('a node explains a queue by itself if the master is missing, silent or se
   await bench.follow();
   members.leader = null;
   t.match(await explainer.explain('q'), {
-    ...{ by: a, confirmed: false, summary: '1 message (10 bytes)' },
+    by: a,
+    confirmed: false,
+    summary: '1 message (10 bytes)',
     reasons: [{ code: 'no-master', text: 'no master is known', needed: 2 }],
   });
   members.leader = b;
@@ -246,8 +255,13 @@ t.test('valid questions of other members are answered, and invalid ones get null
   bench.subscribe('s', 1);
   await bench.settle();
   t.match(await members.ask({ view: '/queue/q' }, false), {
-    ...{ node: a, clients: 1, waiting: { forMs: 5 }, heldUpBy: null },
-    ...{ applied: bench.broker.replica.applied, waitsForApply: false, standsStill: false },
+    node: a,
+    clients: 1,
+    waiting: { forMs: 5 },
+    heldUpBy: null,
+    applied: bench.broker.replica.applied,
+    waitsForApply: false,
+    standsStill: false,
     subscriptions: [{ session: 's', client: '127.0.0.1:5000', consumer: 1, unsettled: 0, unsentBytes: 0 }],
   });
   t.match(await members.ask({ explain: '/queue/q' }, true), { by: a, confirmed: true });

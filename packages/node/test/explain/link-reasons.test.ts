@@ -6,7 +6,10 @@ import { consumer, dispatch, facts, nowMs, queue } from './bench.ts';
 
 const down = {
   ...({ name: 'nice', state: 'waiting', peer: null, downSinceMs: nowMs - 5000 } as const),
-  ...{ lastError: { reason: 'nobody is there', atMs: nowMs }, bound: 0, handedOver: 0, taken: 0 },
+  lastError: { reason: 'nobody is there', atMs: nowMs },
+  bound: 0,
+  handedOver: 0,
+  taken: 0,
 };
 
 t.test('messages that wait for remote consumers are reported with their link and with links that are down', (t) => {
@@ -37,7 +40,9 @@ t.test('unreachable remote consumers are reported with the link that announced t
   const reasons = queueReasons(queue(3, { ready: 3 }), facts({ links }), null);
   t.match(reasons, [
     {
-      ...{ code: 'far-consumers-lost', link: 'hub', broker: 'nice' },
+      code: 'far-consumers-lost',
+      link: 'hub',
+      broker: 'nice',
       text: /^consumers of broker nice wanted .*\(through link hub\).*whether link hub and the links of paris are up/,
     },
   ]);

@@ -67,7 +67,9 @@ t.test('a message is reported as waiting if the consumer that owns its group has
   const ready = { state: 'ready', consumer: owner, sinceMs: null } as const;
   t.match(messageReasons(message({ holder: ready, group: 'order 7' }), dispatch(), facts()), [
     {
-      ...{ code: 'group-held', group: 'order 7', consumer: { session: 'b-1-1' } },
+      code: 'group-held',
+      group: 'order 7',
+      consumer: { session: 'b-1-1' },
       text: /^its group order 7 \(JMSXGroupID\) belongs to session b-1-1 on node b .*: it holds 10 messages, of at most 10, /,
     },
   ]);
@@ -85,7 +87,9 @@ t.test('a dead letter is reported with its cause and its original queue', async 
     {
       code: 'dead-letter',
       text: /^it is a dead letter, from \/queue\/orders: it was returned as often as maxDeliveries allows\. /,
-      ...{ reason: 'max-deliveries', originalDestination: '/queue/orders', deliveries: 6 },
+      reason: 'max-deliveries',
+      originalDestination: '/queue/orders',
+      deliveries: 6,
     },
   ]);
   const later = messageReasons(message({ deadLetter: { ...deadLetter, reason: 'expired' } }), null, facts());
@@ -157,7 +161,9 @@ t.test('nodes are reported if their clients wait for a master or their producers
   ];
   t.match(nodeReasons(facts({ nodes })), [
     {
-      ...{ code: 'node-waits', node: 'b', ...waiting },
+      code: 'node-waits',
+      node: 'b',
+      ...waiting,
       text: /^node b has not been attached to the master for 4\.0 s, so its 3 clients wait; they are disconnected in 16 s /,
     },
     { code: 'producers-held', node: 'd', text: 'node d does not read from its producers now: the disk is slow' },

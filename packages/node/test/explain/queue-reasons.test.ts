@@ -23,7 +23,8 @@ t.test('messages in a queue without consumers are reported with their number', a
   const one = queueReasons(queue(1, { ready: 1 }), facts(), null);
   t.same(one, [
     {
-      ...{ code: 'no-consumer', ready: 1 },
+      code: 'no-consumer',
+      ready: 1,
       text: '1 message waits, and /queue/q has no consumer: start one',
     },
   ]);
@@ -107,7 +108,11 @@ t.test('consumers on an unreachable node are reported with the time until redeli
   const leases = { leaseLeftMs: (node: string): number | null => (node === 'b' ? 7_000 : null) };
   t.match(queueReasons(queue(7, { ready: 1, consumers }), facts(leases), null), [
     {
-      ...{ code: 'node-away', node: 'b', count: 2, messages: 4, leaseLeftMs: 7_000 },
+      code: 'node-away',
+      node: 'b',
+      count: 2,
+      messages: 4,
+      leaseLeftMs: 7_000,
       text: /^node b can't be reached: its 2 consumers \(with 4 unacknowledged messages\) .* redelivered in 7\.0 s\. /,
     },
     { code: 'node-away', node: 'c', count: 1, leaseLeftMs: null, text: /^node c can't be reached: its 1 consumer / },
@@ -132,7 +137,10 @@ t.test('messages that no selector matches are reported with the selectors', asyn
   const [reason, ...more] = queueReasons(queue(3, { ready: 3, consumers: [selecting] }), facts(), null);
   t.same(more, []);
   t.match(reason, {
-    ...{ code: 'not-selected', ready: 3, count: 1, selectors: ["kind = 'a'"] },
+    code: 'not-selected',
+    ready: 3,
+    count: 1,
+    selectors: ["kind = 'a'"],
     text: /^3 messages wait in \/queue\/q, and the only consumer with capacity \(with the selector kind = 'a'\) selects none of them/,
   });
   const full = consumer({ consumer: 8, isFull: true, messages: 10, longestSinceMs: nowMs });
@@ -154,7 +162,9 @@ t.test('messages of a group are reported as waiting for the consumer that owns t
   const free = consumer({ consumer: 8 });
   t.match(queueReasons(queue(14, { ready: 4, consumers: [owner, free] }), facts(), null), [
     {
-      ...{ code: 'group-held', ready: 4, consumer: { session: 'b-1-1' } },
+      code: 'group-held',
+      ready: 4,
+      consumer: { session: 'b-1-1' },
       text: /^4 messages wait for session b-1-1 on node b .* owns their groups \(JMSXGroupID\) and holds 10 messages, /,
     },
   ]);
@@ -167,7 +177,10 @@ t.test('an exclusive consumer is reported with the number of consumers on standb
   t.match(queueReasons(queue(12, { ready: 2, consumers: [standby, exclusive] }), facts(), null), [
     { code: 'windows-full', count: 1, text: /: the only consumer that may get them, session b-1-1 on node b / },
     {
-      ...{ code: 'exclusive', node: 'b', session: 'b-1-1', standby: 1 },
+      code: 'exclusive',
+      node: 'b',
+      session: 'b-1-1',
+      standby: 1,
       text: /^session b-1-1 on node b \(127\.0\.0\.1:5000\) uses the queue exclusively .*: 1 other consumer is on standby /,
     },
   ]);
@@ -182,7 +195,9 @@ t.test('a queue without ready messages is reported with its unacknowledged and a
   const consumers = [consumer({ messages: 2, longestSinceMs: nowMs - 3000 }), consumer({ consumer: 8 })];
   t.match(queueReasons(queue(3, { settling: 1, consumers }), facts(), null), [
     {
-      ...{ code: 'all-held', messages: 2, count: 1 },
+      code: 'all-held',
+      messages: 2,
+      count: 1,
       text: /^no message is ready: 1 consumer holds 2 unacknowledged messages: .* holds 2 messages, of at most 10, the oldest for 3\.0 s\. /,
     },
     { code: 'settling', messages: 1, text: /^1 message has been acknowledged, / },

@@ -24,7 +24,9 @@ class Nodes {
   start(name: string): BrokerHistory {
     const { clock, disk } = this.world.host(name).start();
     const history = new BrokerHistory({
-      ...{ clock, disk, isMaster: () => this.master === name },
+      clock,
+      disk,
+      isMaster: () => this.master === name,
       eachQueue: () => this.queues(this.world.simulation.nowMs / 1000),
       readFigures: async () => ({ messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 }) as FiguresEvent,
       questions: {
@@ -51,8 +53,13 @@ class Nodes {
 }
 
 const busy = (seconds: number): QueueCounters => ({
-  ...{ name: 'busy', depth: Math.floor(seconds), consumers: 2 },
-  ...{ added: 3 * seconds, removed: 2 * seconds, moved: 0, destroyed: 0 },
+  name: 'busy',
+  depth: Math.floor(seconds),
+  consumers: 2,
+  added: 3 * seconds,
+  removed: 2 * seconds,
+  moved: 0,
+  destroyed: 0,
 });
 const idle = { name: 'idle', depth: 20_000, consumers: 0, added: 0, removed: 0, moved: 0, destroyed: 0 };
 

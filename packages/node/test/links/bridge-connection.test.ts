@@ -15,10 +15,24 @@ const series = { broker: 'paris', link: 'far', incarnation: 1, opened: 1 };
 const rabbit = 'server:RabbitMQ/3.10.8';
 const activeMq = 'server:ActiveMQ/5.17.2';
 const settings: LinkSettings = {
-  ...{ name: 'far', peer: 'stomp', uri: 'tcp://far:61613', duplex: false, include: [], exclude: [] },
-  ...{ statics: ['/queue/q'], drains: [], networkTtl: 8, preferLocal: true, login: null, passcode: null, host: null },
-  ...{ tls: { ca: null, cert: null, key: null }, inFlightMax: 5, replayDelayMs: 100 },
-  ...{ bytesPerSecondMax: Infinity, messageBytesMax: Infinity },
+  name: 'far',
+  peer: 'stomp',
+  uri: 'tcp://far:61613',
+  duplex: false,
+  include: [],
+  exclude: [],
+  statics: ['/queue/q'],
+  drains: [],
+  networkTtl: 8,
+  preferLocal: true,
+  login: null,
+  passcode: null,
+  host: null,
+  tls: { ca: null, cert: null, key: null },
+  inFlightMax: 5,
+  replayDelayMs: 100,
+  bytesPerSecondMax: Infinity,
+  messageBytesMax: Infinity,
 };
 
 /** A bridge to a broker whose bytes the test writes and reads, on the connection that was opened last. */
@@ -45,7 +59,11 @@ class Bench {
       const connection = new FakeConnection();
       const opening = ClientConnection.open(parseBrokerUri(settings.uri).brokers[0]!, {
         network: { connect: async () => connection },
-        ...{ clock, login: null, passcode: null, heartBeatMs: 0, connectTimeoutMs: 1000 },
+        clock,
+        login: null,
+        passcode: null,
+        heartBeatMs: 0,
+        connectTimeoutMs: 1000,
       });
       await Promise.resolve();
       this.connections.push(connection);
@@ -104,7 +122,7 @@ function message(headers: string, more: Partial<ForwardedMessage> = {}): Forward
 async function fetched(server: string, headers: string): Promise<ForwardedMessage & { readonly headers: string }> {
   const bench = await Bench.open(server, { drains: ['/queue/in'] });
   const id = { broker: 'stomp:far', link: 'far', incarnation: 1, opened: 7 };
-  await bench.say({ type: 'begun', progress: { id, received: 0, ended: false, refused: [] } });
+  await bench.say({ type: 'progress', progress: { id, received: 0, ended: false, refused: [] } });
   await bench.hear(`MESSAGE\nsubscription:fetch-1\nmessage-id:m\nack:k\ndestination:/queue/in\n${headers}\n\nhi\0`);
   const [came] = bench.said.flatMap((said) => (said.type === 'handOver' ? [said.message] : []));
   return { ...came!, headers: Buffer.from(came!.headerBlock).toString() };

@@ -69,28 +69,39 @@ const carried = record({
 const control: fc.Arbitrary<Message> = fc.oneof(
   record({ type: fc.constant('closeAccounts' as const), accounts: list(text) }),
   record({
-    ...{ type: fc.constant('hello' as const), broker: id, incarnation: natural, link: text },
-    ...{ sends: fc.boolean(), takes: fc.boolean(), closesAccounts: fc.constant(true) },
+    type: fc.constant('hello' as const),
+    broker: id,
+    incarnation: natural,
+    link: text,
+    sends: fc.boolean(),
+    takes: fc.boolean(),
+    closesAccounts: fc.constant(true),
     formerClaims: record({
       broker: id,
       queues: list(fc.tuple(text, record({ priority: fc.integer(), sinceMs: natural }))),
     }),
   }),
   record({
-    ...{ type: fc.constant('hello' as const), broker: id, incarnation: natural, link: text },
-    ...{ sends: fc.boolean(), takes: fc.boolean() },
+    type: fc.constant('hello' as const),
+    broker: id,
+    incarnation: natural,
+    link: text,
+    sends: fc.boolean(),
+    takes: fc.boolean(),
   }),
   record({
     type: fc.constant('grant' as const),
     limits: list(fc.tuple(text, fc.oneof(natural, fc.constant(Infinity)))),
   }),
   record({ type: fc.constantFrom('begin' as const, 'end' as const), series }),
-  record({ type: fc.constant('begun' as const), progress }),
+  record({ type: fc.constant('progress' as const), progress }),
   record({ type: fc.constant('taken' as const), upTo: natural, refused }),
   record({ type: fc.constant('ended' as const), series, progress }),
   record({ type: fc.constant('locate' as const), series, number: natural }),
   record({
-    ...{ type: fc.constant('located' as const), series, number: natural },
+    type: fc.constant('located' as const),
+    series,
+    number: natural,
     id: fc.option(natural),
   }),
 );
@@ -139,6 +150,15 @@ t.test('control messages of a link arrive unchanged, however their bytes are spl
       return received.length === messages.length;
     }),
   );
+});
+
+t.test('`progress` has the name on the wire that all versions know', async (t) => {
+  const connection = new FakeConnection();
+  const link = new LinkConnection(connection, 'SEND', { message() {}, more() {}, lost() {} });
+  const id = fc.sample(series, 1)[0]!;
+  link.send({ type: 'progress', progress: { id, received: 1, ended: false, refused: [] } });
+  link.flush();
+  t.match(Buffer.from(connection.take()).toString(), '{"type":"begun","progress":');
 });
 
 t.test('a link preserves body, time and attributes of messages from every STOMP version', async (t) => {

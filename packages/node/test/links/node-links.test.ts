@@ -13,20 +13,24 @@ const hello = { type: 'hello', broker: 'lyon', incarnation: 3, link: 'hub', send
 
 function link(name: string, more: Partial<LinkSettings> = {}): LinkSettings {
   return {
-    ...{
-      name,
-      peer: 'lockstep' as const,
-      host: null,
-      uri: 'tcp://127.0.0.1:1',
-      duplex: true,
-      include: [],
-      exclude: [],
-      statics: [],
-      drains: [],
-      networkTtl: 8,
-    },
-    ...{ preferLocal: true, login: null, passcode: null, tls: { ca: null, cert: null, key: null } },
-    ...{ inFlightMax: 10, replayDelayMs: 100, bytesPerSecondMax: Infinity, messageBytesMax: Infinity },
+    name,
+    peer: 'lockstep' as const,
+    host: null,
+    uri: 'tcp://127.0.0.1:1',
+    duplex: true,
+    include: [],
+    exclude: [],
+    statics: [],
+    drains: [],
+    networkTtl: 8,
+    preferLocal: true,
+    login: null,
+    passcode: null,
+    tls: { ca: null, cert: null, key: null },
+    inFlightMax: 10,
+    replayDelayMs: 100,
+    bytesPerSecondMax: Infinity,
+    messageBytesMax: Infinity,
     ...more,
   };
 }

@@ -12,7 +12,8 @@ t.test('each source is read once a second for all subscribers, and changes are p
     { event: 'figures', always: true, read: async () => ({ reads: ++reads }) },
     { event: 'links', always: false, read: async () => ({ state }) },
     {
-      ...{ event: 'alarms', always: false },
+      event: 'alarms',
+      always: false,
       read: () => {
         stuckReads++;
         return stuck;

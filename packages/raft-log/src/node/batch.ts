@@ -124,7 +124,7 @@ export type RaftInput =
    */
   | { readonly type: 'snapshotTaken'; readonly index: number }
   /** Proposals with `canWait` become due. */
-  | { readonly type: 'hurry' }
+  | { readonly type: 'expedite' }
   /**
    * Asks whether this member leads now. The reply is in `RaftBatch.readsConfirmed`, once. `context`: chosen by the
    * driver, and repeated in the reply.

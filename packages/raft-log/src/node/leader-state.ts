@@ -68,8 +68,8 @@ export class LeaderState {
    * of the confirmed rounds counts, not the arrival of the replies: after a stall, replies that waited in the sockets
    * prove nothing, because another member may lead by now.
    */
-  get hasConfirmedQuorum(): boolean {
-    return !this.#isEnding && this.#peers.hasConfirmedQuorum;
+  get hasQuorumForRecentRound(): boolean {
+    return !this.#isEnding && this.#peers.hasQuorumForRecentRound;
   }
 
   get progress(): readonly PeerProgress[] {
@@ -108,13 +108,13 @@ export class LeaderState {
     const { configuration: inUse, commitIndex } = this.#member;
     const { votersOutgoing, learners } = inUse.configuration;
     const isChanging = inUse.index > commitIndex || votersOutgoing.length > 0 || learners.length > 0;
-    return !this.#isEnding && !isChanging && this.ownTermCommitted && this.#peers.isQuorumClose;
+    return !this.#isEnding && !isChanging && this.ownTermCommitted && this.#peers.hasQuorumWithinTwoHeartbeats;
   }
 
   /** Returns false if this member must stop leading. `unread`: see `RaftInput`. */
   tick(ticks: number, unread: number): boolean {
     this.#peers.countQuorums();
-    if (this.#peers.isQuorumHeard) this.#missedQuorumTicks = 0;
+    if (this.#peers.hasQuorumWithinElectionTimeout) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
     // A witness never serves, so it can try again in the same term.
@@ -244,7 +244,7 @@ export class LeaderState {
   get #refusal(): ProposeRefusal | null {
     if (this.#member.isWitnessItself) return { reason: 'not-leader', leader: null };
     if (this.#isEnding) return { reason: 'transferring' };
-    return this.#peers.isQuorumHeard ? null : { reason: 'no-quorum' };
+    return this.#peers.hasQuorumWithinElectionTimeout ? null : { reason: 'no-quorum' };
   }
 
   #append(entry: Entry, canWait = false): void {

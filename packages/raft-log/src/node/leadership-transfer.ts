@@ -46,7 +46,7 @@ export class LeadershipTransfer {
     if (to === null) return;
     this.#transfer = { to, isRequired: wanted !== null, since, isTold: false, died: new Set() };
     // The successor needs the whole log.
-    this.#member.log.hurry();
+    this.#member.log.expedite();
   }
 
   /** Ends an attempt that takes too long. Returns true if it has ended one whose successor may still campaign. */

@@ -10,11 +10,11 @@ export class Peers {
   /** All other members, including those that are leaving. */
   all: readonly FollowerProgress[] = [];
   /** Whether a majority has replied within the last election timeout. `countQuorums` sets this and the next two. */
-  isQuorumHeard = false;
+  hasQuorumWithinElectionTimeout = false;
   /** Whether a majority has replied within two heartbeats. */
-  isQuorumClose = false;
+  hasQuorumWithinTwoHeartbeats = false;
   /** Whether a majority has replied to a round that began within the last election timeout. */
-  hasConfirmedQuorum = false;
+  hasQuorumForRecentRound = false;
 
   /** `voters`: the members that elected this leader, and so have just been heard. */
   constructor(member: Member, voters: ReadonlySet<NodeId>) {
@@ -79,9 +79,9 @@ export class Peers {
   countQuorums(): void {
     const { now, options } = this.#member;
     const isRecent = (at: number | null, ticks: number): boolean => at !== null && now - at < ticks;
-    this.isQuorumHeard = this.#agree((peer) => peer.standing === 'voter' && this.isAlive(peer));
-    this.isQuorumClose = this.#agree(({ heardAt }) => isRecent(heardAt, 2 * options.heartbeatTicks + 1));
-    this.hasConfirmedQuorum = this.#agree(
+    this.hasQuorumWithinElectionTimeout = this.#agree((peer) => peer.standing === 'voter' && this.isAlive(peer));
+    this.hasQuorumWithinTwoHeartbeats = this.#agree(({ heardAt }) => isRecent(heardAt, 2 * options.heartbeatTicks + 1));
+    this.hasQuorumForRecentRound = this.#agree(
       ({ standing, confirmedAt }) => standing === 'voter' && isRecent(confirmedAt, options.electionTicks),
     );
   }

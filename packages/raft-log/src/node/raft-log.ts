@@ -98,7 +98,7 @@ export class RaftLog {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
-  /** `canWait`: the entry goes to the disk and to followers with the next one that can't wait, or after `hurry`. */
+  /** `canWait`: the entry goes to the disk and to followers with the next one that can't wait, or after `expedite`. */
   append(entry: Entry, canWait = false): void {
     assert(entry.index === this.lastIndex + 1, 'an entry must follow the last one');
     this.lastIndex = entry.index;
@@ -115,7 +115,7 @@ export class RaftLog {
   }
 
   /** Makes all waiting entries due. */
-  hurry(): void {
+  expedite(): void {
     this.dueIndex = this.lastIndex;
   }
 

@@ -101,7 +101,7 @@ export class RaftNode {
    */
   get isServing(): boolean {
     const leadership = this.#roles.leadership;
-    return leadership !== null && leadership.ownTermCommitted && leadership.hasConfirmedQuorum;
+    return leadership !== null && leadership.ownTermCommitted && leadership.hasQuorumForRecentRound;
   }
 
   /**
@@ -171,7 +171,7 @@ export class RaftNode {
   /**
    * Appends at least one command, all or none, in order. Returns the index of the first one, or the reason for the
    * refusal. `canWait`: the commands cause no batch by themselves. They are part of the next batch that writes
-   * something else, or follow after a `hurry` input.
+   * something else, or follow after an `expedite` input.
    */
   propose(payloads: readonly Uint8Array[], canWait = false): number | ProposeRefusal {
     assert(payloads.length > 0, 'nothing to propose');
@@ -198,8 +198,8 @@ export class RaftNode {
   step(input: RaftInput): void {
     this.#isIdle = false;
     switch (input.type) {
-      case 'hurry':
-        this.#member.log.hurry();
+      case 'expedite':
+        this.#member.log.expedite();
         break;
       case 'tick':
         this.#roles.tick(input.ticks, input.unread ?? 0);

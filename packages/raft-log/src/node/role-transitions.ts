@@ -158,7 +158,7 @@ export class RoleTransitions {
     this.#member.leader = leader;
     this.leadership?.end();
     this.leadership = null;
-    this.#member.log.hurry();
+    this.#member.log.expedite();
     this.elections.reset();
     this.following.reset();
   }

@@ -38,7 +38,7 @@ export class ProposalBench {
 
   constructor(options: ProposalBenchOptions) {
     this.#options = options;
-    const hurry = (): void => {
+    const expedite = (): void => {
       this.#node.dueIndex = this.#lastIndex;
       this.#schedule();
     };
@@ -52,7 +52,7 @@ export class ProposalBench {
           callback();
         }),
     };
-    const context = { clock, members, input: hurry, requestTurn: hurry };
+    const context = { clock, members, input: expedite, requestTurn: expedite };
     this.delay = new ProposalDelay(context as never, this.#node as never);
   }
 

@@ -84,7 +84,7 @@ export class Scenario {
     },
     propose: ([id, ...payloads]) => this.#propose(id!, payloads, false),
     'propose-delayed': ([id, ...payloads]) => this.#propose(id!, payloads, true),
-    'end-delay': ([id]) => this.#step(id!, { type: 'hurry' }),
+    'end-delay': ([id]) => this.#step(id!, { type: 'expedite' }),
     flush: ([id]) => this.#flush(id!),
     'peer-down': ([id, peer]) => this.#step(id!, { type: 'peerDown', peer: peer as NodeId }),
     'peer-up': ([id, peer]) => this.#step(id!, { type: 'peerUp', peer: peer as NodeId }),

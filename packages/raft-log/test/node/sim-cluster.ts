@@ -187,7 +187,7 @@ export class SimCluster {
 
   #tick(member: SimMember, ticks: number): void {
     for (let at = 0; at < ticks; at += 1) this.invariants.membership.ticked(member);
-    if (member.node.isWaiting) this.#input(member, () => member.node.step({ type: 'hurry' }));
+    if (member.node.isWaiting) this.#input(member, () => member.node.step({ type: 'expedite' }));
     this.#input(member, () => member.node.step({ type: 'tick', ticks }));
     this.invariants.elections.ticked(member);
   }

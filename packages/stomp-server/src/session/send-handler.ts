@@ -154,7 +154,7 @@ export class SendHandler {
     const refuse = (why: string): FrameError => ({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
     if (access.token === undefined) return refuse('this connection has not logged in with a token');
     if (frame.bodyLength > limits.headerBytes) return refuse('the body is too long for a token');
-    this.#context.hurry();
+    this.#context.expedite();
     const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
     const token = Buffer.from(frame.body).toString().trim();
     void access.token.renew(token).then((refusal) => events.onRenewalChecked?.(request, refusal));

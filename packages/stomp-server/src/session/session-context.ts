@@ -135,13 +135,13 @@ export class SessionContext {
   writeReceiptInOrder(frame: Frame): null {
     const receipt = frame.header('receipt');
     if (receipt === undefined) return null;
-    if (this.unanswered.attachReceipt(receipt)) this.hurry();
+    if (this.unanswered.attachReceipt(receipt)) this.expedite();
     else this.writer.receipt(receipt);
     return null;
   }
 
   /** The client waits for the answers to its requests now. Has the broker complete the requests that it may delay. */
-  hurry(): void {
-    if (this.unanswered.canWait) this.broker.submit({ type: 'hurry', session: this.id });
+  expedite(): void {
+    if (this.unanswered.canWait) this.broker.submit({ type: 'expedite', session: this.id });
   }
 }

@@ -262,7 +262,7 @@ export class Session {
   }
 
   #finishWhenDone(): void {
-    if (this.context.unanswered.count > 0) this.context.hurry();
+    if (this.context.unanswered.count > 0) this.context.expedite();
     else if (!this.subscribing.awaitsOutput) this.finishNow();
   }
 

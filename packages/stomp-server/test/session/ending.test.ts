@@ -8,7 +8,7 @@ t.test('the receipt of DISCONNECT is sent after the replies to all earlier reque
   const types = bench.requests().map(({ type }) => type);
   t.same(
     types,
-    ['send', 'send', 'hurry'],
+    ['send', 'send', 'expedite'],
     'frames after DISCONNECT are ignored, and the session waits for the replies',
   );
   const reply = (token: number): void =>

@@ -182,7 +182,11 @@ t.test('messages with ack mode auto are settled together after they are written'
   bench.written();
   t.same(bench.asked(), [], 'the messages are settled only once');
   bench.client('ACK', { id: '3', receipt: 'r' });
-  t.same(bench.asked(), ['hurry'], 'an ACK has no effect with ack mode auto, and its receipt waits for the settlement');
+  t.same(
+    bench.asked(),
+    ['expedite'],
+    'an ACK has no effect with ack mode auto, and its receipt waits for the settlement',
+  );
   t.notOk(bench.session.isFinishing);
 });
 
@@ -209,8 +213,8 @@ t.test('a receipt that waits for an earlier ACK makes the broker write that ACK 
     bench.requests();
     return bench.client('ACK', { id: '3' });
   };
-  t.same(held().client('DISCONNECT', { receipt: 'r' }).asked(), ['settle 1 ack 3', 'hurry']);
-  t.same(held().client('ACK', { id: '3', receipt: 'r' }).asked(), ['settle 1 ack 3', 'hurry']);
+  t.same(held().client('DISCONNECT', { receipt: 'r' }).asked(), ['settle 1 ack 3', 'expedite']);
+  t.same(held().client('ACK', { id: '3', receipt: 'r' }).asked(), ['settle 1 ack 3', 'expedite']);
   const sending = held()
     .client('SEND', { destination: '/queue/b', receipt: 's' })
     .client('DISCONNECT', { receipt: 'r' });

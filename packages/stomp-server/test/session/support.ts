@@ -212,7 +212,7 @@ export function summary(request: Request): string {
       return `expireQueue ${request.queue} ${request.unusedMs}${request.onlyIfNew ? ' if new' : ''}`;
     case 'cancelDelayed':
     case 'confirmClient':
-    case 'hurry':
+    case 'expedite':
       return request.type;
     case 'registerOwner':
       return `own ${request.owner}`;

@@ -192,10 +192,15 @@ export class NodeHost {
       destinations,
       alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
       links: { settings: settings.links, dialOf: links.dialOf },
-      ...{ version, clock, random, log, hostName: hostNameOf(settings) },
+      version,
+      clock,
+      random,
+      log,
+      hostName: hostNameOf(settings),
       disk,
       network: peers,
-      ...{ listeners: clientTransports.listeners, access: security },
+      listeners: clientTransports.listeners,
+      access: security,
       cluster: { ...settings.cluster, secret, tls: certificates.peers },
     });
     this.#node = node;

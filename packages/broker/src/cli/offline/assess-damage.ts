@@ -16,10 +16,14 @@ export interface LostMessage {
 /** Damage with its consequences. */
 export interface AssessedDamage extends Damage {
   /** `harmless`: no needed data is lost. `lost`: data is or may be lost. `fatal`: the state cannot be restored. */
-  readonly weight: 'harmless' | 'lost' | 'fatal';
-  /** The consequences as text. */
-  readonly means: string;
+  readonly severity: 'harmless' | 'lost' | 'fatal';
+  readonly consequence: string;
   readonly messages: readonly LostMessage[];
+}
+
+/** Damage as `--json` prints it. */
+export function damageJson({ severity, consequence, messages, ...damage }: AssessedDamage): object {
+  return { ...damage, weight: severity, means: consequence, messages };
 }
 
 const listedMessagesMax = 1000;
@@ -87,14 +91,14 @@ function lostMessages(messages: readonly LostMessage[]): Consequences {
   return consequences('lost', `damaged live record: ${lossText}`, messages.slice(0, listedMessagesMax));
 }
 
-type Consequences = Pick<AssessedDamage, 'weight' | 'means' | 'messages'>;
+type Consequences = Pick<AssessedDamage, 'severity' | 'consequence' | 'messages'>;
 
 function consequences(
-  weight: AssessedDamage['weight'],
-  means: string,
+  severity: AssessedDamage['severity'],
+  consequence: string,
   messages: readonly LostMessage[] = [],
 ): Consequences {
-  return { weight, means, messages };
+  return { severity, consequence, messages };
 }
 
 async function assessConsequences(

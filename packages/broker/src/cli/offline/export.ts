@@ -7,6 +7,7 @@ import { entryPayload, RecordFinder } from '@lockstep/raft-log/offline';
 
 import { exportBlocks } from '@lockstep/node';
 import { CommandError, exitCodes } from '../exit-codes.ts';
+import { damageJson } from './assess-damage.ts';
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { ProgressBar } from './progress-bar.ts';
@@ -33,10 +34,10 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const fromEntry = readEntry(flags.fromEntry ?? '1');
   const survey = { ...(await surveyOfflineData(data, flags.json === true, fromEntry)), fromEntry };
   const losses = survey.damages.filter(
-    ({ weight, kind }) => weight === 'lost' || ['snapshot', 'missing', 'newer'].includes(kind),
+    ({ severity, kind }) => severity === 'lost' || ['snapshot', 'missing', 'newer'].includes(kind),
   );
-  const { rootless, abandoned } = survey.state;
-  const isIncomplete = rootless || losses.length > 0 || abandoned.length > 0;
+  const { isSnapshotDamaged, abandoned } = survey.state;
+  const isIncomplete = isSnapshotDamaged || losses.length > 0 || abandoned.length > 0;
   if (isIncomplete && flags.partial !== true) throw damageError(survey);
   const quiet = flags.json === true;
   let messages: number;
@@ -51,7 +52,15 @@ export async function exportMessages(data: string, file: string, flags: ExportFl
   const print = toOutput ? printError : printText;
   if (quiet) {
     const target = toOutput ? file : path;
-    print(jsonText({ data: survey.directory, file: target, messages, abandoned: abandoned.length, damages: losses }));
+    print(
+      jsonText({
+        data: survey.directory,
+        file: target,
+        messages,
+        abandoned: abandoned.length,
+        damages: losses.map(damageJson),
+      }),
+    );
     return;
   }
   const damagedText = losses.length === 0 ? null : `the data of ${formatCount(losses.length, 'damaged place')}`;
@@ -77,7 +86,7 @@ function isEarlier({ state, survey, fromEntry }: ExportedData, position: number,
 }
 
 function damageError({ directory, state }: OfflineData): CommandError {
-  const hint = state.rootless
+  const hint = state.isSnapshotDamaged
     ? 'its snapshot is damaged, so only newer messages are known: `--partial` exports them'
     : 'messages are lost: `lockstep verify` lists them, and `--partial` exports the others';
   return new CommandError(exitCodes.failed, `${directory} is damaged, and ${hint}`);

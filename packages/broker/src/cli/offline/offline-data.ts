@@ -90,8 +90,8 @@ export async function surveyOfflineData(path: string, quiet: boolean, fromEntry 
 function ownerDamage(directory: string, { identity }: Survey): readonly AssessedDamage[] {
   const report = (detail: string): readonly AssessedDamage[] => {
     const damage = { file: ownerName, offset: 0, bytes: 0, kind: 'identity', entries: null } as const;
-    const means = 'the node does not start without its own name and that of its broker';
-    return [{ ...damage, detail, weight: 'fatal', means, messages: [] }];
+    const consequence = 'the node does not start without its own name and that of its broker';
+    return [{ ...damage, detail, severity: 'fatal', consequence, messages: [] }];
   };
   try {
     const owner = readDataOwner(directory);

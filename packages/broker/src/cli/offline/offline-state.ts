@@ -15,7 +15,7 @@ import type { Damage, OnProgress, ReadableDisk, Survey } from '@lockstep/raft-lo
 export interface OfflineState {
   readonly broker: Broker;
   /** The snapshot is damaged, so `broker` lacks everything before the log. */
-  readonly rootless: boolean;
+  readonly isSnapshotDamaged: boolean;
   /** Log entries after the snapshot whose records are lost. */
   readonly lost: readonly number[];
   /** Lost entries whose messages a later entry removes: they would be gone anyway. */
@@ -92,7 +92,7 @@ export async function loadOfflineState(
   await finder.close();
   return {
     broker,
-    rootless: snapshot?.intact === false,
+    isSnapshotDamaged: snapshot?.intact === false,
     lost,
     settled,
     replacements,

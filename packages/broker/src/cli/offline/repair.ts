@@ -21,7 +21,7 @@ import { CommandError, exitCodes } from '../exit-codes.ts';
 import { fileErrorText } from '../file-errors.ts';
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
-import { abandonedMessages } from './assess-damage.ts';
+import { damageJson, abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
 import { SingleMemberLog } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
@@ -48,8 +48,12 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
     if (quiet)
       printText(
         jsonText({
-          ...{ data: directory, repaired, aside: backupDirectory },
-          ...{ lost: messages, abandoned: abandonedMessages(offlineData.state), damages: realDamages },
+          data: directory,
+          repaired,
+          aside: backupDirectory,
+          lost: messages,
+          abandoned: abandonedMessages(offlineData.state),
+          damages: realDamages.map(damageJson),
         }),
       );
   };
@@ -85,8 +89,8 @@ function lossText(data: OfflineData, damages: readonly AssessedDamage[]): string
 
 /** Null: the damage itself costs no message. */
 function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedDamage[]): string | null {
-  const costsNothing = ({ weight, kind }: AssessedDamage): boolean =>
-    weight === 'harmless' || kind === 'votes' || (kind === 'segment' && state.lost.length === 0);
+  const costsNothing = ({ severity, kind }: AssessedDamage): boolean =>
+    severity === 'harmless' || kind === 'votes' || (kind === 'segment' && state.lost.length === 0);
   if (damages.every(costsNothing)) return null;
   const lost = new Set(damages.flatMap(({ messages }) => messages.map(({ id }) => id)));
   for (const index of state.lost) if (!state.settled.has(index)) lost.add(String(index));
@@ -97,7 +101,7 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
 
 /** True if nothing shows how many entries followed the last intact one. */
 function lacksEnd(damages: readonly AssessedDamage[]): boolean {
-  return damages.some(({ weight, kind, entries }) => weight === 'lost' && kind === 'record' && entries === null);
+  return damages.some(({ severity, kind, entries }) => severity === 'lost' && kind === 'record' && entries === null);
 }
 
 /** Repairs the data, and returns the directory with the old files; null: no file was replaced. */

@@ -140,8 +140,11 @@ export class SingleMemberLog {
     // The log raises its feature level by itself, and tells nobody.
     while (this.#log!.level < featureLevels.settings && this.#failure === null) await sleep(10);
     const added = {
-      ...{ revision: (latest?.revision ?? 0) + 1, atMs: Math.floor(this.#clock.wallMs()), author: '' },
-      ...{ changes: summarizeDifferences(differences), document: JSON.stringify(document) },
+      revision: (latest?.revision ?? 0) + 1,
+      atMs: Math.floor(this.#clock.wallMs()),
+      author: '',
+      changes: summarizeDifferences(differences),
+      document: JSON.stringify(document),
     };
     await this.#propose(settingsCommand(added));
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);

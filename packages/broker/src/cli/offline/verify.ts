@@ -6,7 +6,7 @@ import { ownerName } from '../data-directory.ts';
 import { CommandError, exitCodes } from '../exit-codes.ts';
 import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
-import { abandonedMessages } from './assess-damage.ts';
+import { damageJson, abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
 import { discardedText, formatBytes, formatCount } from './texts.ts';
 import { jsonText, printText } from '../standard-output.ts';
@@ -53,8 +53,8 @@ export function findObstacle({ survey, state, damages }: OfflineData): string | 
   if (kinds.has('identity')) {
     return 'it is unknown whether this node is the only member: if it is, copy its messages to a new directory with `lockstep export` and `lockstep import`';
   }
-  if (state.rootless) return 'its snapshot is damaged: only a backup can restore the messages from before it';
-  if (damages.some(({ kind, weight }) => kind === 'missing' && weight === 'fatal'))
+  if (state.isSnapshotDamaged) return 'its snapshot is damaged: only a backup can restore the messages from before it';
+  if (damages.some(({ kind, severity }) => kind === 'missing' && severity === 'fatal'))
     return 'a file is missing: restore it';
   return null;
 }
@@ -74,9 +74,9 @@ function adviceFor(data: OfflineData): string {
 }
 
 /** Formats the damage as text: its location, its kind and its consequences. */
-export function formatDamage({ file, offset, kind, detail, means }: AssessedDamage): string {
+export function formatDamage({ file, offset, kind, detail, consequence }: AssessedDamage): string {
   const place = kind === 'missing' || kind === 'newer' ? file : `${file}, byte ${offset}`;
-  return `${place}: ${detail}\n  ${means}`;
+  return `${place}: ${detail}\n  ${consequence}`;
 }
 
 /** Fails with exit code 1 on any damage except a torn tail. @throws CommandError */
@@ -84,9 +84,9 @@ export async function verify(data: string, flags: VerifyFlags): Promise<void> {
   const offlineData = await surveyOfflineData(data, flags.json === true).catch((error: unknown) => {
     if (flags.json === true && error instanceof CommandError && error.cause instanceof NewerFormatError) {
       const { file, message: detail } = error.cause;
-      const damage = { file, offset: 0, bytes: 0, kind: 'newer', detail, entries: null, weight: 'fatal' } as const;
-      const judged: AssessedDamage = { ...damage, means: 'use the newer version of Lockstep', messages: [] };
-      printText(jsonText({ data: resolve(data), ok: false, damages: [judged] }));
+      const damage = { file, offset: 0, bytes: 0, kind: 'newer', detail, entries: null, severity: 'fatal' } as const;
+      const judged: AssessedDamage = { ...damage, consequence: 'use the newer version of Lockstep', messages: [] };
+      printText(jsonText({ data: resolve(data), ok: false, damages: [damageJson(judged)] }));
     }
     throw error;
   });
@@ -108,7 +108,7 @@ export async function verify(data: string, flags: VerifyFlags): Promise<void> {
         records: countRecords(offlineData),
         ...contents,
         abandoned: abandonedMessages(state),
-        damages,
+        damages: damages.map(damageJson),
       }),
     );
   } else {
@@ -116,7 +116,7 @@ export async function verify(data: string, flags: VerifyFlags): Promise<void> {
     const discarded = discardedText(state);
     if (discarded !== null) printText(`This damage also discards ${discarded}`);
     const size = `${formatCount(survey.files, 'file')}, ${formatBytes(survey.bytes)}, ${formatCount(countRecords(offlineData), 'record')}`;
-    const live = state.rootless
+    const live = state.isSnapshotDamaged
       ? 'the number of messages is unknown'
       : `${formatCount(count.messages, 'live message')} in ${formatCount(count.queues, 'queue')}`;
     const summary = damages.length === 0 ? 'no damage' : `${formatCount(damages.length, 'damaged place')}`;

@@ -100,8 +100,13 @@ export function createTransport(t: Test, options: ListenerOptions = {}): TestTra
   }
   const { slots = new SocketSlots(Infinity), log = silentLogger } = options;
   const threads = new ClientThreads({
-    ...{ count, canSharePorts: canSharePorts(), keepAliveMs: keepAlive.afterMs },
-    ...{ slots, state, clock: new NodeClock(), log },
+    count,
+    canSharePorts: canSharePorts(),
+    keepAliveMs: keepAlive.afterMs,
+    slots,
+    state,
+    clock: new NodeClock(),
+    log,
   });
   t.teardown(() => threads.stop());
   return { threads, ...threads.transport(layers, onRefused), update: (next) => threads.update(next) };

@@ -52,7 +52,10 @@ t.test('by default, a WebSocket gets pings well within the 60 s of proxies, also
     const events: string[] = [];
     let seconds = 0;
     const peer = {
-      ...{ once: () => {}, readyState: 1, OPEN: 1, isPaused: false },
+      once: () => {},
+      readyState: 1,
+      OPEN: 1,
+      isPaused: false,
       ping: () => void events.push(`ping ${seconds}`),
     };
     const close = (): void => void events.push(`closed ${seconds}`);

@@ -99,7 +99,7 @@ function PatternPage({ list }: { readonly list: PatternList }): JSX.Element {
         <Loaded resource={resource} what={`the ${title.toLowerCase()}`}>
           {(now) =>
             isInFile && entriesOfDocument(now, section) === null ? null : (
-              <Entries {...{ list, editable }} settings={now} />
+              <Entries list={list} editable={editable} settings={now} />
             )
           }
         </Loaded>
@@ -130,7 +130,7 @@ function Entries({
       key: 'actions',
       title: 'Actions',
       isNumber: true,
-      cell: (row) => <RowActions {...{ editable, row }} />,
+      cell: (row) => <RowActions editable={editable} row={row} />,
     });
   }
   return (

@@ -24,11 +24,11 @@ import {
 
 /** The kind of a `link` command, written after its type. These numbers are stored in logs. */
 const kind = {
-  incarnate: 0,
+  setIncarnation: 0,
   openSeries: 1,
   settleSeries: 2,
   endSeries: 3,
-  detour: 4,
+  reroute: 4,
   beginReceived: 5,
   endReceived: 6,
   bind: 7,
@@ -45,7 +45,7 @@ export const linkKinds: ReadonlySet<number> = new Set(Object.values(kind));
 export type LinkEntry =
   | Exclude<LinkCommand, { type: 'takeOver' }>
   /** Gives the broker a new identity for others, unless another such command was applied before. */
-  | { readonly type: 'incarnate'; readonly after: number; readonly self: LinkedBroker }
+  | { readonly type: 'setIncarnation'; readonly after: number; readonly self: LinkedBroker }
   /** All messages that a turn binds to one link. `bindExclusive`: they go to their queue's exclusive consumer. */
   | { readonly type: 'bind' | 'bindExclusive'; readonly link: string; readonly messages: readonly QueueBinding[] }
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
@@ -102,7 +102,7 @@ export function readSeriesNote(input: ByteReader): SeriesNote | null {
 
 function writeEntry(out: ByteWriter, entry: LinkEntry): void {
   switch (entry.type) {
-    case 'incarnate':
+    case 'setIncarnation':
       out.number(entry.after);
       writePeer(out, entry.self);
       break;
@@ -116,7 +116,7 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       out.number(entry.type === 'endSeries' ? entry.received : entry.upTo);
       writeRefused(out, entry.refused);
       break;
-    case 'detour':
+    case 'reroute':
     case 'beginReceived':
     case 'endReceived':
       writeSeries(out, entry.series);
@@ -143,16 +143,16 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
 export function readLinkEntry(input: ByteReader): LinkEntry {
   const code = input.byte();
   switch (code) {
-    case kind.incarnate:
-      return { type: 'incarnate', after: input.number(), self: readPeer(input) };
+    case kind.setIncarnation:
+      return { type: 'setIncarnation', after: input.number(), self: readPeer(input) };
     case kind.openSeries:
       return { type: 'openSeries', link: readText(input), peer: readPeer(input) };
     case kind.settleSeries:
       return { type: 'settleSeries', series: readSeries(input), upTo: input.number(), refused: readRefused(input) };
     case kind.endSeries:
       return { type: 'endSeries', series: readSeries(input), received: input.number(), refused: readRefused(input) };
-    case kind.detour:
-      return { type: 'detour', series: readSeries(input) };
+    case kind.reroute:
+      return { type: 'reroute', series: readSeries(input) };
     case kind.beginReceived:
       return { type: 'beginReceived', series: readSeries(input) };
     case kind.endReceived:

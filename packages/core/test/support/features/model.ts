@@ -176,10 +176,23 @@ export class Model {
     if (owner !== undefined && !this.owners.has(owner)) return null;
     const notBefore = this.now + sent.delayMs;
     const copy: Copy = {
-      ...{ body, queue, order, isShared, priority, group, closes, notBefore, asked: sent.persistence === 'yes' },
+      body,
+      queue,
+      order,
+      isShared,
+      priority,
+      group,
+      closes,
+      notBefore,
+      asked: sent.persistence === 'yes',
       expiresAt: sent.ttlMs === 0 ? Infinity : notBefore + sent.ttlMs,
       isNonPersistent: sent.persistence === 'no',
-      ...{ count: 0, had: false, isDead: false, holder: null, heldSince: 0, ownership: null },
+      count: 0,
+      had: false,
+      isDead: false,
+      holder: null,
+      heldSince: 0,
+      ownership: null,
     };
     this.copies.push(copy);
     return copy;

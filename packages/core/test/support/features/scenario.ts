@@ -182,8 +182,12 @@ export class Scenario {
     const number = ++this.#subscription;
     const { selector, rank: priority, isExclusive: exclusive, ackTimeoutMs, noLocal } = own;
     this.#ask(by, {
-      ...{ type: 'subscribe', session: sessionId(session), subscription: number, destination },
-      ...{ prefetchMessages: asked.prefetch, prefetchBytes: 1e9 },
+      type: 'subscribe',
+      session: sessionId(session),
+      subscription: number,
+      destination,
+      prefetchMessages: asked.prefetch,
+      prefetchBytes: 1e9,
       attributes: { ...noConsumerAttributes, selector, priority, exclusive, ackTimeoutMs },
       options: { browser: false, noLocal, retroactive: false, durableName },
     });

@@ -82,7 +82,13 @@ export class Cluster {
     if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
     this.#context.transport = await PeerTransport.open(
       {
-        ...{ listen, secret, tls, clock, random, network, log },
+        listen,
+        secret,
+        tls,
+        clock,
+        random,
+        network,
+        log,
         local: () => this.#localIdentity(),
         peers: members.peers,
         parseRecords: recordParser(machine.formats),

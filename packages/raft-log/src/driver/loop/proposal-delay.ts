@@ -131,6 +131,6 @@ export class ProposalDelay {
     if (this.#dueMs === Infinity) return;
     const nowMs = this.#context.clock.monotonicMs();
     if (nowMs < this.#dueMs) this.#setTimer(nowMs);
-    else this.#context.input({ type: 'hurry' });
+    else this.#context.input({ type: 'expedite' });
   }
 }

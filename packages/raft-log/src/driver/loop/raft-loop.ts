@@ -130,7 +130,7 @@ export class RaftLoop {
     const isDelaying = proposalDelay.isActive;
     if (isDelaying) {
       proposalDelay.recordCommits();
-      if (proposalDelay.isBatchDue) raft.step({ type: 'hurry' });
+      if (proposalDelay.isBatchDue) raft.step({ type: 'expedite' });
     }
     while (!snapshots.isInstallingShape) {
       const batch = raft.takeBatch();

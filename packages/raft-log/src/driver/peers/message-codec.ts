@@ -153,8 +153,12 @@ const layouts: Layouts = {
   heartbeat: [
     7,
     {
-      ...{ term: count, commitIndex: count, round: count, admitIndex: countOrNull },
-      ...{ releasedIndex: optional(count, 0), isNotice: optional(lastFlag, false) },
+      term: count,
+      commitIndex: count,
+      round: count,
+      admitIndex: countOrNull,
+      releasedIndex: optional(count, 0),
+      isNotice: optional(lastFlag, false),
     },
   ],
   heartbeatReply: [8, { term: count, round: count, standing }],
@@ -164,8 +168,10 @@ const layouts: Layouts = {
   announce: [
     21,
     {
-      ...{ state: oneOf('blank', 'founding', 'founded'), clusterId: textOrNull },
-      ...{ configuration: optional(bytesOrNull, null), history: optional(counts, []) },
+      state: oneOf('blank', 'founding', 'founded'),
+      clusterId: textOrNull,
+      configuration: optional(bytesOrNull, null),
+      history: optional(counts, []),
     },
   ],
   prepare: [22, { clusterId: text, witnesses: optional(nodes, []) }],

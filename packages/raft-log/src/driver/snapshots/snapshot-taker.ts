@@ -7,7 +7,7 @@ import { LiveSet } from '../live-set.ts';
 /** Pause after a snapshot failed because the disk was full. */
 const retryMs = 60_000;
 /** On a nearly full disk, snapshots are due this many times as often: compaction needs them to delete files. */
-const hurryFactor = 16;
+const hardPressureDivisor = 16;
 
 /** A witness replaces its released log with a shape when it exceeds this. */
 const releasedBytesMax = 1024 * 1024;
@@ -78,7 +78,7 @@ export class SnapshotTaker {
     const { pressure } = diskLimits.state;
     // A large snapshot (of a long queue) is not written again before the log has grown by its size.
     const bytes = Math.max(
-      settings.snapshotBytes / (pressure === 'hard' ? hurryFactor : 1),
+      settings.snapshotBytes / (pressure === 'hard' ? hardPressureDivisor : 1),
       storage.snapshot?.bytes ?? 0,
     );
     const isUrgent = pressure !== 'none' && live.size <= this.durableSnapshot.live.size / 2;

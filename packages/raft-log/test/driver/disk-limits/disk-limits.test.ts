@@ -34,7 +34,9 @@ class Bench {
     this.limits = new DiskLimits(
       { ...none, ...options },
       {
-        ...{ clock, log, disk: this.disk },
+        clock,
+        log,
+        disk: this.disk,
         ownBytes: () => this.ownBytes,
         failed: (error) => (this.failure = error),
       },

@@ -405,7 +405,12 @@ t.test('a founder that was joined by another member starts with a damaged snapsh
   const path = `snapshot/${(await disk.list('snapshot'))[0]}`;
   disk.device.rot(path, disk.device.contentOf(path).length - 34);
   const again = await openStorage({
-    ...{ disk, log: silentLogger, clock: new ManualClock(), segmentBytes: 1000, retainBytes: 0, fsync: 'always' },
+    disk,
+    log: silentLogger,
+    clock: new ManualClock(),
+    segmentBytes: 1000,
+    retainBytes: 0,
+    fsync: 'always',
   });
   t.equal(again.snapshot, null);
   t.equal(again.recovered.hardState.standing, 'abstaining');

@@ -12,8 +12,14 @@ const ids = (names: string): NodeId[] => Array.from(names) as NodeId[];
 /** The identity of `node` in a cluster that `members` founded. */
 function identityOf(node: string, members: string, witnesses: string): Identity {
   return {
-    ...{ formatVersion: 2, broker: 'b', node: node as NodeId, clusterId: 'x', incarnation: 'i', state: 'founded' },
-    ...{ members: ids(members), witnesses: ids(witnesses) },
+    formatVersion: 2,
+    broker: 'b',
+    node: node as NodeId,
+    clusterId: 'x',
+    incarnation: 'i',
+    state: 'founded',
+    members: ids(members),
+    witnesses: ids(witnesses),
   };
 }
 
@@ -26,7 +32,11 @@ function logOf(configuration: ConfigurationAt): RecoveredLog {
   const { index } = configuration;
   return {
     hardState: { term: 1, votedFor: null, standing: 'voter' },
-    ...{ snapshotIndex: index, snapshotTerm: 1, firstIndex: index + 1, lastIndex: index, terms: [] },
+    snapshotIndex: index,
+    snapshotTerm: 1,
+    firstIndex: index + 1,
+    lastIndex: index,
+    terms: [],
     configurations: [configuration],
   };
 }
@@ -35,7 +45,9 @@ t.test('the identity adopts the members and witnesses of a committed configurati
   const identity = identityOf('a', 'abc', 'c');
   t.same(identityWithMembers(identity, configurationAt(7, 'abde', 'd')), {
     ...identity,
-    ...{ members: ids('abde'), membersAt: 7, witnesses: ids('d') },
+    members: ids('abde'),
+    membersAt: 7,
+    witnesses: ids('d'),
   });
   t.equal(identityWithMembers(identity, configurationAt(7, 'abc', 'c')), null, 'the identity is up to date');
   t.end();

@@ -167,6 +167,9 @@ function startWorker(workerData: ThreadStart): Worker {
     workerData,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     // The thread loads none of the process's hooks and agents, and leaves its standard streams alone.
-    ...{ execArgv: [], env: {}, stdout: true, stderr: true },
+    execArgv: [],
+    env: {},
+    stdout: true,
+    stderr: true,
   });
 }

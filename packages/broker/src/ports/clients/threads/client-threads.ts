@@ -151,7 +151,9 @@ export class ClientThreads {
       if (this.#threads[place]?.hasEnded === false) continue;
       try {
         this.#threads[place] = new ClientThread({
-          ...{ keepAliveMs, slots, state: this.#state },
+          keepAliveMs,
+          slots,
+          state: this.#state,
           onAccepted: (id, connection) => this.#accepts.run(() => this.#accept(id, connection)),
           onRefused: (id, remote, why) => this.#listeners.get(id)?.onRefused(remote, why),
           onFailed: (error) => this.#handleFailure(error),
