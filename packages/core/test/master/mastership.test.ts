@@ -225,6 +225,23 @@ t.test('a node withdraws only what its attachment has reported, and no later del
   t.same(deliveriesTo(bench.rest(), 'a'), [`1:${one + 1}`]);
 });
 
+t.test('below feature level 4, a node that corrects its attachment keeps a later delivery', async (t) => {
+  const bench = new MasterBench();
+  const a = bench.node('a');
+  a.subscribe(1, queue, 1);
+  a.send(queue, '1');
+  const positions = deliveriesTo(bench.rest(), 'a').map((delivery) => Number(delivery.slice(2)));
+  a.settle(1, queue, 'requeue', positions);
+  bench.rest();
+  bench.changeMaster();
+  a.attach([attachedConsumer(1, queue, positions)], 1);
+  a.number--;
+  a.settle(1, queue, 'requeue', positions);
+  t.same(deliveriesTo(bench.rest(), 'a'), [`1:${positions[0]}! #2`]);
+  a.sendToMaster({ type: 'release', consumer: 1, positions });
+  t.same(deliveriesTo(bench.rest(), 'a'), []);
+});
+
 t.test('a lagging node does not take back a message that its client has returned', async (t) => {
   for (const how of ['NACK', 'transaction'] as const) {
     const bench = new MasterBench();
@@ -599,6 +616,7 @@ t.test('an undeliverable message makes room in the prefetch window for the next 
 t.test('released messages are ready again, and not marked as redelivered', async (t) => {
   const bench = new MasterBench();
   const a = bench.node('a');
+  a.attributes = { expiresAtMs: 1e12 };
   a.subscribe(1, queue, 1);
   bench.rest();
   a.send(queue, '1', '2');

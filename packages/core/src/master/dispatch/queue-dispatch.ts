@@ -298,7 +298,9 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
-      if (onlyReported && !consumer.wasReported(list.deliveryNumber)) continue;
+      // Below feature level 4, nodes withdraw messages with the request for expired ones.
+      const isWithdrawn = onlyReported || list.expiresAtMs === 0;
+      if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.window.remove(list.size);
       this.#makeReady();
     }
