@@ -48,4 +48,9 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
     found: 'a lagging node reported a returned message as held, so the ACK of its next consumer was dropped',
   },
   { seed: 813331, found: 'a message that a slave with a full disk could not read waited for the next master' },
+  { seed: 814476, found: 'below feature level 4, the correction of an attachment took back a new delivery' },
+  {
+    seed: 814563,
+    found: 'a retroactive subscriber missed a message that its node had sent and the log had not stored',
+  },
 ];

@@ -55,6 +55,12 @@ t.test('the prefetch window of a retroactive subscriber limits retained and new 
   t.same(got, ['c/1 1', 'c/1 2', 'c/1 3', 'c/1 4']);
 });
 
+t.test('a retroactive subscriber gets a message of its node that is neither stored nor new', async (t) => {
+  const bench = new Bench(everywhere({ retained: 1 }));
+  bench.do(send('p', '/topic/t', 'old'));
+  t.equal(deliveries(bench.do(send('p', '/topic/t', 'last'), retroactive('c', 1, '/topic/t'))).at(-1), 'c/1 last');
+});
+
 t.test('retained messages survive a change of master', async (t) => {
   let retained = 2;
   const { policyOf } = everywhere({});

@@ -241,9 +241,11 @@ export class SessionSubscriptions {
 
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest): TopicSubscription {
     const { topics, stream } = this.#parts;
-    const consumer = topics.subscribe(session, request, stream.publications.lastNumber);
+    const isRetroactive = request.options?.retroactive === true;
+    // The node's earlier messages may still be on their way to the log, so that the replay does not have them.
+    const consumer = topics.subscribe(session, request, isRetroactive ? 0 : stream.publications.lastNumber);
     this.#sendTopicInterest(consumer, { session, token: request.token });
-    if (request.options?.retroactive === true) this.#replayRetained(session, request, consumer);
+    if (isRetroactive) this.#replayRetained(session, request, consumer);
     return consumer;
   }
 
