@@ -3,11 +3,12 @@ import type { FastifyServerOptions } from 'fastify';
 import { DestinationPolicies } from '@lockstep/node';
 import { z } from 'zod';
 
-import type { AuditEvent } from '../logging/audit-trail.ts';
+import type { AuditEvent } from '../security/audit-event.ts';
 import { httpTimeouts } from '../ports/https-listener.ts';
 import type { TriedSecurity } from '../security/try-login.ts';
 import type { SettingsHost } from '../settings/change-settings.ts';
 import { auditChanges } from './audit-changes.ts';
+import type { ConsoleFile } from './console-files.ts';
 import { guardHosts } from './guards.ts';
 import type { AdminHosts } from './guards.ts';
 import { checkInput } from './inputs.ts';
@@ -34,14 +35,6 @@ import { addSettingsRoutes } from './routes/settings.ts';
 import { addTimeRoutes } from './routes/time.ts';
 import { requireNode, stillStarting } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
-
-/** A file of the console. */
-export interface ConsoleFile {
-  readonly type: string;
-  readonly content: Uint8Array;
-  /** The name changes with the content, so browsers may cache the file. */
-  readonly isFixed: boolean;
-}
 
 export interface AdminOptions {
   /** Null until the node has started; until then only `/healthz` reports success. */

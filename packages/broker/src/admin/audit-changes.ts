@@ -2,7 +2,7 @@ import type { FastifyRequest } from 'fastify';
 
 import { formatAddress } from '@lockstep/kernel';
 
-import type { AuditEvent } from '../logging/audit-trail.ts';
+import type { AuditEvent } from '../security/audit-event.ts';
 import { withoutToken } from '../security/refusals.ts';
 import type { ChangeResult } from '../settings/answers.ts';
 import { formatDifference } from '../settings/differences.ts';

@@ -3,17 +3,9 @@ import type { Access } from '@lockstep/stomp-server';
 
 import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import { PageMaker, sortQueueBy } from '@lockstep/node';
+import { queuePages } from '../settings/queue-pages.ts';
 import type { AdminNode } from './typed-server.ts';
 
-/** Request for one page of the complete list. */
-const pageRequest: ListQuery = {
-  limit: 2000,
-  after: null,
-  search: '',
-  sort: 'name',
-  descending: false,
-  readsAll: true,
-};
 /** A longer list of `ListQuery.prefixes` would cost the master more than it saves. */
 const prefixesMax = 200;
 
@@ -45,18 +37,6 @@ export async function* visibleQueues(
   const narrowed = prefixes === null || prefixes.length > prefixesMax ? {} : { prefixes };
   for await (const items of queuePages(queueAdmin, { ...narrowed, search }))
     yield isComplete ? items : items.filter(({ name }) => sees(access, name));
-}
-
-/** Returns all queues, page by page. */
-export async function* queuePages(
-  queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
-  filter: Partial<Pick<ListQuery, 'search' | 'prefixes'>> = {},
-): AsyncGenerator<readonly QueueStatus[], void> {
-  for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {
-    const { items, next } = await queueAdmin.list({ ...pageRequest, ...filter, after });
-    yield items;
-    after = next;
-  }
 }
 
 /** Returns a page of the queues that the user may see. */

@@ -1,6 +1,5 @@
 import { Command, CommanderError } from 'commander';
 
-import { ConfigError } from '../config/config-error.ts';
 import type { AdminFlags } from './admin-client.ts';
 import { addJsonCommand, addWatchCommand } from './admin-options.ts';
 import { addMemberCommands, addOperatingCommands, addQueueCommands } from './admin/commands.ts';
@@ -290,7 +289,8 @@ export async function run(args: readonly string[], startNode?: StartNode): Promi
 function report(error: unknown): number {
   // commander has already printed the message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.fine : exitCodes.usage;
-  if (error instanceof ConfigError) {
+  // By name, because the configuration and the lock are loaded only by commands that need them.
+  if (error instanceof Error && error.name === 'ConfigError') {
     printError(error.message);
     return exitCodes.usage;
   }
@@ -298,7 +298,6 @@ function report(error: unknown): number {
     printError(`lockstep: ${error.message}`);
     return error.exitCode;
   }
-  // By name, because the lock's module is loaded only by commands that need it.
   if (error instanceof Error && (error.name === 'DataLockedError' || error.name === 'UnreadableLockError')) {
     printError(`lockstep: ${error.message}${error.name === 'DataLockedError' ? ': stop that node first' : ''}`);
     return exitCodes.usage;

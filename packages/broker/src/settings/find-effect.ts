@@ -6,7 +6,7 @@ import { runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 import type { ConnectionView, RunningNode, SubscriptionView } from '@lockstep/node';
 
-import { queuePages } from '../admin/visible.ts';
+import { queuePages } from './queue-pages.ts';
 import type { NodeSettings } from '../config/load-config.ts';
 import { PermissionRules } from '../security/permission-rules.ts';
 import { ANONYMOUS_GROUP, hasLogins } from '../security/security-settings.ts';

@@ -3,7 +3,7 @@ import t from 'tap';
 import { adminServer } from '../../src/admin/admin-server.ts';
 import type { AdminOptions } from '../../src/admin/admin-server.ts';
 import type { AdminNode } from '../../src/admin/typed-server.ts';
-import { consoleFiles } from '../../src/cli/program-files.ts';
+import { consoleFiles } from '../../src/admin/console-files.ts';
 import { FakeNode } from '../fake-node.ts';
 
 const serverOf = (subject: AdminNode | null, page: AdminOptions['page'] = new Map()): ReturnType<typeof adminServer> =>

@@ -3,7 +3,7 @@ import t from 'tap';
 import { adminServer } from '../../src/admin/admin-server.ts';
 import { auditedActions } from '../../src/admin/audit-changes.ts';
 import { rights } from '../../src/admin/login/rights.ts';
-import type { AuditEvent } from '../../src/logging/audit-trail.ts';
+import type { AuditEvent } from '../../src/security/audit-event.ts';
 import { FakeNode } from '../fake-node.ts';
 
 t.test('every route that changes something has an action name for the audit trail', async (t) => {

@@ -4,8 +4,6 @@ import { dirname, join } from 'node:path';
 
 import t from 'tap';
 
-import { REAL } from './program.ts';
-
 const bundle = 'build/program/main.js';
 const modules = 'packages/broker/build/src/cli/main.js';
 const record = 'packages/core/build/src/tsconfig.tsbuildinfo';
@@ -19,7 +17,7 @@ t.test('the program runs its bundle, unless something that it is built from is n
   write('package.json', '{ "type": "module" }');
   write('packages/broker/bin/lockstep.js', '');
   for (const name of ['lockstep.js', 'find-program.js']) {
-    copyFileSync(join(dirname(REAL), name), join(clone, 'packages/broker/bin', name));
+    copyFileSync(join(import.meta.dirname, '../../../bin', name), join(clone, 'packages/broker/bin', name));
   }
   const run = (): string =>
     execFileSync('env', ['-u', 'NODE_OPTIONS', process.execPath, join(clone, 'packages/broker/bin/lockstep.js')], {

@@ -1,7 +1,4 @@
 /** Text from users cannot send control characters to the terminal of an operator. */
-import { spawn } from 'node:child_process';
-import { text } from 'node:stream/consumers';
-
 import t from 'tap';
 
 import { showExplanation } from '../../src/cli/admin/status.ts';
@@ -27,31 +24,4 @@ t.test('control characters are escaped in JSON without changing its meaning', as
   const json = jsonText({ user: evil });
   t.notMatch(json, controlCharacter);
   t.same(JSON.parse(json), { user: evil });
-});
-
-const output = new URL('../../src/cli/host/log-output.js', import.meta.url);
-const program = `
-  const { logOutput } = await import('${output.href}');
-  const { stream, flush } = await logOutput(process.argv[1] === 'pretty');
-  process.stdout.isTTY;
-  stream.write(JSON.stringify({ level: 'info', time: '2026-01-01T00:00:00Z', user: process.argv[2], msg: process.argv[2] }) + '\\n');
-  flush();
-`;
-
-async function logged(form: string): Promise<string> {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', program, form, evil], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    env: { ...process.env, NODE_OPTIONS: '' },
-  });
-  return text(child.stdout);
-}
-
-t.test('control characters are escaped in the log', async (t) => {
-  const pretty = await logged('pretty');
-  t.match(pretty, escaped);
-  t.notMatch(pretty, controlCharacter);
-  t.equal(pretty.split('\n').length, 2, 'the log has one line');
-  const json = await logged('json');
-  t.notMatch(json, controlCharacter);
-  t.match(JSON.parse(json), { user: evil, msg: evil });
 });

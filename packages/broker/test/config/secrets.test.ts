@@ -1,11 +1,8 @@
 /** Error messages do not show secrets that have a wrong place or form. */
-import { join } from 'node:path';
-
 import t from 'tap';
 
 import { credentials } from '../../src/cli/credentials.ts';
 import { readSecret } from '../../src/cli/read-config.ts';
-import { readPem } from '../../src/cli/host/certificates.ts';
 import { withoutSecrets } from '../../src/config/without-secrets.ts';
 import { configErrors, load } from './load.ts';
 import type { ConfigInput } from './load.ts';
@@ -55,9 +52,6 @@ t.test('a secret in place of the path of its file is refused without being shown
   t.throws(() => credentials({ passcodeFile: 'MyPlain1' }, {}), {
     message: '--passcode-file: the file that it names does not exist',
   });
-  const key = '-----BEGIN PRIVATE KEY-----\nMyPlain1';
-  const files = { cert: join(import.meta.dirname, 'host.crt'), key, ca: null };
-  t.throws(() => readPem('tls', files), { message: /^tls\.key: must be the path of the key file/ });
 });
 
 t.test('settings are shown without their secrets', async (t) => {

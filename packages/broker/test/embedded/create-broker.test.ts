@@ -4,12 +4,12 @@ import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 
+import { connect } from '@lockstep/client';
 import t from 'tap';
 import type { Test } from 'tap';
 
 import { BrokerError, createBroker } from '../../src/embedded/index.ts';
 import type { CreateBrokerOptions, EmbeddedBroker } from '../../src/embedded/index.ts';
-import { connectClient } from '../../src/cli/client/client.ts';
 
 /** Closes the broker at the end of the test. */
 async function started(t: Test, options?: CreateBrokerOptions): Promise<EmbeddedBroker> {
@@ -19,7 +19,7 @@ async function started(t: Test, options?: CreateBrokerOptions): Promise<Embedded
 }
 
 async function send(broker: EmbeddedBroker, destination: string, ...bodies: readonly string[]): Promise<void> {
-  const client = await connectClient({ uri: broker.url, login: {}, patient: false });
+  const client = await connect(broker.url);
   await Promise.all(bodies.map((body) => client.send(destination, Buffer.from(body))));
   await client.close();
 }

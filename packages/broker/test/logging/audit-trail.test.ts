@@ -4,7 +4,7 @@ import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { AuditTrail } from '../../src/logging/audit-trail.ts';
-import type { AuditEvent } from '../../src/logging/audit-trail.ts';
+import type { AuditEvent } from '../../src/security/audit-event.ts';
 
 const purge = { action: 'purge', user: 'ann', address: 'h:1', subject: '/queue/a', result: 'done' } as const;
 

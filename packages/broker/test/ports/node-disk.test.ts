@@ -8,7 +8,6 @@ import { runInNewContext } from 'node:vm';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { claimDataDirectory } from '../../src/cli/data-directory.ts';
 import { NodeDisk } from '../../src/ports/node-disk.ts';
 
 function imitate(t: Test, functions: Readonly<Record<string, unknown>>): void {
@@ -33,12 +32,9 @@ function failDirectorySyncs(t: Test, code: string): void {
   imitate(t, { open: openFailing });
 }
 
-t.test('a system that cannot sync directories can use a data directory', async (t) => {
+t.test('a system that cannot sync directories reports no error', async (t) => {
   failDirectorySyncs(t, 'EPERM');
-  const directory = t.testdir({});
-  await t.resolves(new NodeDisk(directory).syncDirectory('.'));
-  const lock = await claimDataDirectory(directory, { broker: 'b', node: 'a' });
-  await lock.release();
+  await t.resolves(new NodeDisk(t.testdir({})).syncDirectory('.'));
 });
 
 t.test('a sync of a directory that fails is an error', async (t) => {

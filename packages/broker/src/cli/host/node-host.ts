@@ -11,7 +11,7 @@ import type { ProcessLimits } from '../../admin/rabbitmq/requests.ts';
 import { ConfigError } from '../../config/config-error.ts';
 import type { NodeSettings } from '../../config/load-config.ts';
 import type { SettingsDocument } from '../../config/settings-document.ts';
-import type { AuditEvent } from '../../logging/audit-trail.ts';
+import type { AuditEvent } from '../../security/audit-event.ts';
 import { programLog } from '../../logging/program-log.ts';
 import type { ProgramLog } from '../../logging/program-log.ts';
 import { LinkDialler } from '../../ports/clients/dial-broker.ts';

@@ -8,6 +8,7 @@ import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 
 import type { AdminOptions } from '../../admin/admin-server.ts';
+import { consoleFiles } from '../../admin/console-files.ts';
 import type { AdminHosts } from '../../admin/guards.ts';
 import type { ProgramDetails } from '../../admin/routes/process.ts';
 import type { NodeSettings } from '../../config/load-config.ts';
@@ -16,7 +17,6 @@ import type { RecentLogLines } from '../../logging/program-log.ts';
 import { HttpPort } from '../../ports/http-port.ts';
 import type { HttpApplication, HttpPortOptions } from '../../ports/http-port.ts';
 import { toNetworkError } from '../../ports/network-errors.ts';
-import { consoleFiles } from '../program-files.ts';
 
 export type AdminPortOptions = Omit<AdminOptions, 'page' | 'trustedProxies' | 'hosts' | 'serverFactory'>;
 

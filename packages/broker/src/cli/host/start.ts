@@ -7,7 +7,7 @@ import type { ReloadOutcome } from '../../admin/routes/process.ts';
 import { endsWithStdin } from '../../cluster/node-process.ts';
 import type { NodeSettings } from '../../config/load-config.ts';
 import type { Texts } from '../../config/sources.ts';
-import type { AuditEvent } from '../../logging/audit-trail.ts';
+import type { AuditEvent } from '../../security/audit-event.ts';
 import { usableCores } from '../../ports/clients/threads/machine.ts';
 import { tuneGarbageCollector } from '../../ports/garbage-collector.ts';
 import { readConfig } from '../read-config.ts';

@@ -1,0 +1,24 @@
+import type { QueueStatus } from '@lockstep/core';
+import type { ListQuery, OperatorServices } from '@lockstep/node';
+
+/** Request for one page of the complete list. */
+const pageRequest: ListQuery = {
+  limit: 2000,
+  after: null,
+  search: '',
+  sort: 'name',
+  descending: false,
+  readsAll: true,
+};
+
+/** Returns all queues, page by page. */
+export async function* queuePages(
+  queueAdmin: Pick<OperatorServices['queueAdmin'], 'list'>,
+  filter: Partial<Pick<ListQuery, 'search' | 'prefixes'>> = {},
+): AsyncGenerator<readonly QueueStatus[], void> {
+  for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {
+    const { items, next } = await queueAdmin.list({ ...pageRequest, ...filter, after });
+    yield items;
+    after = next;
+  }
+}
