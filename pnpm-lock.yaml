@@ -105,11 +105,11 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
 
-  packages/broker:
+  packages/admin:
     dependencies:
-      '@lockstep/client':
+      '@lockstep/config':
         specifier: workspace:*
-        version: link:../client
+        version: link:../config
       '@lockstep/core':
         specifier: workspace:*
         version: link:../core
@@ -122,54 +122,24 @@ importers:
       '@lockstep/node':
         specifier: workspace:*
         version: link:../node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../raft-log
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../security
       '@lockstep/stomp-server':
         specifier: workspace:*
         version: link:../stomp-server
-      '@rocicorp/lock':
-        specifier: ^1.0.4
-        version: 1.0.4
-      '@xmldom/xmldom':
-        specifier: ^0.9.12
-        version: 0.9.12
-      commander:
-        specifier: ^14.0.3
-        version: 14.0.3
-      dot-properties:
-        specifier: ^1.1.2
-        version: 1.1.2
       fastify:
         specifier: ^5.12.8
         version: 5.12.8
-      hdr-histogram-js:
-        specifier: ^3.0.1
-        version: 3.0.1
-      jose:
-        specifier: ^6.3.1
-        version: 6.3.1
-      ldapts:
-        specifier: ^8.2.0
-        version: 8.2.0
-      pino:
-        specifier: ^10.4.0
-        version: 10.4.0
-      pino-pretty:
-        specifier: ^13.2.0
-        version: 13.2.0
       prom-client:
         specifier: ^15.1.3
         version: 15.1.3
-      undici:
-        specifier: ^6.29.1
-        version: 6.29.1
-      ws:
-        specifier: ^8.23.0
-        version: 8.23.0
-      yaml:
-        specifier: ^2.9.1
-        version: 2.9.1
       zod:
         specifier: ^4.6.7
         version: 4.6.7
@@ -177,15 +147,82 @@ importers:
       '@lockstep/testkit':
         specifier: workspace:*
         version: link:../testkit
-      '@types/ws':
-        specifier: ^8.18.2
-        version: 8.18.2
-      selfsigned:
-        specifier: ^5.5.0
-        version: 5.5.0
       tap:
         specifier: ^21.8.0
         version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+
+  packages/broker:
+    devDependencies:
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
+  packages/cli:
+    dependencies:
+      '@lockstep/admin':
+        specifier: workspace:*
+        version: link:../admin
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+      '@lockstep/config':
+        specifier: workspace:*
+        version: link:../config
+      '@lockstep/convert':
+        specifier: workspace:*
+        version: link:../convert
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
+      '@lockstep/raft-log':
+        specifier: workspace:*
+        version: link:../raft-log
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../security
+      '@lockstep/server':
+        specifier: workspace:*
+        version: link:../server
+      '@lockstep/stomp-server':
+        specifier: workspace:*
+        version: link:../stomp-server
+      '@rocicorp/lock':
+        specifier: ^1.0.4
+        version: 1.0.4
+      commander:
+        specifier: ^14.0.3
+        version: 14.0.3
+      hdr-histogram-js:
+        specifier: ^3.0.1
+        version: 3.0.1
+      undici:
+        specifier: ^6.29.1
+        version: 6.29.1
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+    devDependencies:
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
 
   packages/client:
     dependencies:
@@ -209,11 +246,54 @@ importers:
         specifier: ^21.8.0
         version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
 
+  packages/config:
+    dependencies:
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/federation':
+        specifier: workspace:*
+        version: link:../federation
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
+      '@lockstep/raft-log':
+        specifier: workspace:*
+        version: link:../raft-log
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../security
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@lockstep/stomp-server':
+        specifier: workspace:*
+        version: link:../stomp-server
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
   packages/console:
     devDependencies:
-      '@lockstep/broker':
+      '@lockstep/admin':
         specifier: workspace:*
-        version: link:../broker
+        version: link:../admin
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel
@@ -232,6 +312,43 @@ importers:
       vite:
         specifier: ^8.4.4
         version: 8.4.4(@types/node@20.19.43)(jiti@2.7.0)(yaml@2.9.1)
+
+  packages/convert:
+    dependencies:
+      '@lockstep/config':
+        specifier: workspace:*
+        version: link:../config
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../security
+      '@xmldom/xmldom':
+        specifier: ^0.9.12
+        version: 0.9.12
+      dot-properties:
+        specifier: ^1.1.2
+        version: 1.1.2
+      yaml:
+        specifier: ^2.9.1
+        version: 2.9.1
+    devDependencies:
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
 
   packages/core:
     dependencies:
@@ -302,6 +419,46 @@ importers:
         specifier: ^21.8.0
         version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
 
+  packages/platform:
+    dependencies:
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/raft-log':
+        specifier: workspace:*
+        version: link:../raft-log
+      '@lockstep/stomp-server':
+        specifier: workspace:*
+        version: link:../stomp-server
+      '@rocicorp/lock':
+        specifier: ^1.0.4
+        version: 1.0.4
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
+    devDependencies:
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
+      selfsigned:
+        specifier: ^5.5.0
+        version: 5.5.0
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
   packages/raft-log:
     dependencies:
       '@lockstep/kernel':
@@ -313,6 +470,80 @@ importers:
       msgpackr:
         specifier: ^2.1.3
         version: 2.1.3
+    devDependencies:
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
+  packages/security:
+    dependencies:
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/stomp-server':
+        specifier: workspace:*
+        version: link:../stomp-server
+    devDependencies:
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
+  packages/server:
+    dependencies:
+      '@lockstep/admin':
+        specifier: workspace:*
+        version: link:../admin
+      '@lockstep/client':
+        specifier: workspace:*
+        version: link:../client
+      '@lockstep/config':
+        specifier: workspace:*
+        version: link:../config
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../platform
+      '@lockstep/raft-log':
+        specifier: workspace:*
+        version: link:../raft-log
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../security
+      '@rocicorp/lock':
+        specifier: ^1.0.4
+        version: 1.0.4
+      jose:
+        specifier: ^6.3.1
+        version: 6.3.1
+      ldapts:
+        specifier: ^8.2.0
+        version: 8.2.0
+      pino:
+        specifier: ^10.4.0
+        version: 10.4.0
+      pino-pretty:
+        specifier: ^13.2.0
+        version: 13.2.0
     devDependencies:
       '@lockstep/testkit':
         specifier: workspace:*
@@ -357,12 +588,18 @@ importers:
       '@commander-js/extra-typings':
         specifier: ^14.0.0
         version: 14.0.0(commander@14.0.3)
-      '@lockstep/broker':
+      '@lockstep/config':
         specifier: workspace:*
-        version: link:../packages/broker
+        version: link:../packages/config
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../packages/core
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../packages/kernel
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../packages/platform
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../packages/raft-log
@@ -412,21 +649,27 @@ importers:
 
   test:
     dependencies:
-      '@lockstep/broker':
-        specifier: workspace:*
-        version: link:../packages/broker
       '@lockstep/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@lockstep/config':
+        specifier: workspace:*
+        version: link:../packages/config
       '@lockstep/core':
         specifier: workspace:*
         version: link:../packages/core
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../packages/kernel
+      '@lockstep/node':
+        specifier: workspace:*
+        version: link:../packages/node
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../packages/raft-log
+      '@lockstep/security':
+        specifier: workspace:*
+        version: link:../packages/security
       '@lockstep/stomp-server':
         specifier: workspace:*
         version: link:../packages/stomp-server

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 
-import { configurationDocument } from '@lockstep/broker';
+import { configurationDocument } from '@lockstep/config';
 import { headerReference } from '@lockstep/stomp-server';
 
 import { optionsSource } from './package/options-source.ts';
@@ -9,7 +9,7 @@ import { commandOf, print } from './shared/command-line.ts';
 const documents = {
   'docs/operate/configuration.md': configurationDocument,
   'docs/reference/headers.md': headerReference,
-  'packages/broker/src/embedded/options.ts': optionsSource,
+  'packages/server/src/embedded/options.ts': optionsSource,
 };
 
 commandOf(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { NodeClock, NodeDisk, NodeNetwork, NodeRandom } from '@lockstep/broker';
+import { NodeClock, NodeDisk, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { silentLogger } from '@lockstep/kernel';
 import type { LogPosition, NodeId } from '@lockstep/kernel';
 import { ReplicatedLog } from '@lockstep/raft-log';

@@ -2,7 +2,7 @@ import { closeSync, fdatasyncSync, mkdirSync, mkdtempSync, openSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { NodeClock, NodeDisk } from '@lockstep/broker';
+import { NodeClock, NodeDisk } from '@lockstep/platform';
 import { silentLogger } from '@lockstep/kernel';
 import { entryKind, makeEntry, openStorage, recordHeaderBytes } from '@lockstep/raft-log/offline';
 import type { Entry } from '@lockstep/raft-log/offline';

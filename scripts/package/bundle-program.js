@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Bundles the program, unless the bundle is up to date. Plain JavaScript, because `pnpm run cluster` compiles only the broker.
+ * Bundles the program, unless the bundle is up to date. Plain JavaScript, because `pnpm run cluster` compiles only the program.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, utimesSync } from 'node:fs';

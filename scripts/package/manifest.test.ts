@@ -23,7 +23,8 @@ t.test('the published package bundles the dependencies of the internal packages,
       if (name in ofPackage) t.equal(ofPackage[name], version, `${name} in ${path}`);
     }
   }
-  const needed = ['broker', 'federation', 'node', 'raft-log', 'stomp-server'].flatMap((name) =>
+  const shipped = readdirSync(join(root, 'packages')).filter((name) => name !== 'testkit');
+  const needed = shipped.flatMap((name) =>
     Object.keys(read(`packages/${name}`).dependencies ?? {}).filter((other) => !other.startsWith('@lockstep/')),
   );
   t.ok(needed.length > 5);

@@ -1,7 +1,7 @@
 import { compile } from 'json-schema-to-typescript';
 import type { JSONSchema } from 'json-schema-to-typescript';
 
-import { configJsonSchema } from '@lockstep/broker';
+import { configJsonSchema } from '@lockstep/config';
 
 /** The part of JSON Schema that the configuration uses. */
 interface SchemaNode {

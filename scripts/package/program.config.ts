@@ -26,7 +26,7 @@ export const optionalModules: readonly string[] = ['bufferutil', 'utf-8-validate
 /** The program of a client thread, as a string literal. It has only what the thread uses, because each one loads it. */
 export const clientWorkerLiteral: string = await build({
   platform: 'node',
-  input: './packages/broker/src/ports/clients/threads/client-worker.ts',
+  input: './packages/platform/src/clients/threads/client-worker.ts',
   resolve: { alias: packageSources(process.cwd()) },
   external: [...optionalModules],
   treeshake: { moduleSideEffects: false },
@@ -39,7 +39,7 @@ export const clientWorkerLiteral: string = await build({
 const config: RolldownOptions = defineConfig({
   platform: 'node',
   // `packages/broker/bin/lockstep.js` loads these.
-  input: { main: './packages/broker/src/cli/main.ts', 'reload-signal': './packages/broker/src/cli/reload-signal.ts' },
+  input: { main: './packages/cli/src/main.ts', 'reload-signal': './packages/cli/src/reload-signal.ts' },
   external: (id) => isBuiltin(id) || unusedModules.has(id),
   resolve: { alias: packageSources(process.cwd()) },
   transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral } },

@@ -13,7 +13,7 @@ import program, { clientWorkerLiteral } from './program.config.ts';
 
 /** Modules for programs that import the package. Each has an entry in `exports` and `typesVersions` of package.json. */
 const library = {
-  index: './packages/broker/src/embedded/index.ts',
+  index: './packages/server/src/embedded/index.ts',
   client: './packages/client/src/index.ts',
 };
 

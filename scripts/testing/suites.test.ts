@@ -53,7 +53,7 @@ t.test('the workflow has a job for every part of the gate and of the nightly run
 
 t.test('files in shared folders share processes, and the slowest files start first', (t) => {
   const shared = Array.from({ length: 17 }, (_, i) => `packages/core/build/test/${i}.test.js`);
-  const lone = 'packages/broker/build/test/cli/start.test.js';
+  const lone = 'packages/cli/build/test/start.test.js';
   t.same(groupsOf(suites[0], [...shared, lone]), [[lone], shared.slice(0, 16), shared.slice(16)]);
   const reversed = groupsOf({ ...suites[0], isReversed: true }, shared);
   t.same(reversed, [shared.slice(1).toReversed(), shared.slice(0, 1)]);

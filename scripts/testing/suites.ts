@@ -35,7 +35,8 @@ export interface Suite {
 /** Tests that put bugs into the code and show that a simulation finds them. */
 const mutants = ['packages/federation/build/test/network/mutants.test.js'];
 
-const broker = 'packages/broker/build/test';
+/** Tests that start the program. */
+const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 
 /** Minutes of faults and of load on real processes. */
 const chaos = ['scripts/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
@@ -43,13 +44,13 @@ const chaos = ['scripts/build/chaos/gate.test.js', 'scripts/build/endurance/shor
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
   together: ['packages/', 'scripts/build', 'test/build/docs'],
-  alone: [`${broker}/cli`, `${broker}/cluster`, `${broker}/ports`],
+  alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/host'],
 };
 
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */
 const inProcess = {
   folders: ['packages/*/build/test', 'scripts/build'],
-  without: [`${broker}/cli`, `${broker}/cluster`, '.prop.test.js', ...chaos, ...mutants],
+  without: [...commands, '.prop.test.js', ...chaos, ...mutants],
   fileSecondsMax: 600,
   jobs: 2,
   env: { SHORT_RUN: '1' },
@@ -75,7 +76,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     files: ['test/build/deploy/manifests.test.js'],
     without: [...chaos, ...mutants],
     ...sharing,
-    startsProgram: [`${broker}/cli`, `${broker}/cluster`],
+    startsProgram: commands,
     fileSecondsMax: 600,
     jobs: 2,
     env: { SHORT_RUN: '1' },

@@ -2,7 +2,7 @@ import { createConnection } from 'node:net';
 
 import t from 'tap';
 
-import type { NodeStatus } from '@lockstep/broker';
+import type { NodeStatus } from '@lockstep/node';
 
 import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';

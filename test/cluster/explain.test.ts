@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import type { Explanation } from '@lockstep/broker';
+import type { Explanation } from '@lockstep/node';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';

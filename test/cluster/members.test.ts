@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import type { MembersAnswer, NodeStatus } from '@lockstep/broker';
+import type { MembersAnswer, NodeStatus } from '@lockstep/node';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';

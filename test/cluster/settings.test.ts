@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 
-import type { SettingsView } from '@lockstep/broker';
+import type { SettingsView } from '@lockstep/config';
 import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-import { configurationDocument } from '@lockstep/broker';
+import { configurationDocument } from '@lockstep/config';
 import t from 'tap';
 
 t.test('docs/operate/configuration.md matches the schema (`pnpm run docs` writes it)', (t) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-import { reasonCodes } from '@lockstep/broker';
+import { reasonCodes } from '@lockstep/node';
 import t from 'tap';
 
 t.test('docs/operate/troubleshooting.md explains each reason code of `lockstep explain`, and no other', (t) => {

@@ -1,4 +1,4 @@
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/node';
 
 import type { Server } from '../compatibility/index.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/node';
 import t from 'tap';
 import type { Test } from 'tap';
 

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/node';
 
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';

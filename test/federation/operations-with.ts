@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/node';
 import t from 'tap';
 import type { Test } from 'tap';
 

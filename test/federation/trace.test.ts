@@ -1,4 +1,4 @@
-import type { Explanation } from '@lockstep/broker';
+import type { Explanation } from '@lockstep/node';
 import t from 'tap';
 
 import { lockstep } from '../harness/program-runs.ts';

@@ -1,5 +1,5 @@
 /** A search for an exported name should find exactly one declaration. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 
@@ -10,6 +10,7 @@ t.test('no two declarations are exported under the same name', (t) => {
   const places = new Map<string, string[]>();
   for (const name of readdirSync(packages)) {
     const source = join(packages, name, 'src');
+    if (!existsSync(source)) continue;
     for (const file of readdirSync(source, { recursive: true, encoding: 'utf8' })) {
       if (!/\.tsx?$/.test(file)) continue;
       for (const [, exported = ''] of readFileSync(join(source, file), 'utf8').matchAll(declaration)) {

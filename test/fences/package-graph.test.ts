@@ -5,6 +5,9 @@ import t from 'tap';
 
 const root = join(import.meta.dirname, '../../..');
 
+/** `node`, and the packages that it is assembled from. */
+const ofNode = ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation', 'node'];
+
 /** The internal packages that each package may import. */
 const graph: Readonly<Record<string, readonly string[]>> = {
   kernel: [],
@@ -16,9 +19,17 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   'raft-log': ['kernel'],
   federation: ['kernel', 'core', 'stomp-server'],
   node: ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation'],
-  broker: ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation', 'node'],
-  // Only the types of the broker, because the console runs in a browser.
-  console: ['kernel', 'broker'],
+  platform: ofNode,
+  security: ofNode,
+  config: [...ofNode, 'platform', 'security'],
+  admin: [...ofNode, 'platform', 'security', 'config'],
+  server: [...ofNode, 'platform', 'security', 'config', 'admin'],
+  convert: [...ofNode, 'platform', 'security', 'config'],
+  cli: [...ofNode, 'platform', 'security', 'config', 'admin', 'server', 'convert'],
+  // Only a script, which finds the compiled or bundled `cli`.
+  broker: [],
+  // Only the types of the admin API, because the console runs in a browser.
+  console: ['kernel', 'admin'],
 };
 
 /** Additional entry points of packages. */
@@ -27,7 +38,13 @@ const subpaths: Readonly<Record<string, readonly string[]>> = {
   'stomp-server': ['./codec'],
   core: ['./trials'],
   'raft-log': ['./offline', './trials'],
+  platform: ['./program', './testing'],
+  config: ['./yaml'],
+  admin: ['./server', './types', './testing'],
 };
+
+/** No package imports these. */
+const programs = ['cli', 'broker', 'console'];
 
 /** Projects in which neither `setTimeout` nor `Buffer` nor `process` may compile. */
 const pureProjects = ['kernel/src', 'core/src', 'raft-log/src/node', 'federation/src'];
@@ -71,7 +88,7 @@ for (const [name, allowed] of Object.entries(graph)) {
         [],
         'dependencies',
       );
-      const shown = name === 'console' ? [] : ['.', ...(subpaths[name] ?? [])];
+      const shown = programs.includes(name) ? [] : ['.', ...(subpaths[name] ?? [])];
       t.same(Object.keys(manifest.exports), shown, 'entry points');
       const projects = [`packages/${name}/src`, `packages/${name}/src/node`].filter((path) =>
         existsSync(join(root, path, 'tsconfig.json')),

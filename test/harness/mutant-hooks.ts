@@ -11,7 +11,7 @@ export const initialize: InitializeHook<readonly SourceEdit[]> = (data) => {
 
 /** Loads the single modules instead of the program's bundle, because the edits refer to them. */
 export const resolve: ResolveHook = async (specifier, context, nextResolve) =>
-  nextResolve(specifier.replace('/build/program/', '/packages/broker/build/src/cli/'), context);
+  nextResolve(specifier.replace('/build/program/', '/packages/cli/build/src/'), context);
 
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context);

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type { NodeStatus } from '@lockstep/broker';
+import type { NodeStatus } from '@lockstep/node';
 
 import { freePorts } from './free-ports.ts';
 import { PeerWires } from './peer-wires.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import type { LoginTest } from '@lockstep/broker';
+import type { LoginTest } from '@lockstep/security';
 
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';

@@ -1,4 +1,4 @@
-import type { BrokerNode } from '@lockstep/broker';
+import type { BrokerNode } from '@lockstep/node';
 import type { SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from './invariants.ts';

@@ -1,5 +1,5 @@
-import { BrokerNode } from '@lockstep/broker';
-import type { BrokerNodeOptions } from '@lockstep/broker';
+import { BrokerNode } from '@lockstep/node';
+import type { BrokerNodeOptions } from '@lockstep/node';
 import { DiskError, silentLogger } from '@lockstep/kernel';
 import type { Address, BrokerId, Disk, Logger, NodeId } from '@lockstep/kernel';
 import { isJoint, LogDamageError, membersOf } from '@lockstep/raft-log';

@@ -1,4 +1,4 @@
-import { BrokerNode } from '@lockstep/broker';
+import { BrokerNode } from '@lockstep/node';
 import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';

@@ -5,7 +5,7 @@ import { readdirSync, statSync } from 'node:fs';
 export const bundleFolder = new URL('../../../build/program/', import.meta.url);
 
 /** The program as single modules, in a clone of the repository. */
-const moduleFolder = new URL('../build/src/cli/', import.meta.url);
+const moduleFolder = new URL('../../cli/build/src/', import.meta.url);
 
 /** Stands for the time of a file that does not exist. Installers of reproducible images date files 1970, which is 0. */
 const MISSING = -1;

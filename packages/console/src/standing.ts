@@ -1,7 +1,7 @@
 import { computed, effect, signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
-import type { Alarm, NodeStatus } from '@lockstep/broker';
+import type { Alarm, NodeStatus } from '@lockstep/admin/types';
 
 import { subscribeToEvents } from './api/events.ts';
 import { PolledResource } from './api/polled-resource.ts';

@@ -11,7 +11,7 @@ const diskWorker = new URL('disk-worker.js', import.meta.url).href;
 
 /** A program that writes a synced and an unsynced part, and then waits for SIGKILL. */
 const program = (data: string, bytes: number): string => `
-  const { NodeDisk } = await import('@lockstep/broker');
+  const { NodeDisk } = await import('@lockstep/platform');
   const file = await new NodeDisk(${JSON.stringify(data)}).open('log', 'create');
   await file.writeSynced([Buffer.alloc(${bytes}, 'a')], 0);
   await file.write([Buffer.alloc(${bytes}, 'b')], ${bytes});

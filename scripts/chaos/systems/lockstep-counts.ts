@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-import type { QueueStatus } from '@lockstep/broker';
+import type { QueueStatus } from '@lockstep/core';
 import { readQueueCounts, until } from '@lockstep/test/harness';
 import type { Network, ProcessCluster } from '@lockstep/test/harness';
 

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core';
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
-import type { SettingsView } from '@lockstep/broker';
+import type { SettingsView } from '@lockstep/config';
 
 import { stableMaster } from '../../harness/patient-settings.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';

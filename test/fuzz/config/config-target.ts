@@ -1,4 +1,5 @@
-import { ConfigError, environmentName, loadConfig, parseYamlFile, settings } from '@lockstep/broker';
+import { ConfigError, environmentName, loadConfig, settings } from '@lockstep/config';
+import { parseYamlFile } from '@lockstep/config/yaml';
 import { generatedTarget } from '../fuzz-target.ts';
 import type { FuzzTarget, Outcomes } from '../fuzz-target.ts';
 import { damageText } from '../text-damage.ts';

@@ -1,5 +1,5 @@
-import { exportBlocks } from '@lockstep/broker';
-import type { ExportFileReader } from '@lockstep/broker';
+import { exportBlocks } from '@lockstep/node';
+import type { ExportFileReader } from '@lockstep/node';
 import { Broker, defaultBrokerOptions } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
 import { messageFilter } from '@lockstep/stomp-server';

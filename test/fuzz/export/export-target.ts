@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { ExportFileError, ExportFileReader, readLines } from '@lockstep/broker';
+import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
 import { SimRandom } from '@lockstep/testkit';
 import { generatedTarget } from '../fuzz-target.ts';
 import type { FuzzCase, FuzzTarget, Outcomes } from '../fuzz-target.ts';

@@ -1,4 +1,4 @@
-import { ExportFileReader } from '@lockstep/broker';
+import { ExportFileReader } from '@lockstep/node';
 import t from 'tap';
 
 import { BrokerBench } from './broker-bench.ts';

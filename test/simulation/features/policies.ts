@@ -1,5 +1,5 @@
 import { defaultPolicy } from '@lockstep/core';
-import type { BrokerNodeOptions } from '@lockstep/broker';
+import type { BrokerNodeOptions } from '@lockstep/node';
 
 import type { FeatureName } from './names.ts';
 

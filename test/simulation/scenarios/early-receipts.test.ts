@@ -1,4 +1,4 @@
-import type { BrokerNodeOptions } from '@lockstep/broker';
+import type { BrokerNodeOptions } from '@lockstep/node';
 import { defaultPolicy } from '@lockstep/core';
 import t from 'tap';
 

@@ -1,4 +1,4 @@
-import type { BrokerNodeOptions } from '@lockstep/broker';
+import type { BrokerNodeOptions } from '@lockstep/node';
 import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
 import { SimWorld } from '@lockstep/testkit';
 import type { SimProcess } from '@lockstep/testkit';

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
-import type { FiguresEvent } from '@lockstep/broker';
+import type { FiguresEvent } from '@lockstep/admin/types';
 
 import { lateMs, nothing } from './polled-resource.ts';
 import type { ResourceState } from './polled-resource.ts';

@@ -1,4 +1,4 @@
-import type { QueueStatus } from '@lockstep/broker';
+import type { QueueStatus } from '@lockstep/admin/types';
 
 /**
  * Merges both lists without duplicates, the deepest queue first. Omits empty queues, and those of `growing` that do not

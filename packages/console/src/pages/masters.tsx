@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { NodeStatus } from '@lockstep/broker';
+import type { NodeStatus } from '@lockstep/admin/types';
 
 import { timeText } from '../format.ts';
 import { Table } from '../parts/table.tsx';

@@ -1,4 +1,4 @@
-import type { NodeRole } from '@lockstep/broker';
+import type { NodeRole } from '@lockstep/admin/types';
 
 import { ask } from '../api/ask.ts';
 import { openDialog } from '../parts/dialog.tsx';

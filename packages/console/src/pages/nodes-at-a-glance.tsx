@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { MembersAnswer, ClusterMemberStatus } from '@lockstep/broker';
+import type { MembersAnswer, ClusterMemberStatus } from '@lockstep/admin/types';
 
 import { figuresOf } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';

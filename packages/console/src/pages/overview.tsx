@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
 
-import type { FiguresEvent, FiguresSample, QueueStatus } from '@lockstep/broker';
+import type { FiguresEvent, FiguresSample, QueueStatus } from '@lockstep/admin/types';
 
 import { figures } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { QueueStatus } from '@lockstep/broker';
+import type { QueueStatus } from '@lockstep/admin/types';
 
 import { changeText } from '../format.ts';
 import { Count } from '../parts/count.tsx';

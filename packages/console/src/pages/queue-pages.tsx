@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 
-import type { Page, QueueStatus } from '@lockstep/broker';
+import type { Page, QueueStatus } from '@lockstep/admin/types';
 
 import { nothing, useResource } from '../api/polled-resource.ts';
 import { countText, numberText } from '../format.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { TopicDropView } from '@lockstep/broker';
+import type { TopicDropView } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { timeText } from '../format.ts';

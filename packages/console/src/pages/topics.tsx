@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { TopicView } from '@lockstep/broker';
+import type { TopicView } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';

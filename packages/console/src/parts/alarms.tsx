@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { Alarm } from '@lockstep/broker';
+import type { Alarm } from '@lockstep/admin/types';
 
 import { timeText } from '../format.ts';
 import { destinationHref } from '../route.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { PolicyInForce } from '@lockstep/broker';
+import type { PolicyInForce } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { Loaded } from './loaded.tsx';

@@ -1,4 +1,4 @@
-import type { QueueStatus } from '@lockstep/broker';
+import type { QueueStatus } from '@lockstep/admin/types';
 import t from 'tap';
 
 import { busiest } from '../../src/pages/busiest.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { RemoteBacklogView } from '@lockstep/broker';
+import type { RemoteBacklogView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';

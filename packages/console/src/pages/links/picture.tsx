@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/admin/types';
 
 import { numberText, rateText } from '../../format.ts';
 import { linkRate } from './rates.ts';

@@ -1,4 +1,4 @@
-import type { LinkView } from '@lockstep/broker';
+import type { LinkView } from '@lockstep/admin/types';
 
 interface Seen {
   readonly atMs: number;

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 
-import type { Explanation } from '@lockstep/broker';
+import type { Explanation } from '@lockstep/admin/types';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { timeText } from '../../format.ts';

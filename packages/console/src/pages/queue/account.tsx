@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { QueueAdminView } from '@lockstep/broker';
+import type { QueueAdminView } from '@lockstep/admin/types';
 
 import { Count } from '../../parts/count.tsx';
 import { Table } from '../../parts/table.tsx';

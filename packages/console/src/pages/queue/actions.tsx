@@ -1,4 +1,4 @@
-import type { QueueAdminResult, QueueAdminView } from '@lockstep/broker';
+import type { QueueAdminResult, QueueAdminView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import type { Method } from '../../api/ask.ts';

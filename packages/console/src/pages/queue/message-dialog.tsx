@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 
-import type { MessagesPage, MessageView } from '@lockstep/broker';
+import type { MessagesPage, MessageView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { bodyOf, formsOf, shownAs, usualForm } from '../../body-forms.ts';

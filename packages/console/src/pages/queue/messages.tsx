@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { MessagesPage, MessageView } from '@lockstep/broker';
+import type { MessagesPage, MessageView } from '@lockstep/admin/types';
 
 import { resourceAt, useResource } from '../../api/polled-resource.ts';
 import { bytesText, timeText } from '../../format.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { QueueAdminView, QueueSample } from '@lockstep/broker';
+import type { QueueAdminView, QueueSample } from '@lockstep/admin/types';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { useActions } from '../../console-session.ts';

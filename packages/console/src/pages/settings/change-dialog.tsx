@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-import type { ChangeResult } from '@lockstep/broker';
+import type { ChangeResult } from '@lockstep/admin/types';
 
 import { ApiError, ask } from '../../api/ask.ts';
 import { refreshAll } from '../../api/polled-resource.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { ChangeResult } from '@lockstep/broker';
+import type { ChangeResult } from '@lockstep/admin/types';
 
 import { numberText } from '../../format.ts';
 

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
-import type { LoginTest, UserView } from '@lockstep/broker';
+import type { LoginTest, UserView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { ActionDialog, showDialog } from '../../parts/dialog.tsx';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { SettingsView } from '@lockstep/broker';
+import type { SettingsView } from '@lockstep/admin/types';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { Field, fieldText } from '../../parts/field.tsx';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { SettingsHistoryItem, SettingsView } from '@lockstep/broker';
+import type { SettingsHistoryItem, SettingsView } from '@lockstep/admin/types';
 
 import { ask } from '../../api/ask.ts';
 import { useResource } from '../../api/polled-resource.ts';

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { SettingsView, UserView } from '@lockstep/broker';
+import type { SettingsView, UserView } from '@lockstep/admin/types';
 
 import { useResource } from '../../api/polled-resource.ts';
 import { session } from '../../console-session.ts';

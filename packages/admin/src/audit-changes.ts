@@ -1,0 +1,112 @@
+import type { FastifyRequest } from 'fastify';
+
+import { formatDifference } from '@lockstep/config';
+import type { ChangeResult } from '@lockstep/config';
+import { formatAddress } from '@lockstep/kernel';
+import { withoutToken } from '@lockstep/security';
+import type { AuditEvent } from '@lockstep/security';
+
+import { remoteAddressOf } from './login/require-login.ts';
+import { parseQueueName, parseTopicName } from './queue-names.ts';
+import type { TypedServer } from './typed-server.ts';
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** The body of the answer, if it is an object. */
+    answer: unknown;
+  }
+}
+
+/** Audited actions, by method and route: all changes, and the export of all messages. */
+export const auditedActions: Readonly<Record<string, string>> = {
+  'POST /api/v1/session': 'login',
+  'DELETE /api/v1/session': 'logout',
+  'POST /api/v1/users/test': 'test-login',
+  'GET /api/v1/backup': 'backup',
+  'POST /api/v1/import': 'import',
+  'POST /api/v1/queues/:name/messages': 'send',
+  'POST /api/v1/topics/:name/messages': 'send',
+  'DELETE /api/v1/queues/:name/messages': 'purge',
+  'DELETE /api/v1/queues/:name': 'delete',
+  'POST /api/v1/queues/:name/move': 'move',
+  'POST /api/v1/queues/:name/retry': 'retry',
+  'POST /api/v1/queues/:name/pause': 'pause',
+  'POST /api/v1/queues/:name/resume': 'resume',
+  'POST /api/v1/retry': 'retry-all',
+  'DELETE /api/v1/connections/:id': 'close-connection',
+  'POST /api/v1/links/:name/pause': 'pause-link',
+  'POST /api/v1/links/:name/resume': 'resume-link',
+  'POST /api/v1/links/:name/release': 'release-link',
+  'DELETE /api/v1/backlogs/:broker': 'discard-backlog',
+  'POST /api/v1/members': 'add-member',
+  'DELETE /api/v1/members/:id': 'remove-member',
+  'POST /api/v1/members/:id/promote': 'promote-member',
+  'POST /api/v1/transfer': 'transfer',
+  'POST /api/v1/clocks': 'set-clock',
+  'DELETE /api/v1/jobs/:id': 'remove-job',
+  'POST /api/v1/settings': 'apply-settings',
+  'POST /api/v1/settings/entries': 'change-settings',
+  'POST /api/v1/settings/adopt': 'adopt-settings',
+  'POST /api/v1/reload': 'reload',
+};
+
+/** Calls `record` for each requested change, whatever its outcome. */
+export function auditChanges(server: TypedServer, record: (event: AuditEvent) => void): void {
+  server.decorateRequest('answer', null);
+  server.addHook('preSerialization', async (request, _reply, payload) => {
+    request.answer = payload;
+    return payload;
+  });
+  // Not `onResponse`, which is skipped when the client disconnects.
+  server.addHook('onSend', async (request, { statusCode }) => {
+    const action = actionOf(request);
+    if (action === null || isRecordedByLogin(action, request, statusCode)) return;
+    const { changed, revision, differences } = (request.answer ?? {}) as Partial<ChangeResult>;
+    // A dry run, or the same settings again.
+    if (changed === false) return;
+    const { reason, messages, user } = (request.answer ?? {}) as {
+      readonly reason?: string;
+      readonly messages?: number;
+      readonly user?: string;
+    };
+    const { to } = (request.body ?? {}) as { readonly to?: unknown };
+    record({
+      action,
+      user: action === 'login' ? (user ?? null) : (request.access?.user ?? null),
+      address: addressOf(request),
+      subject: (action === 'test-login' ? user : null) ?? subjectOf(request),
+      result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',
+      reason,
+      messages,
+      ...(changed === true ? { revision, changes: differences?.map(formatDifference).join('; ') } : {}),
+      to: action === 'move' && typeof to === 'string' ? (parseQueueName(to) ?? to) : undefined,
+    });
+  });
+}
+
+function actionOf({ method, routeOptions: { url } }: FastifyRequest): string | null {
+  if (url === undefined) return null;
+  const route = `${method} ${url}`;
+  return auditedActions[route] ?? (method === 'GET' || method === 'HEAD' ? null : route);
+}
+
+/**
+ * Without required logins there is nothing to record, and refused logins are recorded where the passcode is checked.
+ */
+function isRecordedByLogin(action: string, { isGuarded }: FastifyRequest, statusCode: number): boolean {
+  return (action === 'login' && (!isGuarded || statusCode >= 400)) || (action === 'logout' && !isGuarded);
+}
+
+function addressOf(request: FastifyRequest): string {
+  const remote = remoteAddressOf(request);
+  return remote.port === 0 ? remote.host : formatAddress(remote);
+}
+
+function subjectOf({ params, body, routeOptions: { url = '' } }: FastifyRequest): string | null {
+  const { name, id } = (params ?? {}) as { readonly name?: string; readonly id?: string };
+  if (name !== undefined && url.startsWith('/api/v1/queues/')) return parseQueueName(name) ?? name;
+  if (name !== undefined && url.startsWith('/api/v1/topics/')) return parseTopicName(name) ?? name;
+  const values = (body ?? {}) as Readonly<Partial<Record<'id' | 'to' | 'name', unknown>>>;
+  const subject = name ?? id ?? values.id ?? values.to ?? values.name;
+  return typeof subject === 'string' ? withoutToken(subject) : null;
+}

@@ -1,0 +1,52 @@
+import { z } from 'zod';
+
+import type { SettingsEffect } from '@lockstep/config';
+
+import { countSchema } from './answers.ts';
+
+const text = z.string().meta({ description: 'For people' });
+const entry = (description: string): z.ZodType<string | null> => z.string().nullable().meta({ description });
+
+const policyChange = z.object({
+  oldEntry: entry('`match` of the entry that applies before the change; null: none'),
+  newEntry: entry('The same after the change'),
+  count: countSchema('Queues and durable subscriptions with these entries'),
+  queues: z.array(z.string()).meta({ description: 'The names of the first ten' }),
+  keys: z.array(
+    z.object({
+      key: z.string().meta({ example: 'maxMessages' }),
+      old: z.string().meta({ description: 'The value in force, with its unit', example: 'no limit' }),
+      new: z.string().meta({ example: '10 messages' }),
+      isNotInherited: z.boolean().meta({ description: 'The old entry sets the key, and the new one has the default' }),
+      text,
+    }),
+  ),
+  text,
+});
+
+const loss = z.object({
+  queue: z.string(),
+  key: z.string().meta({ description: 'The key that causes the loss', example: 'maxMessages' }),
+  present: countSchema('Messages in the queue'),
+  destroyed: countSchema('Those that are destroyed'),
+  deadLettered: countSchema('Those that become dead letters'),
+  isConditional: z
+    .boolean()
+    .meta({ description: 'It happens only if the queue stays unused, the messages expire, or a delivery fails' }),
+  text,
+});
+
+export const effectSchema: z.ZodType<SettingsEffect> = z.object({
+  queues: countSchema('Queues that get another policy or other permissions'),
+  clients: countSchema('Connected clients that are disconnected or lose a permission'),
+  destroyed: countSchema('Present messages that the change destroys, without conditional losses'),
+  deadLettered: countSchema('Present messages that it makes dead letters, without conditional losses'),
+  isEstimate: z.boolean().meta({ description: 'Too many messages are concerned, or the master has not answered' }),
+  policies: z
+    .object({ items: z.array(policyChange), count: countSchema('Number of changes, listed or not') })
+    .meta({ description: 'Changes of the policy in force: the 20 with the most queues' }),
+  losses: z
+    .object({ items: z.array(loss), count: countSchema('Number of losses, listed or not') })
+    .meta({ description: 'Queues that lose messages: the 20 largest losses' }),
+  text,
+});

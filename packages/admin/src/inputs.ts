@@ -1,0 +1,124 @@
+import type { FastifySchemaCompiler } from 'fastify';
+import { z } from 'zod';
+import { textKey, valueKey } from '@lockstep/config';
+import { readCursor } from '@lockstep/node';
+import type { ListQuery } from '@lockstep/node';
+
+import { parseQueueName, parseTopicName } from './queue-names.ts';
+
+/** Schema of an object without other keys, so that a misspelt key is reported instead of ignored. */
+export function inputOf<const Shape extends z.core.$ZodLooseShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+  const known = Object.keys(shape).join(', ');
+  return z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === 'unrecognized_keys'
+        ? `${issue.keys.join(', ')}: unknown key; known keys: ${known}`
+        : 'the body: must be an object',
+  });
+}
+
+/**
+ * Validates the input of a request and passes the parsed values to its handler. Errors name the key and the allowed
+ * values.
+ */
+export const checkInput: FastifySchemaCompiler<z.ZodType> = ({ schema }) => {
+  return (given: unknown) => {
+    // The body may be omitted if all its keys are optional.
+    const { data, error } = schema.safeParse(given ?? {});
+    if (error === undefined) return { value: data };
+    const { path, message } = error.issues[0]!;
+    return { error: new Error([...path.map(String), message].join(': ')) };
+  };
+};
+
+const oneQueue = 'NAME or /queue/NAME of one queue';
+const oneTopic = 'NAME or /topic/NAME of one topic';
+
+/** Parses to the canonical name. */
+export const queueName: z.ZodType<string> = valueKey(
+  textKey(oneQueue),
+  oneQueue,
+  'A queue',
+  (given) => parseQueueName(String(given)) ?? undefined,
+);
+
+/** Parses to the canonical name. */
+export const topicName: z.ZodType<string> = valueKey(
+  textKey(oneTopic),
+  oneTopic,
+  'A topic',
+  (given) => parseTopicName(String(given)) ?? undefined,
+);
+
+/** Returns the schema of a number in a query, where all values are texts. */
+export function numberFrom(min: number, max: number, description: string): z.ZodType<number> {
+  const allowed = max === Number.MAX_SAFE_INTEGER ? `a number from ${min} on` : `a number from ${min} to ${max}`;
+  return valueKey(textKey(allowed).meta({ type: 'integer' }), allowed, description, (given) => {
+    const value = /^\d{1,16}$/.test(String(given)) ? Number(given) : NaN;
+    return value >= min && value <= max ? value : undefined;
+  });
+}
+
+/** Returns the schema of a text in a query for which `isAllowed` returns true. */
+export function textWhere(
+  isAllowed: (given: string) => boolean,
+  allowed: string,
+  description: string,
+): z.ZodType<string> {
+  return valueKey(textKey(allowed), allowed, description, (given) =>
+    isAllowed(String(given)) ? String(given) : undefined,
+  );
+}
+
+/** Sort fields of each list; the first is the default. */
+const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'connections', readonly string[]>> = {
+  queues: ['name', 'depth', 'bytes', 'consumers', 'unsettled', 'topic', 'inPerSecond', 'outPerSecond', 'growth'],
+  topics: ['name', 'consumers', 'waitingMessages', 'waitingBytes', 'droppedMessages'],
+  subscriptions: [
+    'destination',
+    'connection',
+    'node',
+    'client',
+    'unsettled',
+    'waitingMessages',
+    'waitingBytes',
+    'droppedMessages',
+  ],
+  connections: ['id', 'node', 'client', 'user', 'subscriptions', 'unsettled', 'unsentBytes'],
+};
+
+const rowsMax = 1000;
+const rowsDefault = 100;
+const searchLengthMax = 1000;
+
+/**
+ * Schema of the query that selects a page. Parses to null when the request has no parameters, and the answer is the
+ * complete list.
+ */
+export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | null> {
+  const fields = sortFields[list];
+  const query = inputOf({
+    limit: numberFrom(1, rowsMax, `Rows per page (default: ${rowsDefault})`).optional(),
+    after: textWhere(
+      (given) => readCursor(given) !== null,
+      'the `next` of the previous page',
+      'Start of the page',
+    ).optional(),
+    search: textWhere(
+      (given) => given.length <= searchLengthMax,
+      `a text of at most ${searchLengthMax} characters`,
+      'Only rows that contain each of these words in a name, client or user; ignores case',
+    ).optional(),
+    sort: textWhere(
+      (given) => fields.includes(given.replace(/^-/, '')),
+      `one of ${fields.join(', ')}, with a leading - for descending order`,
+      `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`' : ''}`,
+    ).optional(),
+  });
+  return query.transform((values) => {
+    if (Object.keys(values).length === 0) return null;
+    const { limit = rowsDefault, after = null, search = '', sort = fields[0]! } = values;
+    const descending = sort.startsWith('-');
+    return { limit, after, search, sort: descending ? sort.slice(1) : sort, descending };
+  });
+}

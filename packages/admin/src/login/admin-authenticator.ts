@@ -1,0 +1,201 @@
+import type { Address, Clock, Random } from '@lockstep/kernel';
+import { decideAdmission, isToken } from '@lockstep/security';
+import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
+import { explainDenial, fullAccess } from '@lockstep/stomp-server';
+import type { Access, Action, Admission } from '@lockstep/stomp-server';
+
+import { LoginSessions, SessionAccess } from './login-sessions.ts';
+import type { Right } from './rights.ts';
+
+/** How long a request waits for a node that is not ready for it. A change outlasts an election. */
+const waitMs: Readonly<Record<RequestKind, number>> = {
+  status: 500,
+  alarms: 500,
+  watch: 500,
+  diagnosis: 2000,
+  local: 2000,
+  private: 6000,
+  change: 6000,
+};
+const pollMs = 10;
+
+const noDestinations: Access = {
+  ...fullAccess,
+  denies: (_action, destination) => ({ permission: 'read', destination }),
+};
+
+export interface AdminAuthenticatorOptions {
+  readonly security: Pick<
+    NodeSecurity,
+    'forListener' | 'situation' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens' | 'hosts'
+  >;
+  readonly port: AdminPort;
+  /**
+   * Name of the session cookie. It differs for each node, because a browser sends its cookies to all ports of a host.
+   */
+  readonly cookie: string;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Headers of a request that identify the user. */
+export interface Credentials {
+  readonly authorization: string | undefined;
+  readonly cookie: string | undefined;
+}
+
+/** The client whose connection a request arrived on. */
+export interface AdminClient {
+  readonly remote: Address;
+  /** Calls `callback` when the connection closes. The returned function cancels this. */
+  readonly onClosed: (callback: () => void) => () => void;
+}
+
+/** The directory is not asked during a session, so a user whom it has removed must not keep one for ever. */
+const directorySessionMs = 12 * 3_600_000;
+
+/** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
+export class AdminAuthenticator {
+  readonly security: AdminAuthenticatorOptions['security'];
+  /** Name of the cookie that holds the session of a page. */
+  readonly cookie: string;
+  readonly #options: AdminAuthenticatorOptions;
+  readonly #sessions: LoginSessions;
+
+  constructor(options: AdminAuthenticatorOptions) {
+    this.security = options.security;
+    this.cookie = options.cookie;
+    this.#options = options;
+    this.#sessions = new LoginSessions(options.clock, options.random);
+  }
+
+  /** Whether requests need no login. */
+  get isOpen(): boolean {
+    return this.#decide('status') === 'anybody';
+  }
+
+  /**
+   * Resolves with the reason why the port serves nobody a request of this kind, or with null. A node may first have to
+   * catch up, or to ask the other members.
+   */
+  async findRefusal(request: RequestKind): Promise<EntranceRefusal | null> {
+    const { clock, port, security } = this.#options;
+    if (port === 'anonymous-admin') return null;
+    const endMs = clock.monotonicMs() + waitMs[request];
+    for (;;) {
+      const { isWitness, membersWithLogins } = security.situation;
+      // A witness is not told when the broker gets users.
+      await security.settled(isWitness && (membersWithLogins === null || !isWatching(request)));
+      if (!this.#shouldWait(request) || clock.monotonicMs() >= endMs) break;
+      await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
+    }
+    const admitted = this.#decide(request);
+    return typeof admitted === 'string' ? null : admitted;
+  }
+
+  /** A node that is catching up is about to know better who may come in, so a request that it could serve waits, too. */
+  #shouldWait(request: RequestKind): boolean {
+    const { contact, settings } = this.security.situation;
+    if (contact === 'catching-up' && (settings === 'unknown' || !isWatching(request))) return true;
+    const admitted = this.#decide(request);
+    return typeof admitted !== 'string' && admitted.cause === 'not-ready';
+  }
+
+  #decide(request: RequestKind): Admitted {
+    return decideAdmission(this.security.situation, { port: this.#options.port, request });
+  }
+
+  /** Resolves with a text if the login is refused: the reason. */
+  async accessOf({ authorization, cookie }: Credentials, from: AdminClient): Promise<Access | string> {
+    if (this.isOpen) return this.#accessWithoutLogin();
+    const [, scheme = '', value = ''] = /^(\w+) +(\S+) *$/.exec(authorization ?? '') ?? [];
+    if (scheme.toLowerCase() === 'basic') {
+      const [, login = '', passcode = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(value, 'base64').toString()) ?? [];
+      return this.#authenticate(login, passcode, from);
+    }
+    if (scheme.toLowerCase() === 'bearer' && this.security.acceptsTokens && isToken(value))
+      return this.#authenticate('', value, from);
+    const token = scheme.toLowerCase() === 'bearer' ? value : this.#findToken(cookie);
+    if (token === null) return 'log in with a name and a passcode (HTTP basic), or with POST /api/v1/session';
+    return this.#sessions.accessOf(token) ?? 'the session has expired: log in again';
+  }
+
+  /** Resolves with a text if the login is refused: the reason. */
+  async logIn(
+    login: string,
+    passcode: string,
+    from: AdminClient,
+  ): Promise<{ readonly user: string | null; readonly token: string } | string> {
+    const access = await this.#authenticate(login, passcode, from);
+    return typeof access === 'string' ? access : { user: access.user, token: this.#sessions.open(access) };
+  }
+
+  logOut({ authorization, cookie }: Credentials): void {
+    const token = /^bearer +(\S+)$/i.exec(authorization ?? '')?.[1] ?? this.#findToken(cookie);
+    if (token !== null) this.#sessions.close(token);
+  }
+
+  /** Returns the reason why the user lacks the right, or null. `destination` is the one in the path, or null. */
+  explainMissingRight(access: Access, right: Right, destination: string | null): string | null {
+    if (right === 'open' || right === 'look') return null;
+    if (right === 'administer') return explainRefusal(access, 'manage', null);
+    // The route itself refuses an invalid destination.
+    return destination === null ? null : explainRefusal(access, right, destination);
+  }
+
+  /**
+   * Returns the reason why the user may not move messages between these queues, or null. The right to manage the first
+   * queue is checked separately.
+   */
+  explainMissingMoveRight(access: Access, from: string, to: string): string | null {
+    const refusal = explainRefusal(access, 'moveTo', to);
+    if (refusal !== null || access.denies('manage', null) === null) return refusal;
+    // Otherwise the user could read messages in the target queue that they may not read in the source queue.
+    return access.denies('read', to) === null ? explainRefusal(access, 'read', from) : null;
+  }
+
+  /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
+  #accessWithoutLogin(): Access {
+    const isServed = (request: RequestKind): boolean => this.#decide(request) === 'anybody';
+    if (isServed('watch')) return new SessionAccess(fullAccess, () => isServed('watch'));
+    return new SessionAccess(noDestinations, () => isServed('alarms') && !isServed('local'));
+  }
+
+  #findToken(cookies: string | undefined): string | null {
+    const start = `${this.cookie}=`;
+    const found = (cookies ?? '').split(/; */).find((cookie) => cookie.startsWith(start));
+    return found === undefined ? null : found.slice(start.length);
+  }
+
+  /** Checks a passcode. The check is cancelled when the client disconnects. */
+  #authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
+    const { security, port } = this.#options;
+    const entrance = { port, request: 'status' } as const;
+    const policy = security.forListener({ anonymous: false, entrance, listener: 'admin', directorySessionMs });
+    return new Promise((resolve) => {
+      const claim = { login: login || undefined, passcode, host: undefined };
+      let cancel = (): void => {};
+      const stopWatching = onClosed(() => {
+        cancel();
+        resolve('the connection is closed');
+      });
+      cancel = policy.admit(claim, { remote, certifiedNames: undefined }, (admission) => {
+        stopWatching();
+        resolve(accessOrReason(admission));
+      });
+    });
+  }
+}
+
+function isWatching(request: RequestKind): boolean {
+  return request === 'status' || request === 'alarms' || request === 'watch';
+}
+
+function explainRefusal(access: Access, action: Action, destination: string | null): string | null {
+  const denial = access.denies(action, destination);
+  return denial === null ? null : explainDenial(access, destination, denial);
+}
+
+function accessOrReason(admission: Admission): Access | string {
+  return admission.outcome === 'admitted' ? admission.access : admission.message.replace(/^CONNECT: /, '');
+}

@@ -1,0 +1,214 @@
+import type { FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import type { Address } from '@lockstep/kernel';
+import { remoteOf as socketRemote } from '@lockstep/platform';
+import { isUnchecked } from '@lockstep/security';
+import { fullAccess } from '@lockstep/stomp-server';
+import type { Access } from '@lockstep/stomp-server';
+
+import { done } from '../answers.ts';
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
+import { textWhere, inputOf } from '../inputs.ts';
+import { parseQueueName, parseTopicName } from '../queue-names.ts';
+import type { TypedServer } from '../typed-server.ts';
+import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
+import { isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Permissions of the user. */
+    access: Access;
+    /** Whether this route requires a login. */
+    isGuarded: boolean;
+  }
+}
+
+const user = z.string().nullable().meta({ description: 'Name of the user; null: not logged in, or no login required' });
+
+const sessionSchema = {
+  summary: 'Current session',
+  answers: {
+    200: z.object({
+      needed: z.boolean().meta({ description: 'Whether a login is required' }),
+      tokens: z.boolean().meta({ description: 'Whether the passcode can be a token of the issuer in `oidc`' }),
+      user,
+      groups: z.array(z.string()).meta({ description: 'Groups of the user' }),
+      administers: z.boolean().meta({ description: 'Whether the user has all rights' }),
+    }),
+  },
+};
+
+const logInSchema = {
+  summary: 'Log in',
+  description: 'With the same names and passcodes as for STOMP.',
+  body: inputOf({
+    login: z
+      .string({ error: 'must be a string' })
+      .default('')
+      .meta({ description: 'Not needed if the passcode is a token' }),
+    passcode: z.string({ error: 'must be a string' }),
+    bearer: z
+      .boolean({ error: 'must be true or false' })
+      .default(false)
+      .meta({ description: 'Return a token for programs instead of setting a cookie' }),
+  }),
+  answers: { 200: z.object({ user, token: z.string().exactOptional() }) },
+};
+
+const actions = ['read', 'write', 'manage', 'end'] as const;
+
+const actionsSchema = {
+  summary: 'What the user may do with a destination',
+  querystring: inputOf({
+    destination: textWhere(
+      (given) => parseDestination(given) !== null,
+      'a queue or a topic',
+      'Such as `/queue/orders`',
+    ),
+  }),
+  answers: {
+    200: z.array(z.enum(actions)).meta({ description: '`manage`: purge, pause, move and retry. `end`: delete.' }),
+  },
+};
+
+const logOutSchema = { summary: 'Log out', answers: { 200: done } };
+
+/** Requires a login and the right of each route. If `gate` is null, every client may do everything. */
+export function requireLogin(server: TypedServer, gate: AdminAuthenticator | null): void {
+  server.decorateRequest('access', null as unknown as Access);
+  server.decorateRequest('isGuarded', false);
+  server.addHook('onRequest', async (request, reply) => {
+    request.access = fullAccess;
+    const { url } = request.routeOptions;
+    const right = url === undefined ? 'open' : rightFor(request.method, url);
+    const kind = right === 'open' ? null : kindOfRequest(request.method, url!);
+    const closed = gate === null || kind === null ? null : await gate.findRefusal(kind);
+    request.isGuarded = gate !== null && !gate.isOpen;
+    if (gate === null || right === 'open') return undefined;
+    // Not 401, because no login would succeed.
+    if (closed !== null && closed.cause !== 'not-ready') return reply.code(403).send({ reason: closed.reason });
+    const outcome = kind === 'change' ? { done: false, why: 'no-leader' } : {};
+    if (closed !== null) return reply.code(503).send({ ...outcome, reason: closed.reason });
+    const access = await gate.accessOf(credentialsOf(request), clientOf(request));
+    const challenge = (reason: string): unknown =>
+      reply.code(401).header('www-authenticate', challengeFor(request)).send({ reason });
+    if (typeof access === 'string')
+      return isUnchecked(access) ? reply.code(503).send({ reason: access }) : challenge(access);
+    if (readsPrivateData(url!)) {
+      // The node may have found a master during the login.
+      const late = await gate.findRefusal('private');
+      if (late !== null) return reply.code(503).send({ reason: late.reason });
+      if (access.revoked !== null) return challenge(access.revoked);
+    }
+    request.access = access;
+    const refusal = gate.explainMissingRight(access, right, destinationIn(request));
+    return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
+  });
+  // The target queue is in the body, which is parsed only here.
+  server.addHook('preHandler', async (request, reply) => {
+    const [from, to] = [destinationIn(request), targetIn(request)];
+    if (gate === null || from === null || to === null) return undefined;
+    const refusal = gate.explainMissingMoveRight(request.access, from, to);
+    return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
+  });
+  addSessionRoutes(server, gate);
+}
+
+function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null): void {
+  const name = gate?.cookie ?? '';
+  const cookie = (value: string, { protocol }: { readonly protocol: string }): string =>
+    `${name}=${value}; Path=/; HttpOnly; SameSite=Strict${protocol === 'https' ? '; Secure' : ''}`;
+
+  server.get('/api/v1/session', { schema: sessionSchema }, async (request, reply) => {
+    await gate?.findRefusal('status');
+    if (gate === null || gate.isOpen)
+      return reply.send({ needed: false, tokens: false, user: null, groups: [], administers: true });
+    const access = await gate.accessOf(credentialsOf(request), clientOf(request));
+    if (typeof access === 'string' && isUnchecked(access)) return reply.code(503).send({ reason: access });
+    const tokens = gate.security.acceptsTokens;
+    if (typeof access === 'string')
+      return reply.send({ needed: true, tokens, user: null, groups: [], administers: false });
+    return reply.send({
+      needed: true,
+      tokens,
+      user: access.user,
+      groups: access.groups ?? [],
+      administers: gate.explainMissingRight(access, 'administer', null) === null,
+    });
+  });
+
+  server.get('/api/v1/session/actions', { schema: actionsSchema }, ({ access, query }) =>
+    actions.filter((action) => access.denies(action, parseDestination(query.destination)) === null),
+  );
+
+  const options = { preValidation: [refuseCrossOriginRequests, requireJson], schema: logInSchema };
+  server.post('/api/v1/session', options, async (request, reply) => {
+    const { login, passcode, bearer } = request.body;
+    if (gate === null || gate.isOpen) return reply.send({ user: null });
+    const session = await gate.logIn(login, passcode, clientOf(request));
+    if (typeof session === 'string') return reply.code(isUnchecked(session) ? 503 : 401).send({ reason: session });
+    if (bearer) return reply.send(session);
+    return reply.header('set-cookie', cookie(session.token, request)).send({ user: session.user });
+  });
+
+  server.delete(
+    '/api/v1/session',
+    { preValidation: refuseCrossOriginRequests, schema: logOutSchema },
+    async (request, reply) => {
+      if (gate === null) return reply.send({ done: true });
+      gate.logOut(credentialsOf(request));
+      return reply.header('set-cookie', `${cookie('', request)}; Max-Age=0`).send({ done: true });
+    },
+  );
+}
+
+/**
+ * Some checks for RabbitMQ send their passcode only after its challenge. A browser never gets `Basic`: it would prompt
+ * for the passcode, and then send it with requests from any page.
+ */
+function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): string {
+  const isBrowser = headers['user-agent']?.startsWith('Mozilla/') === true;
+  return isRabbitMqRoute(url) && !isBrowser ? 'Basic realm="RabbitMQ Management"' : 'Bearer realm="lockstep"';
+}
+
+function parseDestination(name: string): string | null {
+  return name.startsWith('/topic/') ? parseTopicName(name) : parseQueueName(name);
+}
+
+function credentialsOf({ headers: { authorization, cookie } }: FastifyRequest): Credentials {
+  return { authorization, cookie };
+}
+
+function destinationIn({ params, routeOptions: { url = '' } }: FastifyRequest): string | null {
+  const { name } = params as { readonly name?: string };
+  if (name === undefined) return null;
+  return url.startsWith('/api/v1/topics/') ? parseTopicName(name) : parseQueueName(name);
+}
+
+/** Returns the target queue of a move, which requires write permission. */
+function targetIn({ body, routeOptions: { url } }: FastifyRequest): string | null {
+  const { to } = (url === '/api/v1/queues/:name/move' ? (body ?? {}) : {}) as { readonly to?: unknown };
+  return typeof to === 'string' ? parseQueueName(to) : null;
+}
+
+const addressPattern = /^[\da-f.:]+$/i;
+
+/**
+ * Returns the address of the client. Behind a proxy in `admin.trustedProxies` it is the forwarded address, with the
+ * unknown port as 0.
+ */
+export function remoteAddressOf(request: FastifyRequest): Address {
+  const { socket, ip } = request;
+  return ip === socket.remoteAddress || !addressPattern.test(ip) ? socketRemote(socket) : { host: ip, port: 0 };
+}
+
+function clientOf(request: FastifyRequest): AdminClient {
+  const { socket } = request;
+  return {
+    remote: remoteAddressOf(request),
+    onClosed(callback) {
+      socket.once('close', callback);
+      return () => socket.off('close', callback);
+    },
+  };
+}

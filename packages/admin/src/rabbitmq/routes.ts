@@ -1,0 +1,258 @@
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { QueueStatus } from '@lockstep/core';
+import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
+import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
+
+import { streamList } from '../answers.ts';
+import { parseQueueName } from '../queue-names.ts';
+import type { TypedServer, AdminNode } from '../typed-server.ts';
+import { sees, visibleQueues } from '../visible.ts';
+import { healthChecks } from './health-checks.ts';
+import { columnSelector, parameter, pathParameter, refuseCall } from './requests.ts';
+import type { ProcessLimits, Row } from './requests.ts';
+
+const queuePrefix = '/queue/';
+const pageSizeMax = 500;
+const patternLengthMax = 1000;
+const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
+type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond'>;
+
+/**
+ * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
+ * this broker. `hosts` returns the accepted ones; null: any.
+ */
+export function addRabbitMqRoutes(
+  server: TypedServer,
+  hosts: () => readonly string[] | null,
+  limits?: ProcessLimits,
+): void {
+  const matcher = new NameMatcher();
+  const listedHosts = (): readonly string[] => hosts() ?? ['/'];
+  const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
+    void server.get(`/api/${path}`, async (request, reply) => {
+      const vhost = pathParameter(request, 'vhost');
+      if (vhost && hosts()?.includes(vhost) === false)
+        refuseCall(404, 'this virtual host is not in the setting `hosts`');
+      return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
+    });
+
+  for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) {
+    get(path, (request, reply, vhost) => listQueues(request, reply, vhost, matcher));
+  }
+  get('queues/:vhost/:queue', showQueue);
+  get('overview', async (request) => selectColumns(request, await describeBroker(request)));
+  get('vhosts', async (request) => {
+    const totals = messageFields(await sumQueues(request));
+    return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
+  });
+  get('nodes', async (request) => (await describeNodes(request, limits)).map(columnSelector(request)));
+  get('nodes/:member', async (request) => {
+    const wanted = nodeName(pathParameter(request, 'member').replace(/^rabbit@/, ''));
+    const row = (await describeNodes(request, limits)).find(({ name }) => name === wanted);
+    return selectColumns(request, row ?? refuseCall(404, 'there is no such member; /api/nodes lists them'));
+  });
+  for (const [path, check] of Object.entries(healthChecks(limits))) {
+    get(path, async (request, reply) => {
+      const reason = await check(request);
+      void reply.code(reason === null ? 200 : 503);
+      return reason === null ? { status: 'ok' } : { status: 'failed', reason };
+    });
+  }
+}
+
+function selectColumns(request: FastifyRequest, row: Row): Row {
+  return columnSelector(request)(row);
+}
+
+/** An older master does not tell consumed messages from destroyed ones. */
+function consumedRateOf({ consumedPerSecond, outPerSecond }: QueueFigures): number {
+  return consumedPerSecond ?? outPerSecond;
+}
+
+function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
+  const { depth, unsettled, inPerSecond } = queue;
+  return {
+    messages: depth,
+    messages_ready: Math.max(0, depth - unsettled),
+    messages_unacknowledged: unsettled,
+    message_stats: {
+      publish_details: { rate: inPerSecond },
+      deliver_get_details: { rate: consumedRateOf(queue) },
+      ack_details: { rate: consumedRateOf(queue) },
+    },
+  };
+}
+
+function shortName(name: string): string {
+  return name.startsWith(queuePrefix) ? name.slice(queuePrefix.length) : name;
+}
+
+function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
+  const status = node.status();
+  const common = { vhost, node: nodeName(status.master ?? status.node), state: 'running', durable: true };
+  return (queue) => ({
+    name: shortName(queue.name),
+    ...common,
+    consumers: queue.consumers,
+    message_bytes: queue.bytes,
+    ...messageFields(queue),
+  });
+}
+
+/** An unknown queue is an empty one: a queue exists only while it is used, and an autoscaler must see it drained. */
+async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: string): Promise<Row> {
+  const queue = pathParameter(request, 'queue');
+  const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
+  if (name === null) refuseCall(404, 'this is not the name of a queue');
+  if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
+  const view = (await request.node.services.queueAdmin.queue(name)) ?? { name, ...emptyQueue };
+  return selectColumns(request, queueDescriber(request, vhost)(view));
+}
+
+/** Yields the queues that the user may see, one slice in each turn of the event loop. */
+async function* queueSlices({ node, access }: FastifyRequest): AsyncGenerator<readonly QueueStatus[], void> {
+  const clock = new NodeClock();
+  for await (const queues of visibleQueues(node.services.queueAdmin, access)) {
+    await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+    yield queues;
+  }
+}
+
+async function listQueues(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  vhost: string,
+  matcher: NameMatcher,
+): Promise<unknown> {
+  const [describe, select] = [queueDescriber(request, vhost), columnSelector(request)];
+  const rowOf = (queue: QueueStatus): Row => select(describe(queue));
+  if (parameter(request, 'page') === '') {
+    const rows = async function* (): AsyncGenerator<Row[], void> {
+      for await (const queues of queueSlices(request)) yield queues.map(rowOf);
+    };
+    return reply.type('application/json').send(streamList(rows()));
+  }
+  const page = Number(parameter(request, 'page'));
+  const size = Number(parameter(request, 'page_size') || 100);
+  if (!Number.isInteger(page) || !Number.isInteger(size) || page < 1 || size < 1 || size > pageSizeMax) {
+    refuseCall(400, `page must be 1 or more, and page_size from 1 to ${pageSizeMax}`);
+  }
+  const filter = nameFilter(request, matcher);
+  const items: Row[] = [];
+  let [total, matched] = [0, 0];
+  for await (const queues of queueSlices(request)) {
+    total += queues.length;
+    for (const queue of await filter(queues)) if (Math.floor(matched++ / size) === page - 1) items.push(rowOf(queue));
+  }
+  const counts = { total_count: total, filtered_count: matched, item_count: items.length };
+  return { items, ...counts, page, page_size: size, page_count: Math.ceil(matched / size) };
+}
+
+function nameFilter(
+  request: FastifyRequest,
+  matcher: NameMatcher,
+): (queues: readonly QueueStatus[]) => Promise<readonly QueueStatus[]> {
+  const text = parameter(request, 'name');
+  if (text.length > patternLengthMax) refuseCall(400, `name must have at most ${patternLengthMax} characters`);
+  if (parameter(request, 'use_regex') !== 'true') {
+    return async (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
+  }
+  let pattern: RegExp;
+  try {
+    pattern = new RegExp(text, 'i');
+  } catch {
+    refuseCall(400, 'name is not a valid regular expression');
+  }
+  return async (queues) => {
+    const names = queues.map(({ name }) => shortName(name));
+    const matches =
+      (await matcher.match(pattern, names)) ?? refuseCall(400, 'the regular expression takes too long: simplify it');
+    return queues.filter((_queue, i) => matches[i]);
+  };
+}
+
+async function sumQueues(request: FastifyRequest): Promise<QueueFigures & { readonly count: number }> {
+  const sum = { ...emptyQueue, consumedPerSecond: 0, count: 0 };
+  const keys = Object.keys(emptyQueue) as (keyof typeof emptyQueue)[];
+  for await (const queues of queueSlices(request)) {
+    sum.count += queues.length;
+    for (const queue of queues) {
+      for (const key of keys) sum[key] += queue[key];
+      sum.consumedPerSecond += consumedRateOf(queue);
+    }
+  }
+  return sum;
+}
+
+async function describeBroker(request: FastifyRequest): Promise<Row> {
+  const { broker, node, version } = request.node.status();
+  const [sum, { received, delivered, connections }] = await Promise.all([sumQueues(request), readFigures(request)]);
+  const { message_stats: rates, ...totals } = messageFields(sum);
+  return {
+    product_name: 'Lockstep',
+    product_version: version,
+    cluster_name: broker,
+    node: nodeName(node),
+    queue_totals: totals,
+    message_stats: { publish: received, deliver_get: delivered, ...rates },
+    object_totals: { queues: sum.count, consumers: sum.consumers, connections },
+  };
+}
+
+/** Returns the counters of all nodes, which the feed of events collects once for all who ask. */
+async function readFigures({ node }: FastifyRequest): Promise<FiguresEvent> {
+  let unsubscribe: (() => void) | undefined;
+  const figures = await new Promise<string>((resolve) => {
+    unsubscribe = node.services.events.subscribe((event, text) => {
+      if (event === 'figures') resolve(text);
+    });
+  });
+  unsubscribe?.();
+  return JSON.parse(figures) as FiguresEvent;
+}
+
+/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
+function nodeName(id: string): string {
+  return `rabbit@${id}`;
+}
+
+/** Describes all members. Alarms are known of those that answer, and the use of resources only of this node. */
+async function describeNodes({ node }: FastifyRequest, limits: ProcessLimits | undefined): Promise<Row[]> {
+  const [{ items: alarms, missing }, resources] = await Promise.all([
+    node.services.alarms.list(),
+    describeResources(node, limits),
+  ]);
+  const { node: self, members } = node.status();
+  return members.map(({ id, alive, role }) => {
+    const hasAnswered = id === self || (role !== 'witness' && !missing.includes(id));
+    return {
+      name: nodeName(id),
+      type: 'disc',
+      running: id === self || alive !== false,
+      ...(hasAnswered && describeAlarms(alarms.filter((alarm) => alarm.node === id))),
+      ...(id === self && resources),
+    };
+  });
+}
+
+/** RabbitMQ's two alarms mean that publishers are stopped for lack of memory or of disk space. */
+function describeAlarms(alarms: readonly Alarm[]): Row {
+  const has = (...codes: AlarmCode[]): boolean => alarms.some(({ code }) => codes.includes(code));
+  return { mem_alarm: has('index-full'), disk_free_alarm: has('disk-full', 'store-full') };
+}
+
+async function describeResources(node: AdminNode, limits: ProcessLimits | undefined): Promise<Row> {
+  const { memory, files, threads, uptimeMs } = await readProcessUsage();
+  const { node: self, members, connections, disk } = node.status();
+  const listeners = node.listeners.length;
+  return {
+    uptime: uptimeMs,
+    mem_used: memory.used,
+    mem_limit: memory.max,
+    ...(files && { fd_used: files.used, fd_total: files.max }),
+    ...(threads && { proc_used: threads.used, proc_total: threads.max }),
+    ...(limits && { sockets_used: listeners + connections, sockets_total: listeners + limits.connectionsMax() }),
+    ...(disk && { disk_free: disk.freeBytes }),
+    partitions: members.filter(({ id, alive }) => id !== self && alive === false).map(({ id }) => nodeName(id)),
+  };
+}

@@ -1,0 +1,52 @@
+import { z } from 'zod';
+
+import { isToken, isUserName, tryLogin } from '@lockstep/security';
+import type { TriedSecurity } from '@lockstep/security';
+
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
+import { inputOf, textWhere } from '../inputs.ts';
+import { remoteAddressOf } from '../login/require-login.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { grantedPermissions } from './process.ts';
+
+const step = z.object({
+  step: z
+    .string()
+    .meta({ description: 'Such as `source`, `server`, `entry`, `password`, `keys`, `token` or `groups`' }),
+  detail: z.string().meta({ description: 'The result of the step, or the cause of its failure' }),
+  failed: z.boolean().meta({ description: 'The login can still succeed, if another server answers' }),
+});
+
+const schema = {
+  summary: 'Try a login at this node, and show its steps',
+  description: 'The node asks the directory and not its cache, so a wrong password counts towards a lockout.',
+  body: inputOf({
+    name: textWhere(
+      (given) => given === '' || (isUserName(given) && !isToken(given)),
+      'the name of a user; a token belongs in `passcode`',
+      'Not needed for a token',
+    ).default(''),
+    passcode: z.string({ error: 'must be a string' }).meta({ description: 'A password or a token' }),
+  }),
+  answers: {
+    200: z
+      .object({
+        accepted: z.boolean(),
+        reason: z.string().exactOptional().meta({ description: 'The cause of a refusal' }),
+        steps: z.array(step),
+        user: z.string().nullable().meta({ description: 'The name as the broker knows it; null after a refusal' }),
+        level: z.string().nullable().meta({ description: 'The level of a destination that `{user}` stands for' }),
+        groups: z.array(z.string()),
+        permissions: grantedPermissions,
+        warnings: z.array(z.string()).meta({ description: 'Such as a group that `permissions` spell in another case' }),
+      })
+      .meta({ id: 'LoginTest' }),
+  },
+};
+
+/** Adds `POST /api/v1/users/test`. A refused login is a successful test. */
+export function addLoginTestRoute(server: TypedServer, security: TriedSecurity): void {
+  server.post('/api/v1/users/test', { preValidation: [refuseCrossOriginRequests, requireJson], schema }, (request) =>
+    tryLogin(security, request.body, { remote: remoteAddressOf(request), certifiedNames: undefined }),
+  );
+}

@@ -1,0 +1,177 @@
+import type { FastifyReply } from 'fastify';
+import { z } from 'zod';
+import { idKey as idLeaf, reachableAddressKey } from '@lockstep/config';
+import type { BrokerId, NodeId } from '@lockstep/kernel';
+import type { MasterWait, MembersAnswer, NodeRole, NodeStatus, Readiness } from '@lockstep/node';
+import type { MemberChangeResult } from '@lockstep/raft-log';
+
+import { countSchema, timestampSchema, nodeIdSchema, textSchema, done, sendOutcome } from '../answers.ts';
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
+import { inputOf } from '../inputs.ts';
+import type { TypedServer } from '../typed-server.ts';
+
+const role: z.ZodType<NodeRole> = z.enum(['master', 'slave', 'candidate', 'learner', 'witness']).meta({ id: 'Role' });
+
+const waiting: z.ZodType<MasterWait> = z
+  .object({
+    clients: countSchema('Connections that wait'),
+    forMs: countSchema('Time without a reachable master, in milliseconds'),
+    closedInMs: z
+      .number()
+      .nullable()
+      .meta({ description: 'Time until they are disconnected, in milliseconds; null: they are disconnected' }),
+  })
+  .meta({ id: 'MasterWait', description: 'Clients of the node that wait for a master' });
+
+const member = {
+  id: nodeIdSchema('Id of the node'),
+  address: z.string().meta({ description: 'Address for the other members', example: '127.0.0.1:61619' }),
+  role,
+  matchIndex: z.int().nullable().meta({
+    description: 'Last log entry of the member; null: unknown to this node',
+  }),
+  lagEntries: z.int().nullable().meta({ description: 'Log entries that the member lacks' }),
+  alive: z.boolean().nullable().meta({
+    description: 'Whether the member is reachable. In a confirmed list of members: it has answered since the request',
+  }),
+};
+
+const part = z
+  .enum(['voter', 'learner', 'witness', 'joining', 'leaving'])
+  .meta({ description: 'Role in the membership' });
+
+const membersSchema: z.ZodType<MembersAnswer> = z
+  .object({
+    by: nodeIdSchema('Node that answered'),
+    confirmed: z
+      .boolean()
+      .meta({ description: 'Whether the answer is from the master, after it confirmed its leadership' }),
+    members: z.array(
+      z.object({
+        ...member,
+        part,
+        obstacle: z.string().exactOptional().meta({ description: 'Why the member cannot take part, with a remedy' }),
+        version: z.string().exactOptional().meta({ description: 'Version of the member’s program, if it reports it' }),
+      }),
+    ),
+  })
+  .meta({ id: 'Members' });
+
+export const nodeStatusSchema: z.ZodType<NodeStatus> = z
+  .object({
+    broker: textSchema<BrokerId>('The logical broker'),
+    node: nodeIdSchema('Node that answered'),
+    role,
+    master: nodeIdSchema('Current master; null: unknown').nullable(),
+    term: z.int(),
+    commitIndex: z.int().meta({ description: 'Last committed log entry' }),
+    lastIndex: z.int(),
+    members: z.array(z.object(member)),
+    version: z.string(),
+    connections: countSchema('Client connections of this node'),
+    producers: z
+      .object({
+        held: countSchema('Connections with a blocked frame'),
+        parkedBytes: countSchema('Size of blocked frames that were already read'),
+        holds: countSchema('Number of times that a connection was blocked'),
+        refused: z
+          .record(z.string(), z.int())
+          .meta({ description: 'Refused SEND and COMMIT frames, by the code of the reason' }),
+      })
+      .meta({ description: 'Flow control and refusals for clients of this node' }),
+    droppedReplies: countSchema('Messages dropped because the client of their temporary queue had disconnected'),
+    failover: z.string().meta({ description: 'URI with which clients can connect to any node' }),
+    disk: z
+      .object({
+        ownBytes: countSchema('Size of this node’s data'),
+        freeBytes: countSchema('Free space on the file system of the data'),
+        totalBytes: countSchema('Size of that file system'),
+      })
+      .nullable(),
+    masters: z
+      .array(
+        z.object({
+          node: nodeIdSchema('Master of the term'),
+          term: z.int(),
+          sinceMs: timestampSchema('Start of its mastership'),
+          endedMs: timestampSchema('End of its mastership; null: it is still the master').nullable(),
+          why: z.string().nullable().meta({ description: 'Reason for the end' }),
+        }),
+      )
+      .meta({ description: 'Masters since this node started, as seen by it, the newest first' }),
+    waiting: waiting.exactOptional(),
+  })
+  .meta({ id: 'Status' });
+
+export const readinessSchema: z.ZodType<Readiness & { readonly role: NodeRole | null }> = z
+  .object({
+    ready: z.boolean(),
+    role: role.nullable(),
+    reason: z.string().meta({ description: 'Explanation' }),
+    waiting: waiting.exactOptional(),
+  })
+  .meta({ id: 'Readiness' });
+
+const answers = { 200: done };
+const params = inputOf({ id: z.string().meta({ description: 'Id of a node' }) });
+
+const list = { summary: 'The nodes of the broker', answers: { 200: membersSchema } };
+
+const add = {
+  summary: 'Add a node, or change its address',
+  description: 'Returns when the change is committed; the new member catches up after that.',
+  body: inputOf({
+    id: idLeaf('Id of the node'),
+    address: reachableAddressKey('Address for the other members'),
+    witness: z
+      .boolean({ error: 'must be true or false' })
+      .default(false)
+      .meta({ description: 'Votes, but stores no messages' }),
+  }),
+  answers,
+};
+
+const remove = { summary: 'Remove a node', params, answers };
+const promote = { summary: 'Make a learner a voter when it has caught up', params, answers };
+
+const transfer = {
+  summary: 'Transfer mastership',
+  body: inputOf({
+    to: z
+      .string({ error: 'must be the id of a node' })
+      .nullable()
+      .default(null)
+      .meta({ description: 'The new master; null: the most suitable node' }),
+  }),
+  answers,
+};
+
+/** Adds the routes for members. Every node accepts them and asks the master. */
+export function addMemberRoutes(server: TypedServer): void {
+  const preValidation = [refuseCrossOriginRequests, requireJson];
+
+  server.get('/api/v1/members', { schema: list }, ({ node }) => node.members());
+
+  server.post('/api/v1/members', { preValidation, schema: add }, ({ body: { id, ...rest }, node }, reply) =>
+    sendResult(reply, node.changeMembers({ type: 'add', id: id as NodeId, ...rest })),
+  );
+
+  server.delete(
+    '/api/v1/members/:id',
+    { preValidation: refuseCrossOriginRequests, schema: remove },
+    ({ params: { id }, node }, reply) => sendResult(reply, node.changeMembers({ type: 'remove', id: id as NodeId })),
+  );
+
+  server.post('/api/v1/members/:id/promote', { preValidation, schema: promote }, ({ params: { id }, node }, reply) =>
+    sendResult(reply, node.changeMembers({ type: 'promote', id: id as NodeId })),
+  );
+
+  server.post('/api/v1/transfer', { preValidation, schema: transfer }, ({ body: { to }, node }, reply) =>
+    sendResult(reply, node.transfer(to as NodeId | null)),
+  );
+}
+
+async function sendResult(reply: FastifyReply, change: Promise<MemberChangeResult>): Promise<FastifyReply> {
+  const result = await change;
+  return sendOutcome(reply, result.done ? { done: true } : result);
+}

@@ -1,0 +1,176 @@
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { z } from 'zod';
+import { textKey, valueKey } from '@lockstep/config';
+import { explainSelectorError, parseSelector, Selector } from '@lockstep/core';
+import { frameHeaders } from '@lockstep/node';
+import type { QueueAdminRequest } from '@lockstep/node';
+
+import { queueAdminDone, sendOutcome, done } from '../answers.ts';
+import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
+import { queueName, inputOf, topicName } from '../inputs.ts';
+import { remoteAddressOf } from '../login/require-login.ts';
+import { invalidRequest } from '../problems.ts';
+import { parseTargetQueue } from '../queue-names.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { sees } from '../visible.ts';
+
+const params = inputOf({ name: queueName });
+const answers = { 200: queueAdminDone };
+
+const target = valueKey(
+  textKey('a queue'),
+  'NAME or /queue/NAME of one queue, at most 255 bytes',
+  'Target queue',
+  (value) => parseTargetQueue(String(value)) ?? undefined,
+);
+
+const selector = z
+  .string({ error: 'must be text' })
+  .check(({ value, issues }) => {
+    const parsed = value.trim() === '' ? null : parseSelector(value);
+    if (parsed === null || parsed instanceof Selector) return;
+    issues.push({ code: 'custom', input: value, message: explainSelectorError(value, parsed) });
+  })
+  .transform((value) => (value.trim() === '' ? null : value))
+  .meta({ description: 'Move only messages that match, as in SUBSCRIBE' });
+
+const move = {
+  summary: 'Move messages to another queue',
+  description: 'Unacknowledged messages are not moved. Moved messages keep their id, order, priority and headers.',
+  params,
+  body: inputOf({
+    to: target,
+    selector: selector.nullable().default(null),
+    count: z
+      .int({ error: 'must be a whole number of at least 1' })
+      .min(1, { error: 'must be a whole number of at least 1' })
+      .nullable()
+      .default(null)
+      .meta({ description: 'Maximum number of messages, the oldest first; null: all' }),
+  }),
+  answers,
+};
+
+const purge = { summary: 'Delete all messages except unacknowledged ones', params, answers };
+
+const remove = {
+  summary: 'Delete a queue with all its messages',
+  params,
+  querystring: inputOf({
+    force: z
+      .enum(['true', 'false'], { error: 'must be true or false' })
+      .default('false')
+      .meta({ description: 'Delete the queue even if it has consumers' }),
+  }),
+  answers,
+};
+
+const summaries = {
+  pause: 'Stop deliveries from the queue until it is resumed',
+  resume: 'Resume deliveries from a paused queue',
+  retry: 'Return dead letters that are in the queue, or came from it, to their original queues',
+} as const;
+
+/** Adds operations on queues. Every node accepts them and forwards them to the master. */
+export function addQueueAdminRoutes(server: TypedServer): void {
+  const runOperation = async (
+    { node, access }: FastifyRequest,
+    reply: FastifyReply,
+    order: QueueAdminRequest,
+  ): Promise<FastifyReply> => {
+    return sendOutcome(reply, await node.services.queueAdmin.carryOut(order, (queue) => sees(access, queue)));
+  };
+  const preValidation = refuseCrossOriginRequests;
+
+  server.delete('/api/v1/queues/:name/messages', { preValidation, schema: purge }, (request, reply) =>
+    runOperation(request, reply, { type: 'purge', queue: request.params.name }),
+  );
+
+  server.delete('/api/v1/queues/:name', { preValidation, schema: remove }, (request, reply) =>
+    runOperation(request, reply, {
+      type: 'delete',
+      queue: request.params.name,
+      forced: request.query.force === 'true',
+    }),
+  );
+
+  const withBody = { preValidation: [refuseCrossOriginRequests, requireJson], schema: move };
+  server.post('/api/v1/queues/:name/move', withBody, async (request, reply) => {
+    const {
+      params: { name: queue },
+      body,
+    } = request;
+    if (body.to !== queue) return runOperation(request, reply, { type: 'move', queue, ...body });
+    return reply.code(400).send(invalidRequest(`to: the messages are already in ${queue}`));
+  });
+
+  for (const type of ['pause', 'resume', 'retry'] as const) {
+    const schema = { summary: summaries[type], params, answers };
+    server.post(`/api/v1/queues/:name/${type}`, { preValidation, schema }, (request, reply) =>
+      runOperation(request, reply, { type, queue: request.params.name }),
+    );
+  }
+
+  const all = { summary: 'Return all dead letters to their original queues', answers };
+  server.post('/api/v1/retry', { preValidation, schema: all }, (request, reply) =>
+    runOperation(request, reply, { type: 'retry', queue: null }),
+  );
+}
+
+const bodyLimit = 4 * 1024 * 1024;
+
+const headers = z
+  .record(
+    z.string().refine((name) => !frameHeaders.includes(name), 'is set by the broker'),
+    z.string({ error: 'must be a string' }),
+    {
+      error: (issue) =>
+        // Otherwise, the reason would be lost.
+        issue.code === 'invalid_key' ? issue.issues[0]?.message : 'must be an object with strings as values',
+    },
+  )
+  .default({})
+  .meta({ description: 'Headers as in a SEND frame, with the same effects' });
+
+const message = inputOf({
+  headers,
+  body: z.string({ error: 'must be a string' }).optional(),
+  bodyBase64: z
+    .string({ error: 'must be base64' })
+    .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'must be base64')
+    .optional()
+    .meta({ description: 'Binary body, instead of `body`' }),
+}).refine(({ body, bodyBase64 }) => body === undefined || bodyBase64 === undefined, {
+  error: 'body, bodyBase64: use only one of them',
+});
+
+/**
+ * Adds `POST /api/v1/queues/{name}/messages` and the same for topics. It sends a message like a client of this node.
+ */
+export function addPublishRoutes(server: TypedServer): void {
+  for (const [kind, name] of [
+    ['queue', queueName],
+    ['topic', topicName],
+  ] as const) {
+    const schema = {
+      summary: `Send a message to a ${kind}`,
+      description: 'Sends it like a client of this node. Returns when the message is committed.',
+      params: inputOf({ name }),
+      body: message,
+      answers: { 200: done },
+    };
+    const options = { preValidation: [refuseCrossOriginRequests, requireJson], bodyLimit, schema };
+    server.post(`/api/v1/${kind}s/:name/messages`, options, async (request, reply) => {
+      const { headers, body = '', bodyBase64 } = request.body;
+      const publication = {
+        destination: request.params.name,
+        headers: Object.entries(headers),
+        body: bodyBase64 === undefined ? Buffer.from(body) : Buffer.from(bodyBase64, 'base64'),
+      };
+      return sendOutcome(
+        reply,
+        await request.node.services.publisher.publish(publication, remoteAddressOf(request), request.access),
+      );
+    });
+  }
+}

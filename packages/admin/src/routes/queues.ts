@@ -1,0 +1,140 @@
+import { z } from 'zod';
+import { describePolicy, policySchema } from '@lockstep/config';
+import type { PolicyInForce } from '@lockstep/config';
+import { isTopicBacklog } from '@lockstep/core';
+import type { QueueStatus } from '@lockstep/core';
+import { parseDestination } from '@lockstep/node';
+import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
+
+import { accountSchema } from '../account-schema.ts';
+import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
+import { refuseCrossOriginRequests } from '../guards.ts';
+import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.ts';
+import type { TypedServer } from '../typed-server.ts';
+import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
+
+const status = {
+  name: z.string().meta({ example: '/queue/orders' }),
+  depth: countSchema('Live messages: ready or unacknowledged'),
+  bytes: countSchema('Size of their headers and bodies'),
+  consumers: countSchema('Number of consumers; only the master knows it, and the number of unacknowledged messages'),
+  unsettled: countSchema('Messages delivered to consumers and not yet acknowledged'),
+  paused: z.boolean().meta({ description: 'Whether an operator has paused deliveries' }),
+  topic: z.string().nullable().meta({ description: 'Topic or topic pattern that the queue is bound to' }),
+  account: accountSchema.nullable().exactOptional().meta({ description: 'Null or absent below feature level 5' }),
+  inPerSecond: z.number().meta({ description: 'Messages added per second, over the last five seconds' }),
+  outPerSecond: z
+    .number()
+    .meta({ description: 'Messages removed per second: acknowledged, expired, moved or dropped' }),
+  consumedPerSecond: z.number().exactOptional().meta({ description: 'Those of them that consumers or links took' }),
+  destroyedPerSecond: z.number().exactOptional().meta({ description: 'Those of them that were destroyed' }),
+};
+
+const queueStatus: z.ZodType<QueueStatus> = z.object(status).meta({ id: 'Queue', description: 'Summary of a queue' });
+
+const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
+  .object({
+    ...status,
+    ready: countSchema('Messages that are ready for delivery'),
+    policy: policySchema,
+    by: nodeIdSchema('Node that answered'),
+    confirmed: z.boolean().meta({
+      description:
+        'Whether the answer is from the master, after it confirmed its leadership; other nodes do not know the consumers',
+    }),
+  })
+  .meta({ id: 'QueueView' });
+
+const message = z
+  .object({
+    id: z.string(),
+    state: z.enum(['ready', 'held', 'settling', 'set-aside', 'bound']).meta({
+      description:
+        'ready: available for delivery; held: delivered and unacknowledged; settling: being removed; set-aside: its record could not be read; bound: being transferred to another broker',
+    }),
+    headers: z
+      .record(z.string(), z.string())
+      .meta({ description: 'Headers as delivered; of repeated headers only the first, which is the effective one' }),
+    deadLetter: z.object({ reason: z.string(), originalDestination: z.string() }).nullable(),
+    bodyBytes: countSchema('Length of the body'),
+    body: z.string().exactOptional().meta({ description: 'Requested part of the body, if the body is UTF-8' }),
+    bodyBase64: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'Requested part of the body, if the body is not UTF-8' }),
+    truncated: z.boolean(),
+  })
+  .meta({ id: 'Message' });
+
+const messagesPage: z.ZodType<MessagesPage> = z
+  .object({
+    queue: z.string(),
+    messages: z.array(message),
+    next: z.int().nullable().meta({ description: 'Value of `from` for the next page; null: this is the last page' }),
+  })
+  .meta({ id: 'MessagesPage' });
+
+const NO_MASTER = { reason: 'no master answers, and only the master can show messages: try again later' };
+const limitMax = 1000;
+const bodyBytesMax = 1024 * 1024;
+
+const params = inputOf({ name: queueName });
+
+const listSchema = {
+  summary: 'The queues',
+  description:
+    'Queues for which the user has any permission, without those that are empty, unused and not paused. The answer is the master’s, or without a master this node’s, which does not know the consumers.',
+  querystring: listQuery('queues'),
+  answers: { 200: listAnswer(queueStatus) },
+};
+
+const queueSchema = { summary: 'A queue', params, answers: { 200: queueView } };
+
+const policy = {
+  summary: 'The policy in force for a destination',
+  description: 'Key by key, with the entry of `destinations` that sets each value. The destination need not exist.',
+  querystring: inputOf({
+    destination: textWhere((given) => parseDestination(given) !== null, 'a queue or topic', 'A queue or topic'),
+  }),
+  answers: { 200: policySchema },
+};
+
+const messages = {
+  summary: 'Messages of a queue',
+  description: 'In the order in which the messages were sent.',
+  params,
+  querystring: inputOf({
+    from: numberFrom(0, Number.MAX_SAFE_INTEGER, 'First message-id').default(0),
+    limit: numberFrom(1, limitMax, 'Messages per page').default(100),
+    bytes: numberFrom(0, bodyBytesMax, 'Maximum number of bytes shown of each body').default(4096),
+  }),
+  answers: { 200: messagesPage },
+};
+
+/** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
+export function addQueueRoutes(server: TypedServer, policies: DestinationPolicies): void {
+  server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
+    if (listRequest !== null) return reply.send(await visibleQueuesPage(node.services.queueAdmin, access, listRequest));
+    return reply.type('application/json').send(streamList(visibleQueues(node.services.queueAdmin, access)));
+  });
+
+  server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {
+    const view = await node.services.queueAdmin.queue(name);
+    if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
+    return reply.send({ ...view, policy: describePolicy(policies, name, view.topic) });
+  });
+
+  server.get('/api/v1/policy', { schema: policy }, async ({ query, access, node }, reply) => {
+    const { name } = parseDestination(query.destination)!;
+    if (!sees(access, name)) return reply.code(403).send({ reason: `${name}: the user has no permission for it` });
+    const topic = isTopicBacklog(name) ? ((await node.services.queueAdmin.queue(name))?.topic ?? null) : null;
+    return reply.send(describePolicy(policies, name, topic));
+  });
+
+  const options = { preValidation: refuseCrossOriginRequests, schema: messages };
+  server.get('/api/v1/queues/:name/messages', options, async ({ params: { name: queue }, query, node }, reply) => {
+    const { from, limit, bytes: bodyBytes } = query;
+    const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes });
+    return page === null ? reply.code(503).send(NO_MASTER) : reply.send(page);
+  });
+}

@@ -1,0 +1,84 @@
+import { queuePages } from '@lockstep/config';
+import type { QueueStatus } from '@lockstep/core';
+import { PageMaker, sortQueueBy } from '@lockstep/node';
+import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
+import type { Access } from '@lockstep/stomp-server';
+
+import type { AdminNode } from './typed-server.ts';
+
+/** A longer list of `ListQuery.prefixes` would cost the master more than it saves. */
+const prefixesMax = 200;
+
+const queueRows: RowDescription<QueueStatus> = {
+  keyOf: ({ name }) => name,
+  textsOf: ({ name, topic }) => [name, topic],
+  sortedBy: sortQueueBy,
+};
+
+/** Returns whether the user may see everything. */
+export function seesAll(access: Access): boolean {
+  return access.denies('manage', null) === null;
+}
+
+export function sees(access: Access, destination: string): boolean {
+  return access.denies('see', destination) === null;
+}
+
+/**
+ * Returns all queues that the user may see and that match `search` (`ListQuery`), page by page.
+ */
+export async function* visibleQueues(
+  queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
+  access: Access,
+  search = '',
+): AsyncGenerator<readonly QueueStatus[], void> {
+  const isComplete = seesAll(access);
+  const prefixes = isComplete ? null : (access.grantedPrefixes?.() ?? null);
+  const narrowed = prefixes === null || prefixes.length > prefixesMax ? {} : { prefixes };
+  for await (const items of queuePages(queueAdmin, { ...narrowed, search }))
+    yield isComplete ? items : items.filter(({ name }) => sees(access, name));
+}
+
+/** Returns a page of the queues that the user may see. */
+export async function visibleQueuesPage(
+  queueAdmin: Pick<AdminNode['services']['queueAdmin'], 'list'>,
+  access: Access,
+  request: ListQuery,
+): Promise<Page<QueueStatus>> {
+  if (seesAll(access)) return queueAdmin.list(request);
+  const page = new PageMaker(request, queueRows);
+  for await (const queues of visibleQueues(queueAdmin, access, request.search))
+    for (const queue of queues) page.add(queue);
+  return page.page();
+}
+
+/** Removes alarms about queues that the user may not see. */
+export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
+  if (seesAll(access)) return alarms;
+  return alarms.filter(({ about }) => about === null || !about.startsWith('/') || sees(access, about));
+}
+
+/** Removes the obstacles of destinations that the user may not see. */
+export function visibleLinks(access: Access, links: readonly LinkView[]): readonly LinkView[] {
+  return links.map((link) => {
+    const obstacles = link.obstacles?.filter(({ destination }) => sees(access, destination));
+    return obstacles === undefined ? link : { ...link, obstacles };
+  });
+}
+
+/** Returns null for a message in a destination that the user may not see. */
+export function visibleExplanation(access: Access, explanation: Explanation): Explanation | null {
+  if (seesAll(access)) return explanation;
+  const { kind, trace, reasons } = explanation;
+  const hasNoDestination = reasons.every(({ code }) => reasonsWithoutDestination.has(code));
+  if (kind === 'message' && !hasNoDestination && (trace === undefined || !sees(access, trace.destination))) return null;
+  return explanation;
+}
+
+/** Reasons that do not reveal where a message is. */
+const reasonsWithoutDestination: ReadonlySet<string> = new Set([
+  'unknown-message',
+  'not-stored',
+  'no-master',
+  'master-silent',
+]);

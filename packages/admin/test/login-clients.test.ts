@@ -1,0 +1,160 @@
+/** Client addresses, cancelled logins and session cookies at the admin port. */
+import { once } from 'node:events';
+import { connect } from 'node:net';
+
+import { NodeClock } from '@lockstep/platform';
+import type { NodeSituation } from '@lockstep/security';
+import { fullAccess } from '@lockstep/stomp-server';
+import type { AccessControl, ConnectionOrigin } from '@lockstep/stomp-server';
+import { SimWorld } from '@lockstep/testkit';
+import t from 'tap';
+
+import { adminServer } from '../src/admin-server.ts';
+import { AdminAuthenticator } from '../src/login/admin-authenticator.ts';
+import { listenAdmin } from './listen-admin.ts';
+
+const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
+
+/** Security settings with this access control for every listener. */
+function security(
+  access: AccessControl,
+  contact: () => NodeSituation['contact'] = () => 'caught-up',
+): ConstructorParameters<typeof AdminAuthenticator>[0]['security'] {
+  return {
+    get situation(): NodeSituation {
+      return {
+        isWitness: false,
+        contact: contact(),
+        settings: 'known',
+        hasLogins: true,
+        needsLogins: false,
+        membersWithLogins: null,
+      };
+    },
+    forListener: () => access,
+    settled: () => Promise.resolve(),
+    hosts: null,
+    failedLogins: 0,
+    acceptsTokens: false,
+    users: [],
+  };
+}
+
+function server(
+  access: AccessControl,
+  trustedProxies: readonly string[] = [],
+  cookie = 'session',
+): ReturnType<typeof adminServer> {
+  const { clock, random } = new SimWorld(1).host('a').start();
+  const gate = new AdminAuthenticator({ security: security(access), port: 'admin', cookie, clock, random });
+  return adminServer({ subject: () => null, page: new Map(), gate, trustedProxies });
+}
+
+t.test('a login is cancelled when its client closes the connection', async (t) => {
+  let asked = (): void => {};
+  let cancelled = (): void => {};
+  const isAsked = new Promise<void>((resolve) => (asked = resolve));
+  const isCancelled = new Promise<void>((resolve) => (cancelled = resolve));
+  const admin = server({
+    admit() {
+      asked();
+      return cancelled;
+    },
+  });
+  t.teardown(() => admin.close());
+  const { port } = await listenAdmin(admin);
+  const client = connect(port, '127.0.0.1');
+  await once(client, 'connect');
+  client.write(`GET /api/v1/status HTTP/1.1\r\nhost: localhost\r\nauthorization: ${authorization}\r\n\r\n`);
+  await isAsked;
+  client.end();
+  await isCancelled;
+  t.pass('the passcode is no longer checked');
+});
+
+t.test('a forwarded client address is used only if a trusted proxy sends it', async (t) => {
+  const from: ConnectionOrigin[] = [];
+  const access: AccessControl = {
+    admit(_claim, claimant, answer) {
+      from.push(claimant);
+      answer({ outcome: 'admitted', access: fullAccess });
+      return () => {};
+    },
+  };
+  const admin = server(access, ['10.0.0.5', '10.1.0.0/16']);
+  const plain = server(access);
+  const ask = async (to: typeof admin, remoteAddress: string, forwarded: string): Promise<string | undefined> => {
+    const { statusCode } = await to.inject({
+      url: '/api/v1/users',
+      remoteAddress,
+      headers: { authorization, 'x-forwarded-for': forwarded },
+    });
+    t.equal(statusCode, 200);
+    return from.at(-1)?.remote.host;
+  };
+  t.equal(await ask(admin, '10.0.0.5', '192.0.2.7'), '192.0.2.7');
+  t.equal(
+    await ask(admin, '10.1.2.3', '198.51.100.1, 192.0.2.7, 10.0.0.5'),
+    '192.0.2.7',
+    'the last address that is not a trusted proxy',
+  );
+  t.equal(await ask(admin, '10.0.0.5', 'unknown'), '10.0.0.5');
+  t.equal(await ask(admin, '10.0.0.6', '192.0.2.7'), '10.0.0.6');
+  t.equal(await ask(plain, '10.0.0.5', '192.0.2.7'), '10.0.0.5');
+});
+
+t.test('sessions at two nodes on the same host are independent', async (t) => {
+  const access: AccessControl = {
+    admit(_claim, _claimant, answer) {
+      answer({ outcome: 'admitted', access: { ...fullAccess, user: 'ann' } });
+      return () => {};
+    },
+  };
+  const nodes = [server(access, [], 'session-a'), server(access, [], 'session-a.b')];
+  const cookies: Record<string, string> = { other: 'x' };
+  for (const node of nodes) {
+    const { cookies: set } = await node.inject({
+      ...({ method: 'POST', url: '/api/v1/session' } as const),
+      payload: { login: 'ann', passcode: 'secret' },
+    });
+    for (const { name, value } of set) cookies[name] = value;
+  }
+  const user = async (node: (typeof nodes)[number]): Promise<unknown> =>
+    (await node.inject({ url: '/api/v1/session', cookies })).json().user;
+  t.same([await user(nodes[0]!), await user(nodes[1]!)], ['ann', 'ann']);
+  await nodes[0]!.inject({ method: 'DELETE', url: '/api/v1/session', cookies });
+  t.same([await user(nodes[0]!), await user(nodes[1]!)], [null, 'ann']);
+});
+
+t.test(
+  'a node that catches up shows no messages or settings to a user who was removed while it was down',
+  async (t) => {
+    const paths = ['settings', 'settings/history', 'queues/orders/messages', 'jobs'];
+    for (const path of paths) {
+      // The node finds its master during the login, and catches up at the third look.
+      let looks = -Infinity;
+      const access = Object.create(fullAccess, { revoked: { get: () => (looks > 2 ? 'no such user' : null) } });
+      const gate = new AdminAuthenticator({
+        security: security(
+          {
+            admit(_claim, _from, answer) {
+              looks = 0;
+              answer({ outcome: 'admitted', access });
+              return () => {};
+            },
+          },
+          () => (looks < 0 ? 'no-master' : ++looks > 2 ? 'caught-up' : 'catching-up'),
+        ),
+        port: 'admin',
+        cookie: 'session',
+        clock: new NodeClock(),
+        random: new SimWorld(1).host('a').start().random,
+      });
+      const settings = { clock: new NodeClock(), local: () => t.fail('nothing is read') as never };
+      const admin = adminServer({ subject: () => null, page: new Map(), gate, settings });
+      t.teardown(() => admin.close());
+      const answer = await admin.inject({ url: `/api/v1/${path}`, headers: { authorization } });
+      t.same([answer.statusCode, answer.json().reason], [401, 'no such user'], path);
+    }
+  },
+);

@@ -1,0 +1,64 @@
+import type { QueueStatus } from '@lockstep/core';
+import type { NodeId } from '@lockstep/kernel';
+import { fullAccess } from '@lockstep/stomp-server';
+import type { Access } from '@lockstep/stomp-server';
+import t from 'tap';
+
+import { visibleAlarms, visibleExplanation, visibleQueuesPage } from '../src/visible.ts';
+import { PageMaker } from '@lockstep/node';
+import type { Explanation, Reason } from '@lockstep/node';
+import { FakeNode } from './fake-node.ts';
+
+/** May see only destinations without `secret` in their names. */
+const bob: Access = {
+  ...fullAccess,
+  denies: (_action, destination) =>
+    destination === null || destination.includes('secret') ? { permission: 'admin', destination } : null,
+};
+
+const [template] = new FakeNode().queues() as [QueueStatus];
+const names = Array.from({ length: 9 }, (_, i) => `/queue/${i % 3 === 0 ? 'secret' : 'open'}.${i}`);
+const queues = names.map((name) => ({ ...template, name }));
+
+t.test('pages and row counts include only queues that the user may see', async (t) => {
+  const list: FakeNode['queueAdmin']['list'] = async (query) => {
+    const maker = new PageMaker<QueueStatus>(
+      { ...query, limit: 4 },
+      { keyOf: ({ name }) => name, textsOf: ({ name }) => [name] },
+    );
+    for (const queue of queues) maker.add(queue);
+    return maker.page();
+  };
+  const query = { limit: 4, after: null, search: '', sort: 'name', descending: false };
+  const first = await visibleQueuesPage({ list }, bob, query);
+  const second = await visibleQueuesPage({ list }, bob, { ...query, after: first.next });
+  t.same(
+    [...first.items, ...second.items].map(({ name }) => name),
+    names.filter((name) => name.includes('open')),
+  );
+  t.same([first.matched, second.matched, second.next], [6, 6, null]);
+  t.equal((await visibleQueuesPage({ list }, bob, { ...query, search: 'secret' })).matched, 0);
+  t.equal((await visibleQueuesPage({ list }, fullAccess, query)).matched, 9);
+});
+
+t.test('alarms about queues that the user may not see are left out', async (t) => {
+  const [alarm] = new FakeNode().alarms.local;
+  const alarms = [null, 'lyon', '/queue/open', '/queue/secret'].map((about) => ({ ...alarm!, about }));
+  t.same(visibleAlarms(bob, alarms), alarms.slice(0, 3));
+  t.same(visibleAlarms(fullAccess, alarms), alarms);
+});
+
+t.test('a message in a queue that the user may not see is not explained', async (t) => {
+  const about = { by: 'a' as NodeId, confirmed: true, summary: '' };
+  const message = (destination: string | null, code: Reason['code']): Explanation => ({
+    subject: '7',
+    kind: 'message',
+    ...about,
+    reasons: [{ code, text: 'x' }],
+    ...(destination === null ? {} : { trace: { destination, path: [], arrivedMs: 0 } }),
+  });
+  t.equal(visibleExplanation(bob, message('/queue/secret', 'no-consumer')), null);
+  t.equal(visibleExplanation(bob, message(null, 'no-consumer')), null, 'the message may be in a secret queue');
+  t.ok(visibleExplanation(bob, message('/queue/open', 'no-consumer')));
+  t.ok(visibleExplanation(bob, message(null, 'unknown-message')));
+});

@@ -1,0 +1,113 @@
+import { formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
+import type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
+import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminUrl, AdminFlags } from '../admin-client.ts';
+import { showOrWatch } from './status.ts';
+import type { StatusFlags } from './status.ts';
+
+const remoteOrigins = { there: 'configured remotely', nowhere: 'NOT CONFIGURED' } as const;
+const directions = { true: 'both', false: 'out', null: '' } as const;
+
+/**
+ * Formats links as a table. A link that is down shows why, and for how long. `backlogs`: what is kept for brokers that
+ * are away.
+ */
+export function showLinks(
+  links: readonly LinkView[],
+  nowMs: number,
+  backlogs: readonly RemoteBacklogView[] = [],
+): string {
+  const away = backlogs.map((backlog) => backlogLine(backlog, nowMs));
+  if (links.length === 0)
+    return ['this broker has no links to other brokers (`lockstep help networks` describes them)', ...away].join('\n');
+  const rows = links.map((link) => {
+    const { name, state, peer, bound, handedOver, taken, downSinceMs, lastError, configured, duplex } = link;
+    const duration = downSinceMs === null ? '' : `for ${formatDuration(Math.max(0, nowMs - downSinceMs))}`;
+    const why = state === 'open' || lastError === null ? '' : `: ${lastError.reason}`;
+    const direction = link.drained !== undefined && duplex !== true ? 'in (drain)' : directions[`${duplex}`];
+    const origin = configured === 'here' ? direction : remoteOrigins[configured];
+    const counts = [String(bound), String(handedOver), String(taken)];
+    return [name, state === 'open' ? 'up' : state.toUpperCase(), peer ?? '–', origin, ...counts, `${duration}${why}`];
+  });
+  const table = textTable(['link', 'state', 'broker', 'direction', 'in flight', 'sent', 'received', ''], rows);
+  const obstacles = links.flatMap((link) => link.obstacles ?? []).map(({ reason, remedy }) => `${reason}: ${remedy}`);
+  return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...obstacles, ...away].join('\n');
+}
+
+function backlogLine(
+  { broker, durableSubscriptions, messages, bytes, sinceMs }: RemoteBacklogView,
+  nowMs: number,
+): string {
+  const remedy = `if it never returns, delete them with \`lockstep links discard ${broker}\``;
+  const subscriptions = formatQuantity(durableSubscriptions, 'durable subscription');
+  if (messages === 0) return `broker ${broker} can't be reached, and has ${subscriptions} here; ${remedy}`;
+  const since =
+    sinceMs === null ? '' : ` since ${formatTimestamp(sinceMs)} (${formatDuration(Math.max(0, nowMs - sinceMs))})`;
+  const waiting = `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) ${messages === 1 ? 'has' : 'have'} waited for its subscribers${since}`;
+  return `broker ${broker} can't be reached: ${waiting}; ${remedy}`;
+}
+
+/** Progress of queues that are drained from the other broker. */
+function drainLines({ name, drained = [] }: LinkView, nowMs: number): readonly string[] {
+  return drained.map(({ queue, messages, lastMs }) => {
+    const last = lastMs === null ? '' : `, the last one ${formatDuration(Math.max(0, nowMs - lastMs))} ago`;
+    return `link ${name} drains ${queue}: ${formatQuantity(messages, 'message')} so far${last}`;
+  });
+}
+
+export async function links(flags: StatusFlags): Promise<void> {
+  const url = adminUrlOf(flags);
+  await showOrWatch(flags, async () => {
+    const answer = (await askAdmin(url, 'GET', '/api/v1/links')) as readonly LinkView[];
+    return flags.json === true ? jsonText(answer) : showLinks(answer, Date.now(), await readBacklogs(url));
+  });
+}
+
+async function readBacklogs(url: AdminUrl): Promise<readonly RemoteBacklogView[]> {
+  try {
+    return (await askAdmin(url, 'GET', '/api/v1/backlogs')) as readonly RemoteBacklogView[];
+  } catch (error) {
+    // The node has just shown its links, so it runs an older program or has lost its master.
+    if (error instanceof CommandError) return [];
+    throw error;
+  }
+}
+
+/** @throws CommandError */
+export async function discardBacklog(broker: string, flags: AdminFlags): Promise<void> {
+  const path = `/api/v1/backlogs/${encodeURIComponent(broker)}`;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'DELETE', path)) as Extract<DiscardOutcome, { done: true }>;
+  const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted, and its subscriptions here have ended`;
+  printText(flags.json === true ? jsonText(outcome) : deleted);
+}
+
+const confirmations = {
+  pause: (link: string) => `link ${link} is paused until \`lockstep resume ${link}\`: it transfers no messages`,
+  resume: (link: string) => `link ${link} is resumed`,
+  release: (link: string) => {
+    const removed = link.includes('/') ? `link ${link} is removed until the other broker connects again; ` : '';
+    return `${removed}messages that waited for the remote broker of link ${link} are back in their queues; if that broker received them, they are delivered twice`;
+  },
+} as const;
+
+/** @throws CommandError */
+export async function controlLink(type: keyof typeof confirmations, link: string, flags: AdminFlags): Promise<void> {
+  const path = `/api/v1/links/${encodeURIComponent(link)}/${type}`;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as LinkOutcome;
+  printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
+}
+
+/** Returns whether the name, which may also be a queue's, is a link's. */
+export async function isLink(name: string, flags: AdminFlags): Promise<boolean> {
+  if (name.startsWith('/')) return false;
+  try {
+    const known = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/links')) as readonly LinkView[];
+    return known.some((link) => link.name === name);
+  } catch (error) {
+    // The following request for the queue reports the error, or waits for a master.
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,181 @@
+import { missingMembersHeader } from '@lockstep/admin';
+import { escapeControls } from '@lockstep/kernel';
+import { formatByteCount, formatDuration, formatList, formatTimestamp } from '@lockstep/node';
+import type {
+  Alarm,
+  ClockOutcome,
+  ClockView,
+  ConnectionView,
+  JobView,
+  SubscriptionView,
+  TopicDropView,
+  TopicView,
+} from '@lockstep/node';
+import { jsonText, printText, textTable } from '@lockstep/platform/program';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import { showOrWatch } from './status.ts';
+import type { StatusFlags } from './status.ts';
+
+type Row = readonly string[];
+
+/** Prints the items at an admin path as a table. `none` is the text for an empty list. */
+function listClients<Item>(
+  flags: StatusFlags,
+  path: string,
+  head: Row,
+  none: string,
+  toRow: (item: Item) => Row,
+): Promise<void> {
+  return showItems<Item>(flags, path, none, (items) => textTable(head, items.map(toRow)));
+}
+
+/** Prints the items at an admin path, and names the nodes that did not answer. `none` is the text for an empty list. */
+async function showItems<Item>(
+  flags: StatusFlags,
+  path: string,
+  none: string,
+  format: (items: readonly Item[]) => string,
+): Promise<void> {
+  const url = adminUrlOf(flags);
+  await showOrWatch(flags, async () => {
+    let missing: readonly string[] = [];
+    const items = (await askAdmin(url, 'GET', `/api/v1/${path}`, undefined, undefined, (headers) => {
+      missing = headers.get(missingMembersHeader)?.split(',') ?? [];
+    })) as readonly Item[];
+    if (flags.json === true) return jsonText(items);
+    const text = items.length === 0 ? none : format(items);
+    if (missing.length === 0) return text;
+    return `${text}\n\nThis list is incomplete: ${missing.length === 1 ? 'node' : 'nodes'} ${formatList(missing)} did not answer.`;
+  });
+}
+
+export interface TopicsFlags extends StatusFlags {
+  readonly missed?: boolean;
+}
+
+function missedMessages(flags: StatusFlags): Promise<void> {
+  const head = ['topic', 'messages', 'reason', 'cause', 'latest'];
+  return listClients<TopicDropView>(flags, 'topic-drops', head, 'no subscriber has missed messages', (drop) => [
+    drop.topic,
+    String(drop.messages),
+    drop.reason,
+    drop.cause,
+    formatTimestamp(drop.lastMs),
+  ]);
+}
+
+export function topics(flags: TopicsFlags): Promise<void> {
+  if (flags.missed === true) return missedMessages(flags);
+  const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped'];
+  return listClients<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
+    topic.name,
+    String(topic.consumers),
+    String(topic.waitingMessages),
+    formatByteCount(topic.waitingBytes),
+    String(topic.droppedMessages),
+  ]);
+}
+
+export function consumers(flags: StatusFlags): Promise<void> {
+  const head = ['destination', 'connection', 'node', 'client', 'unsettled', 'waiting'];
+  return listClients<SubscriptionView>(flags, 'subscriptions', head, 'there are no subscriptions', (subscription) => [
+    subscription.destination,
+    subscription.connection,
+    subscription.node,
+    subscription.client,
+    String(subscription.unsettled),
+    String(subscription.waitingMessages),
+  ]);
+}
+
+export function connections(flags: StatusFlags): Promise<void> {
+  const head = ['connection', 'node', 'client', 'user', 'subscriptions', 'unsettled', 'unsent'];
+  return listClients<ConnectionView>(flags, 'connections', head, 'no clients are connected', (connection) => [
+    connection.id,
+    connection.node,
+    connection.client,
+    connection.user ?? '–',
+    String(connection.subscriptions),
+    String(connection.unsettled),
+    formatByteCount(connection.unsentBytes),
+  ]);
+}
+
+export async function closeConnection(id: string, flags: StatusFlags): Promise<void> {
+  const answer = await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/connections/${encodeURIComponent(id)}`);
+  const message = `connection ${id} is closed; its unacknowledged messages go to other consumers`;
+  printText(flags.json === true ? jsonText(answer) : message);
+}
+
+function describeAlarm({ severity, code, about, node, sinceMs, reason, remedy }: Alarm): string {
+  const subject = about === null ? '' : ` (${about})`;
+  return [`${severity}: ${code}${subject}, node ${node}, since ${formatTimestamp(sinceMs)}`, reason, remedy]
+    .map(escapeControls)
+    .join('\n  ');
+}
+
+/** Shows the alarms of all nodes with their remedies, critical ones first. */
+export function showAlarms(flags: StatusFlags): Promise<void> {
+  return showItems<Alarm>(flags, 'alarms', 'there are no alarms', (items) => {
+    const critical = items.filter(({ severity }) => severity === 'critical');
+    const others = items.filter(({ severity }) => severity !== 'critical');
+    return [...critical, ...others].map(describeAlarm).join('\n');
+  });
+}
+
+export interface ClockFlags extends StatusFlags {
+  readonly force?: boolean;
+}
+
+/** Examples: `3 h ahead`, `on time`. */
+function differenceText(ms: number): string {
+  if (Math.abs(ms) < 1000) return 'on time';
+  return `${formatDuration(Math.abs(ms))} ${ms > 0 ? 'ahead' : 'behind'}`;
+}
+
+/** Shows each node's clock, and how far the broker's time is ahead of it. */
+export async function clocks(flags: ClockFlags): Promise<void> {
+  const head = ['node', 'role', 'clock', "broker's time", 'broker is'];
+  await listClients<ClockView>(flags, 'clocks', head, 'no node answered', ({ node, isMaster, clockMs, brokerMs }) => [
+    node,
+    isMaster ? 'master' : '',
+    formatTimestamp(clockMs),
+    formatTimestamp(brokerMs),
+    differenceText(brokerMs - clockMs),
+  ]);
+}
+
+export async function setTime(flags: ClockFlags): Promise<void> {
+  const { force = false } = flags;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/clocks', { force })) as ClockOutcome & {
+    readonly done: true;
+  };
+  const { byMs } = outcome;
+  const text = `the broker's time is set to the master's clock: it moved ${byMs < 0 ? 'back' : 'forward'} by ${formatDuration(Math.abs(byMs))}`;
+  printText(flags.json === true ? jsonText(outcome) : text);
+}
+
+/** Example: `every 5 s, 9 times`. */
+function repetitionText({ delayMs, periodMs, repeat, cron }: JobView): string {
+  const repetition =
+    repeat === 0 ? '' : `every ${formatDuration(periodMs)}${repeat === null ? '' : `, ${repeat} times`}`;
+  if (cron === '') return repetition === '' ? `once, after ${formatDuration(delayMs)}` : repetition;
+  return [`cron ${cron}`, ...(repetition === '' ? [] : [repetition])].join(', ');
+}
+
+/** Shows the jobs that send a message repeatedly. */
+export async function jobs(flags: StatusFlags): Promise<void> {
+  const head = ['job', 'destination', 'next', 'repeated'];
+  await listClients<JobView>(flags, 'jobs', head, 'there are no jobs', (job) => [
+    job.id,
+    job.destination,
+    job.nextMs === null ? 'now' : formatTimestamp(job.nextMs),
+    repetitionText(job),
+  ]);
+}
+
+export async function removeJob(id: string, flags: StatusFlags): Promise<void> {
+  const outcome = await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/jobs/${encodeURIComponent(id)}`);
+  printText(flags.json === true ? jsonText(outcome) : `job ${id} is removed: it sends no more messages`);
+}

@@ -1,0 +1,72 @@
+import { idAllowed, idPattern, parseAddress } from '@lockstep/config';
+import { formatAddress } from '@lockstep/kernel';
+import type { MembersAnswer, MemberWithRole } from '@lockstep/node';
+import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminFlags } from '../admin-client.ts';
+import { memberColumns, memberRow, showOrWatch } from './status.ts';
+import type { StatusFlags } from './status.ts';
+
+export interface ChangeFlags extends AdminFlags {
+  readonly witness?: boolean;
+}
+
+const remarks: Partial<Record<MemberWithRole['part'], string>> = { joining: ', will vote', leaving: ', leaving' };
+
+/** For people. */
+export function showMembers({ by, confirmed, members }: MembersAnswer): string {
+  const rows = members.map((member) => [...memberRow(member, remarks[member.part]), member.version ?? '–']);
+  const table = textTable([...memberColumns, 'version'], rows);
+  const obstacles = members.flatMap(({ id, obstacle }) => (obstacle === undefined ? [] : [`node ${id}: ${obstacle}`]));
+  const known = [table, ...obstacles].join('\n');
+  return confirmed ? known : `${known}\n\nThis is what node ${by} last knew: no master has confirmed it.`;
+}
+
+export async function members(flags: StatusFlags): Promise<void> {
+  const url = adminUrlOf(flags);
+  await showOrWatch(flags, async () => {
+    const answer = (await askAdmin(url, 'GET', '/api/v1/members')) as MembersAnswer;
+    return flags.json === true ? jsonText(answer) : showMembers(answer);
+  });
+}
+
+function checkedId(id: string): string {
+  if (idPattern.test(id)) return id;
+  throw new CommandError(exitCodes.usage, `'${id}': a member's id must be ${idAllowed}`);
+}
+
+export async function addMember(member: string, flags: ChangeFlags): Promise<void> {
+  const at = member.indexOf('=');
+  const text = member.slice(at + 1);
+  const address = at > 0 && text.includes(':') ? parseAddress(text) : undefined;
+  if (address === undefined || address.port === 0) {
+    throw new CommandError(exitCodes.usage, `'${member}': must be ID=HOST:PORT, such as d=127.0.0.1:61649`);
+  }
+  const id = checkedId(member.slice(0, at));
+  const { witness = false } = flags;
+  await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/members', { id, address: formatAddress(address), witness });
+  printText(
+    `node ${id} is a member at ${formatAddress(address)}; it votes once it has caught up: see \`lockstep members\``,
+  );
+}
+
+export async function removeMember(given: string, flags: ChangeFlags): Promise<void> {
+  const id = checkedId(given);
+  await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/members/${id}`);
+  printText(
+    `node ${id} is leaving: when \`lockstep members\` no longer lists it, stop its process and delete its data. If the node is down or unreachable, keep its data until it has reached the members: its alarm \`removed\` then says whether it has messages that they lack`,
+  );
+}
+
+export async function promoteMember(given: string, flags: ChangeFlags): Promise<void> {
+  const id = checkedId(given);
+  await askAdmin(adminUrlOf(flags), 'POST', `/api/v1/members/${id}/promote`, {});
+  printText(`node ${id} votes once it has caught up`);
+}
+
+export async function transferLeadership(to: string | undefined, flags: ChangeFlags): Promise<void> {
+  const url = adminUrlOf(flags);
+  await askAdmin(url, 'POST', '/api/v1/transfer', to === undefined ? {} : { to: checkedId(to) });
+  printText(to === undefined ? 'another node is the master now' : `node ${to} is the master now`);
+}

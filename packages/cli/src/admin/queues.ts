@@ -1,0 +1,187 @@
+import type { PolicyInForce } from '@lockstep/config';
+import { destroyingReasons, explainSelectorError, leaveReasons, parseSelector, Selector } from '@lockstep/core';
+import type { QueueAccount, QueueStatus } from '@lockstep/core';
+import { formatByteCount, leaveTexts, parseDestination } from '@lockstep/node';
+import type { NodeStatus, Page, QueueAdminResult, QueueAdminView } from '@lockstep/node';
+import {
+  CommandError,
+  exitCodes,
+  jsonText,
+  parseWholeNumber,
+  printError,
+  printText,
+  textTable,
+} from '@lockstep/platform/program';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminFlags, AdminUrl } from '../admin-client.ts';
+import { formatCount } from '../offline/texts.ts';
+import { showOrWatch } from './status.ts';
+import type { StatusFlags } from './status.ts';
+
+export interface MoveFlags extends AdminFlags {
+  readonly selector?: string;
+  readonly count?: string;
+}
+
+export interface DeleteFlags extends AdminFlags {
+  readonly force?: boolean;
+}
+
+/** Timeout of an operation. It can affect millions of messages. */
+const operationMs = 280_000;
+
+/** Formats queues as a table, the deepest first. */
+function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
+  // A node that has restarted applies the rest of its log only when a master confirms it.
+  const doubt = `Node ${node} knows no master. Until it does, queues and messages that are stored can be missing here.`;
+  if (queues.length === 0) return master === null ? doubt : 'there are no queues with messages or consumers';
+  const rows = queues
+    .toSorted((a, b) => b.depth - a.depth || (a.name < b.name ? -1 : 1))
+    .map(({ name, depth, bytes, consumers, unsettled, paused, topic }) => [
+      name,
+      String(depth),
+      formatByteCount(bytes),
+      String(unsettled),
+      String(consumers),
+      [...(paused ? ['PAUSED'] : []), ...(topic === null ? [] : [`gets ${topic}`])].join(', '),
+    ]);
+  const table = textTable(['queue', 'messages', 'size', 'unsettled', 'consumers', ''], rows);
+  return master === null ? `${table}\n\n${doubt}` : table;
+}
+
+/** Reads the queues page by page, because a single answer with very many queues could exceed the timeout. */
+async function allQueues(url: AdminUrl): Promise<readonly QueueStatus[]> {
+  const found: QueueStatus[] = [];
+  for (let after: string | null = ''; after !== null;) {
+    const from: string = after === '' ? '' : `&after=${after}`;
+    const page = (await askAdmin(url, 'GET', `/api/v1/queues?limit=1000${from}`)) as Page<QueueStatus>;
+    found.push(...page.items);
+    after = page.next;
+  }
+  return found;
+}
+
+function showAccount({ entered, left }: QueueAccount, present: number): string {
+  const rows = leaveReasons
+    .filter((reason) => left[reason] > 0)
+    .map((reason) => [leaveTexts[reason], String(left[reason]), destroyingReasons.includes(reason) ? 'DESTROYED' : '']);
+  return textTable(
+    ['messages', 'count', ''],
+    [['entered', String(entered), ''], ...rows, ['present', String(present), '']],
+  );
+}
+
+/** Returns null if the broker does not know the queue. */
+async function readQueue(url: AdminUrl, name: string): Promise<QueueAdminView | null> {
+  return (await askAdmin(url, 'GET', pathOf(name)).catch((error: unknown) => {
+    if (error instanceof CommandError && error.message.includes(`there is no queue ${name}`)) return null;
+    throw error;
+  })) as QueueAdminView | null;
+}
+
+/** Formats a queue with its counts and its policy. A queue that does not exist yet has a policy, too. */
+async function showQueue(url: AdminUrl, name: string, isJson: boolean): Promise<string> {
+  const query = encodeURIComponent(name);
+  const policy = (await askAdmin(url, 'GET', `/api/v1/policy?destination=${query}`)) as PolicyInForce;
+  const { items } = (await askAdmin(url, 'GET', `/api/v1/queues?limit=1000&search=${query}`)) as Page<QueueStatus>;
+  const queue = items.find((one) => one.name === name);
+  // The list leaves out a queue that is empty and unused, but its counts remain.
+  const { account = null, depth = 0 } = queue ?? (await readQueue(url, name)) ?? {};
+  if (isJson) return jsonText({ name, ...queue, account, policy });
+  const status = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  const rows = policy.keys.map(({ key, text, entry }) => [
+    key,
+    text,
+    entry === null ? 'default' : `entry ${entry.number}: ${entry.match}`,
+  ]);
+  const head = queue === undefined ? `${name} has no messages and no consumers` : showQueues([queue], status);
+  const counts = account === null ? [] : [showAccount(account, depth)];
+  return [head, ...counts, textTable(['policy', 'value', 'from'], rows)].join('\n\n');
+}
+
+export async function queues(only: string | undefined, flags: StatusFlags): Promise<void> {
+  const url = adminUrlOf(flags);
+  await showOrWatch(flags, async () => {
+    if (only !== undefined) return showQueue(url, parseQueue(only), flags.json === true);
+    const answer = await allQueues(url);
+    if (flags.json === true) return jsonText(answer);
+    return showQueues(answer, (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus);
+  });
+}
+
+/** Returns the canonical name of the queue. @throws CommandError */
+function parseQueue(text: string): string {
+  const found = parseDestination(text);
+  if (found?.kind === 'queue') return found.name;
+  throw new CommandError(exitCodes.usage, `'${text}': must be a queue, such as orders or /queue/orders`);
+}
+
+function pathOf(queue: string, rest = ''): string {
+  return `/api/v1/queues/${encodeURIComponent(queue)}${rest}`;
+}
+
+async function runOperation(
+  flags: AdminFlags,
+  { method, path, body }: { readonly method: 'POST' | 'DELETE'; readonly path: string; readonly body?: object },
+  resultText: (messages: number) => string,
+): Promise<void> {
+  const outcome = (await askAdmin(adminUrlOf(flags), method, path, body, operationMs)) as QueueAdminResult;
+  printText(flags.json === true ? jsonText(outcome) : resultText(outcome.messages));
+  if (outcome.done && outcome.warning !== undefined) printError(`warning: ${outcome.warning}`);
+}
+
+export async function purgeQueue(given: string, flags: AdminFlags): Promise<void> {
+  const queue = parseQueue(given);
+  await runOperation(
+    flags,
+    { method: 'DELETE', path: pathOf(queue, '/messages') },
+    (messages) => `${formatCount(messages, 'message')} purged from ${queue}`,
+  );
+}
+
+export async function moveMessages(given: string, target: string, flags: MoveFlags): Promise<void> {
+  const [queue, to] = [parseQueue(given), parseQueue(target)];
+  const { selector = null } = flags;
+  const count = flags.count === undefined ? null : parseWholeNumber('--count', flags.count, 1);
+  const error = selector === null || selector.trim() === '' ? null : parseSelector(selector);
+  if (error !== null && !(error instanceof Selector)) {
+    throw new CommandError(exitCodes.usage, `--selector: ${explainSelectorError(selector!, error)}`);
+  }
+  const body = { to, selector, count };
+  await runOperation(
+    flags,
+    { method: 'POST', path: pathOf(queue, '/move'), body },
+    (messages) => `${formatCount(messages, 'message')} moved from ${queue} to ${to}`,
+  );
+}
+
+export async function retryDeadLetters(given: string | undefined, flags: AdminFlags): Promise<void> {
+  const queue = given === undefined ? null : parseQueue(given);
+  const path = queue === null ? '/api/v1/retry' : pathOf(queue, '/retry');
+  const which = queue === null ? '' : ` of ${queue}`;
+  await runOperation(
+    flags,
+    { method: 'POST', path },
+    (messages) =>
+      `${formatCount(messages, 'dead letter')}${which} returned to ${messages === 1 ? 'its original queue' : 'their original queues'}`,
+  );
+}
+
+export async function pauseQueue(given: string, on: boolean, flags: AdminFlags): Promise<void> {
+  const queue = parseQueue(given);
+  const resultText = on
+    ? `${queue} is paused: its messages are not delivered until \`lockstep resume ${queue}\``
+    : `${queue} is resumed`;
+  await runOperation(flags, { method: 'POST', path: pathOf(queue, on ? '/pause' : '/resume') }, () => resultText);
+}
+
+export async function deleteQueue(given: string, flags: DeleteFlags): Promise<void> {
+  const queue = parseQueue(given);
+  const path = pathOf(queue, flags.force === true ? '?force=true' : '');
+  await runOperation(
+    flags,
+    { method: 'DELETE', path },
+    (messages) => `${queue} deleted, with ${formatCount(messages, 'message')}`,
+  );
+}

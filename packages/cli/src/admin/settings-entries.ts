@@ -1,0 +1,116 @@
+import { configJsonSchema, entriesOf, formatValue, getIn, passwordOf } from '@lockstep/config';
+import type { EntryEdit, EntrySection } from '@lockstep/config';
+import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
+import { hashUnlessSame } from '@lockstep/security';
+import type { UserView } from '@lockstep/security';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import { readPassword } from '../passwd.ts';
+import { confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
+import type { SettingsFlags } from './settings.ts';
+
+async function edit(change: EntryEdit, flags: SettingsFlags): Promise<void> {
+  const path = '/api/v1/settings/entries';
+  // A person is asked before messages are destroyed; a script is not.
+  if (change.section === 'destinations' && process.stdin.isTTY && flags.yes !== true && flags.dryRun !== true) {
+    const { effect } = await requestChange(path, change, flags, { dryRun: true });
+    if (effect.destroyed > 0) return void (await confirmChange(path, change, flags));
+  }
+  printChange(await requestChange(path, change, flags), flags);
+}
+
+export async function listUsers(flags: SettingsFlags): Promise<void> {
+  const { localUsers } = await readSettings(flags);
+  const users = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/users')) as readonly UserView[];
+  const listed = users.map((user) => ({ ...user, isLocal: localUsers.includes(user.name) }));
+  if (flags.json === true) return printText(jsonText(listed));
+  const showsLevel = users.some(
+    ({ name, level, permissions }) => level !== name && permissions.some(({ match }) => match.includes(level)),
+  );
+  const rows = listed.map(({ name, level, groups, hasPassword, link, isLocal }) => {
+    return [
+      name,
+      groups.join(', '),
+      hasPassword ? 'password' : 'certificate',
+      link ? 'yes' : '',
+      isLocal ? 'this node' : 'broker',
+      ...(showsLevel ? [level] : []),
+    ];
+  });
+  const table = textTable(['user', 'groups', 'login', 'link', 'defined by', ...(showsLevel ? ['{user}'] : [])], rows);
+  printText(rows.length === 0 ? 'no users: every login is accepted' : table);
+}
+
+export async function changeUser(command: 'add' | 'passwd' | 'set', name: string, flags: SettingsFlags): Promise<void> {
+  const { group, link, password } = flags;
+  if (command === 'set' && group === undefined && link === undefined)
+    throw new CommandError(exitCodes.usage, 'name what to change: --group, --link or --no-link');
+  // The password stays on this machine.
+  const readHash = async (): Promise<string> => {
+    const given = await readPassword(password === false ? undefined : password);
+    return hashUnlessSame(given, command === 'add' ? null : passwordOf((await readSettings(flags)).document, name));
+  };
+  const values = {
+    ...(command === 'set' || password === false ? {} : { password: await readHash() }),
+    ...(group === undefined ? {} : { groups: group }),
+    ...(link === undefined ? {} : { link: link || null }),
+  };
+  await edit({ section: 'users', name, action: command === 'add' ? 'add' : 'change', values }, flags);
+}
+
+export async function listEntries(section: EntrySection, flags: SettingsFlags): Promise<void> {
+  const { document, localKeys } = await readSettings(flags);
+  const entries = entriesOf(document, section);
+  if (flags.json === true) return printText(jsonText(entries));
+  const rows = entries.map(({ match, ...values }, index) => {
+    const pairs = Object.entries(values).map(([key, value]) => {
+      return `${key}=${Array.isArray(value) ? value.join(',') : formatValue(value)}`;
+    });
+    return [String(index + 1), String(match), pairs.join(' ')];
+  });
+  if (rows.length > 0) return printText(textTable(['position', 'match', 'values'], rows));
+  const isLocal = localKeys.includes(section) && !Object.hasOwn(document, section);
+  const hint = isLocal ? "; those in the node's file apply, and `lockstep settings adopt` copies them" : '';
+  printText(`the settings of the broker have no ${section === 'destinations' ? 'policies' : section}${hint}`);
+}
+
+export async function setEntry(
+  section: EntrySection,
+  name: string,
+  pairs: readonly string[],
+  flags: SettingsFlags,
+): Promise<void> {
+  const keys = getIn(configJsonSchema(), ['properties', section, 'items', 'properties']);
+  const values = pairs.map((pair): [string, unknown] => {
+    const [, key, text] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
+    if (key === undefined || text === undefined)
+      throw new CommandError(exitCodes.usage, `'${pair}' must be KEY=VALUE; put a pattern with > or * in quotes`);
+    return [key, parseValue(text, getIn(keys, [key, 'type']))];
+  });
+  const position = flags.position === undefined ? undefined : readNumberFlag('--position', flags.position, 1) - 1;
+  await edit({ section, name, action: 'set', values: Object.fromEntries(values), position }, flags);
+}
+
+/** Returns the value that a file would have for the text. `type`: that of the key in the JSON Schema. */
+function parseValue(text: string, type: unknown): unknown {
+  if (type === 'string') return text;
+  if (type === 'array') {
+    const items = text.replace(/^\[(.*)\]$/s, '$1').split(',');
+    return items.map((item) => item.trim()).filter((item) => item !== '');
+  }
+  if (text === 'true' || text === 'false') return text === 'true';
+  return /^\d/.test(text) && String(Number(text)) === text ? Number(text) : text;
+}
+
+export function unsetKeys(
+  section: EntrySection,
+  name: string,
+  keys: readonly string[],
+  flags: SettingsFlags,
+): Promise<void> {
+  return edit({ section, name, action: 'change', values: Object.fromEntries(keys.map((key) => [key, null])) }, flags);
+}
+
+export function removeEntry(section: EntrySection, name: string, flags: SettingsFlags): Promise<void> {
+  return edit({ section, name, action: 'remove', values: {} }, flags);
+}

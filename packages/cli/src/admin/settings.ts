@@ -1,0 +1,166 @@
+import { createInterface } from 'node:readline';
+
+import {
+  checkDocument,
+  effectLines,
+  formatDifference,
+  nameSecrets,
+  pickDocument,
+  readYamlFile,
+} from '@lockstep/config';
+import type { AdoptionResult, ChangeResult, SettingsHistoryItem, SettingsView } from '@lockstep/config';
+import { formatList, formatTimestamp } from '@lockstep/node';
+import { CommandError, exitCodes, jsonText, printError, printText, textTable } from '@lockstep/platform/program';
+import { Document, isSeq, visit } from 'yaml';
+
+import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import type { AdminFlags } from '../admin-client.ts';
+
+export interface SettingsFlags extends AdminFlags {
+  readonly revision?: string;
+  readonly baseRevision?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly allowOpen?: boolean;
+  readonly position?: string;
+  readonly group?: readonly string[];
+  readonly password?: string | false;
+  readonly link?: boolean;
+}
+
+/** A change may wait for a new master, and then for each member. */
+const changeMs = 40_000;
+/** A pipeline that has forgotten `--yes` must not hang. */
+const pipedAnswerMs = 10_000;
+
+/** @throws CommandError */
+export function readNumberFlag(flag: string, text: string, least = 0): number {
+  if (/^\d{1,15}$/.test(text) && Number(text) >= least) return Number(text);
+  throw new CommandError(exitCodes.usage, `${flag}: '${text}' must be a whole number of at least ${least}`);
+}
+
+export async function readSettings(flags: SettingsFlags): Promise<SettingsView> {
+  const query = flags.revision === undefined ? '' : `?revision=${readNumberFlag('--revision', flags.revision)}`;
+  const view = (await askAdmin(adminUrlOf(flags), 'GET', `/api/v1/settings${query}`)) as SettingsView;
+  if (!view.confirmed) printError('warning: no master has answered, so these are the settings that this node has');
+  return view;
+}
+
+export async function showSettings(flags: SettingsFlags): Promise<void> {
+  const view = await readSettings(flags);
+  if (flags.json === true) return printText(jsonText(view));
+  const yaml = new Document(view.document);
+  // One line for each entry.
+  visit(yaml, { Map: (_key, map, path) => void (map.flow = isSeq(path.at(-1))) });
+  const by = view.author === null ? '' : ` by ${view.author}`;
+  const about = view.revision === 0 ? 'the broker has no settings' : `${formatTimestamp(view.atMs)}${by}`;
+  printText(`# revision ${view.revision}: ${about}\n${yaml.toString({ lineWidth: 0, singleQuote: true }).trimEnd()}`);
+}
+
+export async function showHistory(flags: SettingsFlags): Promise<void> {
+  const history = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/settings/history')) as SettingsHistoryItem[];
+  if (flags.json === true) return printText(jsonText(history));
+  const rows = history.flatMap(({ revision, atMs, author, changes: [first = '', ...others] }) => [
+    [String(revision), formatTimestamp(atMs), author ?? '-', first],
+    ...others.map((change) => ['', '', '', change]),
+  ]);
+  printText(
+    rows.length === 0 ? 'the broker has no settings' : textTable(['revision', 'time', 'user', 'changes'], rows),
+  );
+}
+
+export async function applySettings(file: string | undefined, flags: SettingsFlags): Promise<void> {
+  if ((file === undefined) === (flags.revision === undefined))
+    throw new CommandError(exitCodes.usage, 'name either a file, or an earlier revision with --revision');
+  const yaml = file === undefined ? null : (await readYamlFile(file, 'settings')).yaml;
+  // Here, the errors have their positions in the file.
+  if (yaml !== null) checkDocument(yaml.values, yaml);
+  const document = yaml?.values ?? (await readSettings(flags)).document;
+  await confirmChange('/api/v1/settings', { document }, flags);
+}
+
+export async function adoptSettings(file: string | undefined, flags: SettingsFlags): Promise<void> {
+  // The secrets of the file stay on this machine.
+  const named = file === undefined ? null : nameSecrets(pickDocument((await readYamlFile(file, 'adopt')).yaml.values));
+  const hidden = named === null ? {} : { document: named.document };
+  const result = (await confirmChange('/api/v1/settings/adopt', hidden, flags)) as AdoptionResult;
+  if (flags.json === true || flags.dryRun === true) return;
+  if (result.keys.length === 0) return printText('the file has no users, permissions, destinations, links or hosts');
+  const secrets = named?.secrets.map(({ name, path }) => ({ name, key: path.join('.') })) ?? result.secrets;
+  const steps = [
+    ...secrets.map(({ name, key }) => `move the value of ${key} to \`secrets: { ${name}: … }\``),
+    `delete ${formatList(result.keys.map((key) => `\`${key}\``))}`,
+    ...(result.keys.includes('users')
+      ? ['keep one administrator in `users` for emergencies, with a name of its own']
+      : []),
+  ];
+  printText(`in the file of each node:\n${steps.map((step) => `  ${step}\n`).join('')}then reload the node (SIGHUP)`);
+}
+
+/** Sends a change. `overrides` replace the options from the flags. @throws CommandError */
+export async function requestChange(
+  path: string,
+  body: object,
+  flags: SettingsFlags,
+  overrides: object = {},
+): Promise<ChangeResult> {
+  const { dryRun = false, allowOpen = false, baseRevision } = flags;
+  const base = baseRevision === undefined ? {} : { baseRevision: readNumberFlag('--base-revision', baseRevision) };
+  const request = { ...body, dryRun, allowOpen, ...base, ...overrides };
+  return (await askAdmin(adminUrlOf(flags), 'POST', path, request, changeMs)) as ChangeResult;
+}
+
+/** Shows the change and asks, unless the flags say otherwise. It is refused if the settings change meanwhile. */
+export async function confirmChange(path: string, body: object, flags: SettingsFlags): Promise<ChangeResult> {
+  if (flags.yes === true || flags.dryRun === true) return printChange(await requestChange(path, body, flags), flags);
+  const plan = await requestChange(path, body, flags, { dryRun: true });
+  if (plan.differences.length === 0) return printChange(plan, flags);
+  printPlan(plan, flags.json === true ? printError : printText);
+  if (!/^y(?:es)?$/i.test((await ask('apply these changes? [y/N] ')).trim()))
+    throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
+  const result = await requestChange(path, body, flags, { baseRevision: plan.revision });
+  printText(flags.json === true ? jsonText(result) : describeOutcome(result));
+  return result;
+}
+
+async function ask(question: string): Promise<string> {
+  const { stdin: input, stderr: output } = process;
+  const lines = createInterface({ input, output });
+  const timer = input.isTTY ? undefined : setTimeout(() => lines.close(), pipedAnswerMs);
+  const answer = await new Promise<string>((resolve) => {
+    lines.once('close', () => resolve('')).question(question, resolve);
+  });
+  clearTimeout(timer);
+  lines.close();
+  if (!input.isTTY) output.write('\n');
+  return answer;
+}
+
+function printPlan({ differences, effect, warnings }: ChangeResult, print: (text: string) => void): void {
+  if (differences.length > 0)
+    print([...differences.map(formatDifference), `effect: ${effect.text}`, ...effectLines(effect)].join('\n'));
+  for (const warning of warnings) printError(`warning: ${warning}`);
+}
+
+export function printChange(result: ChangeResult, flags: SettingsFlags): ChangeResult {
+  if (flags.json !== true) printPlan(result, printText);
+  printText(flags.json === true ? jsonText(result) : describeOutcome(result));
+  return result;
+}
+
+function describeOutcome(result: ChangeResult): string {
+  const { revision, changed, differences, pending } = result;
+  // A node of an earlier version sends none.
+  const { overrides = [] } = result as Partial<ChangeResult>;
+  if (differences.length === 0) return `no differences: revision ${revision} stays in force`;
+  if (!changed) return `nothing was changed: revision ${revision} stays in force`;
+  const nodes = formatList(overrides.map(({ node }) => node));
+  const files = overrides.length === 1 ? `the file of node ${nodes} overrides` : `the files of nodes ${nodes} override`;
+  const but = overrides.length === 0 ? '' : `, but ${files} the change`;
+  if (pending.length === 0) return `revision ${revision} is in force${but === '' ? ' on all nodes' : but}`;
+  const others =
+    pending.length === 1
+      ? `node ${pending[0]} gets it when it has`
+      : `nodes ${formatList(pending)} get it when they have`;
+  return `revision ${revision} is in force${but}; ${others} caught up`;
+}

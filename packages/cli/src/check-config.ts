@@ -1,0 +1,49 @@
+import {
+  brokerHasUsers,
+  checkDocument,
+  ConfigError,
+  documentKeys,
+  readConfig,
+  readSecret,
+  readYamlFile,
+} from '@lockstep/config';
+import type { NodeSettings } from '@lockstep/config';
+import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
+import { findWrongDate, peerCertificateAlarms, readCertificates, requireIntact } from '@lockstep/server';
+
+/**
+ * Validates the file as `start` does with these flags, but without the environment. Unlike `start`, it refuses an
+ * expired certificate. The settings of a broker are valid, too, also if they rely on the users and secrets of nodes.
+ * @throws ConfigError, CommandError
+ */
+export async function checkConfig(file: string, { node }: { readonly node?: string }): Promise<void> {
+  const { yaml } = await readYamlFile(file, '--config');
+  const keys = Object.keys(yaml.values);
+  const mayBeDocument = node === undefined && keys.length > 0 && keys.every((key) => documentKeys.includes(key));
+  let settings: NodeSettings;
+  try {
+    // Of the environment, only the named secrets count.
+    const secrets = Object.entries(process.env).filter(([name]) => name.startsWith('LOCKSTEP_SECRETS_'));
+    settings = await readConfig(file, node === undefined ? {} : { node }, Object.fromEntries(secrets), false);
+  } catch (error) {
+    if (!(error instanceof ConfigError && mayBeDocument && error.problems.every(({ isOfNode }) => isOfNode)))
+      throw error;
+    const needs = error.message.split('\n');
+    for (const warning of [...checkDocument(yaml.values, yaml), ...needs]) console.error(`warning: ${warning}`);
+    return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
+  }
+  readSecret(settings);
+  const certificates = readCertificates(settings);
+  requireIntact(certificates);
+  for (const one of certificates.files) {
+    const wrongDate = findWrongDate(one, Date.now());
+    if (wrongDate !== null) throw new CommandError(exitCodes.usage, `${wrongDate}: replace it with a valid one`);
+  }
+  const untrusted = peerCertificateAlarms(certificates.files).map(({ reason }) => reason);
+  const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
+  const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
+  for (const warning of [...settings.warnings, ...closed, ...untrusted]) console.error(`warning: ${warning}`);
+  const members = settings.cluster.members.length;
+  const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
+  printText(`${file} is valid: node '${settings.node}' of broker '${settings.broker}', ${position}`);
+}

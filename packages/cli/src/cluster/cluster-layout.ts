@@ -1,0 +1,128 @@
+import { once } from 'node:events';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+
+import { lockDataDirectory } from '@lockstep/platform';
+import type { DataLock } from '@lockstep/platform';
+
+const DEFAULT_BASE_PORT = 61_613;
+const FIRST_DEFAULT_ADMIN = 8161;
+const HOST = '127.0.0.1';
+const NODES_MAX = 9;
+
+/** Listen addresses of a node of the local cluster, as `host:port`. */
+export interface NodeLayout {
+  readonly id: string;
+  readonly stomp: string;
+  readonly ws: string;
+  readonly peers: string;
+  readonly admin: string;
+}
+
+/**
+ * Assigns the ports of a local cluster: node i has STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, and
+ * its admin port at 8161+i. With another base, the admin port is base+7+10i, so that two clusters can run side by side.
+ * @throws RangeError that names the allowed values
+ */
+export function clusterLayout(nodes: number, basePort: number = DEFAULT_BASE_PORT): readonly NodeLayout[] {
+  if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX) {
+    throw new RangeError(`--nodes: '${nodes}': must be a whole number from 1 to ${NODES_MAX}`);
+  }
+  const highest = 65_535 - 10 * (nodes - 1) - 7;
+  if (!Number.isInteger(basePort) || basePort < 1 || basePort > highest) {
+    throw new RangeError(`--base-port: '${basePort}': must be a whole number from 1 to ${highest} for ${nodes} nodes`);
+  }
+  return Array.from({ length: nodes }, (_, index) => {
+    const admin = basePort === DEFAULT_BASE_PORT ? FIRST_DEFAULT_ADMIN + index : basePort + 7 + 10 * index;
+    return {
+      id: 'abcdefghi'[index] as string,
+      stomp: `${HOST}:${basePort + 10 * index}`,
+      ws: `${HOST}:${basePort + 1 + 10 * index}`,
+      peers: `${HOST}:${basePort + 6 + 10 * index}`,
+      admin: `${HOST}:${admin}`,
+    };
+  });
+}
+
+export function clusterUri(layout: readonly NodeLayout[]): string {
+  return `failover:(${layout.map(({ stomp }) => `tcp://${stomp}`).join(',')})`;
+}
+
+/** Returns the arguments of a node for `lockstep`. */
+export function nodeArguments(node: NodeLayout, layout: readonly NodeLayout[], data: string): readonly string[] {
+  const members = layout.map(({ id, peers }) => `${id}=${peers}`).join(',');
+  const nodeFlags = ['--node', node.id, '--data', data, '--stomp', node.stomp, '--ws', node.ws, '--admin', node.admin];
+  return ['start', ...nodeFlags, '--peer-listen', node.peers, '--members', members];
+}
+
+async function isFree(address: string): Promise<boolean> {
+  const [host, port] = address.split(':');
+  const server = createServer();
+  try {
+    server.listen({ host, port: Number(port) });
+    await once(server, 'listening');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return false;
+    throw error;
+  }
+  server.close();
+  await once(server, 'close');
+  return true;
+}
+
+/** Describes the first port that another program uses; null when all are free. */
+export async function findTakenPort(layout: readonly NodeLayout[]): Promise<string | null> {
+  for (const { id, stomp, ws, peers, admin } of layout) {
+    const uses = [
+      { address: stomp, what: 'STOMP', flag: '--stomp' },
+      { address: ws, what: 'WebSocket', flag: '--ws' },
+      { address: peers, what: 'peer', flag: '--peer-listen' },
+      { address: admin, what: 'admin', flag: '--admin' },
+    ];
+    for (const { address, what: use, flag } of uses) {
+      if (!(await isFree(address))) {
+        const port = address.split(':')[1];
+        return `port ${port}, the ${use} port of node ${id} (${flag} ${address}), is in use by another program; select other ports with --base-port`;
+      }
+    }
+  }
+  return null;
+}
+
+const LAYOUT_FILE = 'cluster.json';
+
+function readNodeIds(path: string): readonly string[] | null {
+  if (!existsSync(path)) return null;
+  const { nodes } = JSON.parse(readFileSync(path, 'utf8')) as { nodes?: unknown };
+  return Array.isArray(nodes) ? nodes.map(String) : null;
+}
+
+/**
+ * Locks the directory for one local cluster. With `fresh`, removes the data of the nodes of an earlier cluster, and
+ * nothing else.
+ * @throws DataLockedError when another cluster uses the directory
+ * @throws RangeError when its data belongs to a different number of nodes
+ */
+export async function claimClusterDirectory(
+  directory: string,
+  layout: readonly NodeLayout[],
+  fresh: boolean,
+): Promise<DataLock> {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const lock = await lockDataDirectory(directory);
+  const layoutFile = join(directory, LAYOUT_FILE);
+  const ids = layout.map(({ id }) => id);
+  const previousIds = readNodeIds(layoutFile);
+  if (fresh) {
+    for (const id of previousIds ?? []) rmSync(join(directory, id), { recursive: true, force: true });
+  } else if (previousIds !== null && previousIds.join() !== ids.join()) {
+    await lock.release();
+    throw new RangeError(
+      `--nodes: '${ids.length}': ${directory} holds the data of ${previousIds.length} nodes: use the same number, another --data, or --fresh to delete that data`,
+    );
+  }
+  for (const id of new Set([...ids, ...(previousIds ?? [])])) rmSync(join(directory, `${id}.log`), { force: true });
+  writeFileSync(layoutFile, `${JSON.stringify({ nodes: ids })}\n`);
+  return lock;
+}

@@ -1,0 +1,79 @@
+import { randomUUID } from 'node:crypto';
+
+import { ExportRewriter } from '@lockstep/node';
+import { jsonText, printText } from '@lockstep/platform/program';
+
+import { adminUrlOf, askAdmin } from './admin-client.ts';
+import type { AdminFlags, AdminUrl } from './admin-client.ts';
+import { printChange, requestChange } from './admin/settings.ts';
+import { checkExport, readExportedSettings } from './offline/check-export.ts';
+import type { CheckExportFlags } from './offline/check-export.ts';
+import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
+import type { ExportedItem } from './offline/export-lines.ts';
+import { ProgressBar } from './offline/progress-bar.ts';
+import { formatCount } from './offline/texts.ts';
+
+export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
+
+/** As JSON, a block stays below the 1 MiB that nginx accepts by default, unless a message is larger. */
+const blockCharacters = 256 * 1024;
+/** Timeout of a request. The master waits for a majority's disks, and other nodes may first have to find it. */
+const answerMs = 120_000;
+/** A block with a large message gets time for a line this slow. */
+const slowLineCharactersPerMs = 10;
+
+/**
+ * Imports all messages of an export into a running broker, in one transaction. `--partial` omits those that are damaged
+ * in the file. @throws CommandError
+ */
+export async function importIntoRunning(file: string, flags: ImportRunningFlags): Promise<void> {
+  const queue = readTargetQueue(flags);
+  const isWanted = readItemFilter(flags);
+  const url = adminUrlOf(flags);
+  const quiet = flags.json === true;
+  const damages = await checkExport(file, flags);
+  const settings = flags.settings === true ? { document: await readExportedSettings(file, damages) } : null;
+  // They are checked first and applied last, because they may remove the user who imports.
+  if (settings !== null) await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
+
+  const blocks = new BlockSender(url);
+  // The first block starts the import and is empty: see `ImportBlock.number`.
+  await blocks.send('', false);
+  const importing = new ProgressBar('importing', quiet);
+  // The master may run an earlier version, which expects the lines of an intact export.
+  const isWhole = queue === null && flags.only === undefined && damages.length === 0;
+  const rewritten = isWhole ? null : new ExportRewriter(queue);
+  let text = rewritten?.begin() ?? '';
+  const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
+    text += rewritten?.rewrite(isWanted(one) ? one : null) ?? `${line}\n`;
+    if (text.length < blockCharacters) return null;
+    const block = text;
+    text = '';
+    return blocks.send(block, false);
+  };
+  await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
+  const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
+  importing.end();
+  if (!quiet) printText(`${formatCount(messages, 'message')} imported into ${queue ?? 'the broker'}`);
+  const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
+  if (quiet) printText(jsonText({ file, messages, damages, settings: change }));
+  else if (change !== undefined) printChange(change, flags);
+}
+
+class BlockSender {
+  readonly #url: AdminUrl;
+  readonly #id = randomUUID();
+  #number = 0;
+
+  constructor(url: AdminUrl) {
+    this.#url = url;
+  }
+
+  /** Returns the number of messages received so far. */
+  async send(text: string, last: boolean): Promise<number> {
+    const block = { id: this.#id, number: this.#number++, text, last };
+    const limitMs = answerMs + 1000 * Math.floor(text.length / slowLineCharactersPerMs / 1000);
+    const answer = (await askAdmin(this.#url, 'POST', '/api/v1/import', block, limitMs)) as { messages: number };
+    return answer.messages;
+  }
+}

@@ -1,0 +1,91 @@
+import { createReadStream } from 'node:fs';
+
+import { checkDocument } from '@lockstep/config';
+import type { SettingsDocument } from '@lockstep/config';
+import { readLines } from '@lockstep/node';
+import type { ExportFileError } from '@lockstep/node';
+import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
+
+import { eachExportLine, readItemFilter } from './export-lines.ts';
+import type { ExportedItem } from './export-lines.ts';
+import { ProgressBar } from './progress-bar.ts';
+import { formatCount } from './texts.ts';
+
+export interface CheckExportFlags {
+  readonly json?: boolean;
+  /** Omits what is damaged instead of refusing the file. */
+  readonly partial?: boolean;
+  /** Receives all messages, instead of their own queues. */
+  readonly queue?: string;
+  /** Imports only the messages of this queue. */
+  readonly only?: string;
+  /** Imports the settings of the broker, too. */
+  readonly settings?: boolean;
+  /** Allows settings that open the broker. */
+  readonly allowOpen?: boolean;
+}
+
+/** Damage to an export. `line`: null if lines are missing at its end. */
+export type ExportDamage = Pick<ExportFileError, 'line' | 'detail'>;
+
+const listedMax = 1000;
+const printedMax = 20;
+
+/**
+ * Reads an export before anything is imported. With `--partial`, prints its damage, and returns the first thousand
+ * places.
+ * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
+ */
+export async function checkExport(file: string, flags: CheckExportFlags): Promise<readonly ExportDamage[]> {
+  const quiet = flags.json === true;
+  const isWanted = readItemFilter(flags);
+  const bar = new ProgressBar('checking the file', quiet);
+  const damages: ExportFileError[] = [];
+  let count = 0;
+  let items = 0;
+  const addDamage = (damage: ExportFileError): void => {
+    if (++count <= listedMax) damages.push(damage);
+  };
+  const countItem = (_line: string, one: ExportedItem): null => {
+    if (one !== null && isWanted(one)) items++;
+    return null;
+  };
+  await eachExportLine(file, bar, countItem, flags.partial === true ? addDamage : null, flags.queue !== undefined);
+  bar.end();
+  if (items === 0 && count > 0) {
+    throw new CommandError(exitCodes.failed, `${file} has no intact message: ${damages[0]!.message}`);
+  }
+  if (items === 0 && flags.only !== undefined) {
+    throw new CommandError(exitCodes.failed, `${file} has no message of ${flags.only}: nothing was imported`);
+  }
+  if (!quiet && count > 0) {
+    for (const { message } of damages.slice(0, printedMax)) printText(`${file}, ${message}`);
+    if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
+  }
+  const takesAll = flags.only === undefined && flags.queue === undefined && count === 0;
+  if (takesAll && flags.settings !== true && (await findSettings(file)) !== null)
+    printError(`${file} also has users, policies or other settings; only --settings imports them`);
+  return damages.map(({ line, detail }) => ({ line, detail }));
+}
+
+/** Returns the broker's settings in an export that has been checked. @throws CommandError, ConfigError */
+export async function readExportedSettings(file: string, damages: readonly ExportDamage[]): Promise<SettingsDocument> {
+  const refuse = (why: string): CommandError =>
+    new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
+  // Only the checksum of the whole file shows that they are unchanged.
+  if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
+  const settings = await findSettings(file);
+  if (settings === null) throw refuse('has no settings');
+  checkDocument(settings);
+  return settings;
+}
+
+/** Reads the first line of an intact export. */
+async function findSettings(file: string): Promise<SettingsDocument | null> {
+  for await (const line of readLines(createReadStream(file))) {
+    if (line === '') continue;
+    const { settings } = JSON.parse(line) as { readonly settings?: SettingsDocument | null };
+    return typeof settings === 'object' ? settings : null;
+  }
+  return null;
+}

@@ -1,0 +1,68 @@
+import { createReadStream, statSync } from 'node:fs';
+
+import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
+import type { ImportedMessage } from '@lockstep/core';
+import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
+import type { ExportedBinding } from '@lockstep/node';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+
+import type { ProgressBar } from './progress-bar.ts';
+
+/** Returns the queue that `--queue` names, or null without this option. @throws CommandError */
+export function readTargetQueue({ queue }: { readonly queue?: string }): string | null {
+  if (queue === undefined) return null;
+  const name = parseTargetQueue(queue);
+  if (name !== null) return name;
+  throw new CommandError(
+    exitCodes.usage,
+    `--queue: '${queue}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes`,
+  );
+}
+
+/** An item of an export; null: the line has none. */
+export type ExportedItem = ImportedMessage | ExportedBinding | null;
+
+/** Returns a filter for the queue that `--only` names; without this option, all items pass. @throws CommandError */
+export function readItemFilter({ only }: { readonly only?: string }): (item: ExportedItem) => boolean {
+  if (only === undefined) return () => true;
+  const name = parseQueueName(only);
+  if (name === null) throw new CommandError(exitCodes.usage, `--only: '${only}': must be one queue, such as orders`);
+  return (item) => item?.queue === name;
+}
+
+/**
+ * Reads an export. Passes each line with its parsed content (if any) to `take`, and waits for the returned promise
+ * before the next line. The content is valid only if this function resolves. `onDamage` receives damage, which is then
+ * skipped. `isRedirected`: see `ExportFileReader`. @throws CommandError
+ */
+export async function eachExportLine(
+  file: string,
+  bar: ProgressBar,
+  take: (line: string, one: ExportedItem) => Promise<unknown> | null,
+  onDamage: ((damage: ExportFileError) => void) | null = null,
+  isRedirected = false,
+): Promise<void> {
+  const reader = new ExportFileReader(onDamage, isRedirected);
+  try {
+    // Before the stream is created: this throws if the file is missing, and then an unread stream would end the process with its own error.
+    const total = statSync(file).size;
+    const input = createReadStream(file);
+    for await (const line of readLines(input)) {
+      const taken = take(line, reader.parseLine(line));
+      if (taken !== null) await taken;
+      bar.update(input.bytesRead, total);
+    }
+    reader.finish();
+  } catch (error) {
+    if (error instanceof ExportFileError) {
+      // A file without an intact first line is probably no export.
+      const isDamaged = error.isSkippable && error.line !== 1;
+      const remedy = isDamaged ? '; `--partial` imports the intact messages' : '';
+      throw new CommandError(exitCodes.failed, `${file}, ${error.message}: nothing was imported${remedy}`, error);
+    }
+    if (error instanceof Error && 'syscall' in error) {
+      throw new CommandError(exitCodes.usage, `${file} cannot be read: ${error.message}`, error);
+    }
+    throw error;
+  }
+}

@@ -1,0 +1,119 @@
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+
+import { explainOpenings, findOpenings } from '@lockstep/config';
+import type { SettingsDocument } from '@lockstep/config';
+import { DiskError } from '@lockstep/kernel';
+import type { Disk } from '@lockstep/kernel';
+import { redirectMessage, writeSettingsFile } from '@lockstep/node';
+import { NodeDisk } from '@lockstep/platform';
+import { CommandError, exitCodes, fileErrorText, jsonText, printText } from '@lockstep/platform/program';
+import { CorruptionError } from '@lockstep/raft-log';
+import { surveyData } from '@lockstep/raft-log/offline';
+import { claimDataDirectory, readDataOwner } from '@lockstep/server';
+import type { DataOwner } from '@lockstep/server';
+
+import { requireKnownFormats, requireStoppedNode, resolveDataDirectory } from './offline-data.ts';
+import { checkExport, readExportedSettings } from './check-export.ts';
+import type { CheckExportFlags } from './check-export.ts';
+import { eachExportLine, readItemFilter, readTargetQueue } from './export-lines.ts';
+import type { ExportedItem } from './export-lines.ts';
+import { SingleMemberLog } from './single-member-log.ts';
+import { ProgressBar } from './progress-bar.ts';
+import { formatCount } from './texts.ts';
+
+export interface ImportFlags extends CheckExportFlags {
+  /** For a new directory. */
+  readonly broker?: string;
+  readonly node?: string;
+}
+
+const newOwner: DataOwner = { broker: 'lockstep', node: 'a' };
+
+/**
+ * Imports all messages of an export into a data directory, in one transaction: all or none. `--partial` omits those that
+ * are damaged in the file. @throws CommandError
+ */
+export async function importMessages(data: string, file: string, flags: ImportFlags): Promise<void> {
+  const queue = readTargetQueue(flags);
+  const isWanted = readItemFilter(flags);
+  const directory = resolveDataDirectory(data);
+  const quiet = flags.json === true;
+  const damages = await checkExport(file, flags);
+  const settings = flags.settings === true ? await readExportedSettings(file, damages) : null;
+  let messages: number;
+  try {
+    const owner = await ownerOf(directory, flags);
+    const lock = await claimDataDirectory(directory, owner);
+    try {
+      messages = await storeMessages(lock.protect(new NodeDisk(directory)), owner, settings, flags, async (log) => {
+        const importing = new ProgressBar('importing', quiet);
+        const take = (_line: string, one: ExportedItem): Promise<void> | null => {
+          if (one === null || !isWanted(one)) return null;
+          if ('body' in one) return log.add(queue === null ? one : redirectMessage(one, queue));
+          return queue === null ? log.bind(one) : null;
+        };
+        await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
+        importing.end();
+      });
+    } finally {
+      await lock.release();
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError || error instanceof CorruptionError)) throw error;
+    const text = fileErrorText(error, directory) ?? error.message;
+    throw new CommandError(exitCodes.failed, `nothing was imported: ${text}`, error);
+  }
+  if (quiet) printText(jsonText({ data: directory, file: resolve(file), messages, damages }));
+  else {
+    const target = queue === null ? directory : `${queue} of ${directory}`;
+    printText(
+      `${formatCount(messages, 'message')} ${settings === null ? '' : 'and the settings '}imported into ${target}`,
+    );
+  }
+}
+
+/** Passes the log of the data directory to `add`, and returns the number of messages that it has imported. */
+async function storeMessages(
+  disk: Disk,
+  owner: DataOwner,
+  settings: SettingsDocument | null,
+  { allowOpen = false }: ImportFlags,
+  add: (log: SingleMemberLog) => Promise<void>,
+): Promise<number> {
+  const log = await SingleMemberLog.open(disk, owner);
+  try {
+    // The node's file is unknown here.
+    const change = { before: log.settings, isSingleEntry: false, withoutLocalLogins: [owner.node] };
+    const openings = settings === null || allowOpen ? [] : findOpenings({ ...change, after: settings });
+    if (openings.length > 0)
+      throw new CommandError(exitCodes.failed, `nothing was imported: ${explainOpenings(openings)}`);
+    await log.beginImport();
+    await add(log);
+    await log.endImport();
+    // The node decides by this file whether it may listen beyond loopback.
+    if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
+    return log.messages;
+  } finally {
+    await log.close();
+  }
+}
+
+/** Returns the owner of the directory: by the flags for a new one, otherwise by its data, which must be those of a broker with a single member. */
+async function ownerOf(directory: string, { broker, node, json }: ImportFlags): Promise<DataOwner> {
+  const quiet = json === true;
+  const there = statSync(directory, { throwIfNoEntry: false })?.isDirectory() === true;
+  const owner = there ? readDataOwner(directory) : null;
+  if (owner === null) return { broker: broker ?? newOwner.broker, node: node ?? newOwner.node };
+  await requireStoppedNode(directory);
+  await requireKnownFormats(directory);
+  const looking = new ProgressBar('checking the data', quiet);
+  const { alone } = await surveyData(new NodeDisk(directory), looking.update);
+  looking.end();
+  if (!alone) {
+    const hint = 'start all nodes, and import into the running broker with `lockstep import FILE`';
+    const text = `${directory} belongs to a broker with several nodes, which must all have the same messages: ${hint}`;
+    throw new CommandError(exitCodes.usage, text);
+  }
+  return { broker: broker ?? owner.broker, node: node ?? owner.node };
+}

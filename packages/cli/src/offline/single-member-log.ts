@@ -1,0 +1,218 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { findDifferences, summarizeDifferences } from '@lockstep/config';
+import type { SettingsDocument } from '@lockstep/config';
+import {
+  countLostCommand,
+  discardCommand,
+  featureLevels,
+  ImportWriter,
+  Replica,
+  settingsCommand,
+  storedFormats,
+} from '@lockstep/core';
+import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
+import { silentLogger } from '@lockstep/kernel';
+import type { Disk, NodeId } from '@lockstep/kernel';
+import { entryBytesMax } from '@lockstep/node';
+import type { ExportedBinding } from '@lockstep/node';
+import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
+import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
+import { ReplicatedLog } from '@lockstep/raft-log';
+import type { StateMachine } from '@lockstep/raft-log';
+import { skipLostEntries } from '@lockstep/raft-log/offline';
+import type { DataOwner } from '@lockstep/server';
+
+const discardBatchMax = 10_000;
+/** Maximum size of commands that are proposed but not yet applied. */
+const inFlightBytesMax = 8 * 1024 * 1024;
+
+/**
+ * The replicated log of a broker with a single member, run by a command instead of a node: without clients or a
+ * network.
+ */
+export class SingleMemberLog {
+  readonly #replica = new Replica();
+  readonly #clock = new NodeClock();
+  readonly #writer = new ImportWriter();
+  #log: ReplicatedLog | null = null;
+  #isLeader = false;
+  #failure: Error | null = null;
+  #wake: (() => void) | null = null;
+  #proposed = 0;
+  #inFlightBytes = 0;
+  #messages = 0;
+
+  private constructor() {}
+
+  /** Resolves when the log accepts proposals. */
+  static async open(disk: Disk, { broker, node }: DataOwner): Promise<SingleMemberLog> {
+    const singleLog = new SingleMemberLog();
+    const id = node as NodeId;
+    singleLog.#log = await ReplicatedLog.open({
+      broker,
+      node: id,
+      members: [{ id, address: { host: '127.0.0.1', port: 1 } }],
+      listen: null,
+      secret: null,
+      about: '',
+      clock: singleLog.#clock,
+      random: new NodeRandom(),
+      disk,
+      network: new NodeNetwork(),
+      log: silentLogger,
+      machine: singleLog.#createStateMachine(),
+      program: programVersion(),
+      settings: { payloadBytesMax: entryBytesMax },
+    });
+    singleLog.#log.onFailure((error) => {
+      singleLog.#failure = error;
+      singleLog.#wake?.();
+    });
+    await singleLog.#waitUntil(() => singleLog.#isLeader);
+    return singleLog;
+  }
+
+  /** For a log that has lost something: new messages get ids that no lost one had, and links a new incarnation. */
+  static async skipLostEnd(disk: Disk, losses: LogLosses = { isEndLost: true, records: new Set() }): Promise<void> {
+    const singleLog = new SingleMemberLog();
+    const [clock, machine] = [singleLog.#clock, singleLog.#createStateMachine()];
+    const snapshot = (): Iterable<Uint8Array> => {
+      singleLog.#replica.linkRecovery.finish(clock.wallMs(), losses);
+      return machine.snapshot();
+    };
+    await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
+  }
+
+  get messages(): number {
+    return this.#messages;
+  }
+
+  /** The latest revision of the broker's settings. */
+  get settings(): SettingsDocument {
+    return JSON.parse(this.#replica.settings.at(-1)?.document ?? '{}') as SettingsDocument;
+  }
+
+  async beginImport(): Promise<void> {
+    await this.#propose(this.#writer.begin(this.#clock.wallMs()));
+  }
+
+  /**
+   * Returns null when the caller can continue at once.
+   * @throws CommandError when the queue is bound to another topic
+   */
+  bind(binding: ExportedBinding): Promise<void> | null {
+    const { queue, topic, selector, notFrom } = binding;
+    const known = this.#replica.bindings().find((one) => one.queue === queue);
+    if (known === undefined) return this.#createBinding(binding);
+    if (known.topic === topic && known.selector === selector && known.notFrom === notFrom) return null;
+    const text = `${queue} already exists with another binding (${known.topic}): nothing was imported`;
+    throw new CommandError(exitCodes.failed, text);
+  }
+
+  async #createBinding({ owner, ...binding }: ExportedBinding): Promise<void> {
+    const now = this.#clock.wallMs();
+    if (owner !== null) await this.#propose(this.#writer.owner(binding.queue, owner, now));
+    await this.#propose(this.#writer.binding(binding, now));
+  }
+
+  /** Returns null when the caller can continue at once. */
+  add(message: ImportedMessage): Promise<void> | null {
+    this.#messages++;
+    return this.#propose(this.#writer.message(message));
+  }
+
+  /** Resolves when the whole import is committed and applied. */
+  async endImport(): Promise<void> {
+    await this.#propose(this.#writer.end());
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  /** Makes the document the latest revision of the broker's settings, and returns that. */
+  async addSettings(document: SettingsDocument): Promise<SettingsRevision> {
+    const latest = this.#replica.settings.at(-1);
+    const differences = findDifferences(this.settings, document);
+    if (latest !== undefined && differences.length === 0) return latest;
+    // The log raises its feature level by itself, and tells nobody.
+    while (this.#log!.level < featureLevels.settings && this.#failure === null) await sleep(10);
+    const added = {
+      revision: (latest?.revision ?? 0) + 1,
+      atMs: Math.floor(this.#clock.wallMs()),
+      author: '',
+      changes: summarizeDifferences(differences),
+      document: JSON.stringify(document),
+    };
+    await this.#propose(settingsCommand(added));
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+    return added;
+  }
+
+  /** Removes these messages from their queues. Resolves when the removal is committed and applied. */
+  async discard(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
+    const reason = this.#log!.level >= featureLevels.accounts ? 'lost' : null;
+    const byQueue = new Map<string, number[]>();
+    for (const { position, destination } of messages) {
+      const positions = byQueue.get(destination);
+      if (positions === undefined) byQueue.set(destination, [position]);
+      else positions.push(position);
+    }
+    for (const [queue, positions] of byQueue) {
+      for (let from = 0; from < positions.length; from += discardBatchMax) {
+        await this.#propose(discardCommand(queue, positions.slice(from, from + discardBatchMax), reason));
+      }
+    }
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  /** Counts the messages of lost entries in the accounts of their queues. Resolves when that is applied. */
+  async countLost(messages: readonly { readonly position: number; readonly destination: string }[]): Promise<void> {
+    if (this.#log!.level < featureLevels.accounts) return;
+    for (const { position, destination } of messages) await this.#propose(countLostCommand(position, destination));
+    await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
+  }
+
+  async close(): Promise<void> {
+    await this.#log?.close();
+  }
+
+  #propose(command: Uint8Array): Promise<void> | null {
+    if (this.#failure !== null) throw this.#failure;
+    const first = this.#log!.propose([command]);
+    if (typeof first !== 'number') throw new Error(`the log refused a proposal: ${first.reason}`);
+    this.#proposed = first;
+    this.#inFlightBytes += command.length;
+    return this.#inFlightBytes < inFlightBytesMax
+      ? null
+      : this.#waitUntil(() => this.#inFlightBytes < inFlightBytesMax / 2);
+  }
+
+  async #waitUntil(reached: () => boolean): Promise<void> {
+    while (!reached()) {
+      if (this.#failure !== null) throw this.#failure;
+      await new Promise<void>((resolve) => (this.#wake = resolve));
+    }
+  }
+
+  #createStateMachine(): StateMachine {
+    return {
+      formats: storedFormats,
+      apply: (commands, records) => {
+        for (const { position, payload } of commands) {
+          this.#replica.apply(position, payload, records);
+          this.#inFlightBytes = Math.max(0, this.#inFlightBytes - payload.length);
+        }
+        this.#wake?.();
+        return commands.length;
+      },
+      snapshot: () => this.#replica.snapshot(),
+      restore: (refersTo) => {
+        const restore = this.#replica.restore(refersTo);
+        return { write: (chunk) => restore.write(chunk), finish: () => restore.finish() };
+      },
+      leadershipChanged: ({ leading }) => {
+        this.#isLeader = leading;
+        this.#wake?.();
+      },
+    };
+  }
+}

@@ -1,0 +1,89 @@
+import { exitCodes } from '@lockstep/platform/program';
+import { adviceFor } from '@lockstep/server';
+import type { NodeHost } from '@lockstep/server';
+
+/**
+ * Maximum duration of a clean stop: more than the wait for slow consumers, and less than the 30 s that Kubernetes allows.
+ * Ending earlier is safe: acknowledged messages are on disk.
+ */
+const STOP_MS = 28_000;
+/**
+ * Signals within this time count as one request: on Ctrl-C, a terminal signals both pnpm and the node, and pnpm
+ * forwards its own signal.
+ */
+const SAME_REQUEST_MS = 500;
+
+/** Stops the process of a running node, on request or after a failure. */
+export class Shutdown {
+  readonly #host: NodeHost;
+  #isStopping = false;
+  #stopRequestedAtMs = 0;
+
+  constructor(host: NodeHost) {
+    this.#host = host;
+  }
+
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /** Handles signals with a clean stop, and ends the process on uncaught errors. */
+  watchProcess(): void {
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, () => this.stop(signal));
+    process.on('uncaughtException', (error) => this.fail(error));
+    process.on('unhandledRejection', (reason) => this.fail(reason));
+  }
+
+  /** Stops the node when its parent process, which holds the other end of standard input, ends. */
+  watchParent(): void {
+    const onEnd = (): void => {
+      if (!this.#isStopping) this.stop('the program that started this node has ended');
+    };
+    process.stdin.on('end', onEnd).on('close', onEnd).on('error', onEnd);
+    process.stdin.resume();
+  }
+
+  /** The first call stops the node cleanly, a second one at once. */
+  stop(why: string): void {
+    const { log, closingSteps } = this.#host;
+    if (this.#isStopping) {
+      if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
+      log.warn('received a second request to stop: stopping at once');
+      this.#exit(exitCodes.failed);
+    }
+    this.#isStopping = true;
+    this.#stopRequestedAtMs = performance.now();
+    log.info('stopping', { why });
+    setTimeout(() => {
+      log.warn('did not stop in time: stopping at once', { afterMs: STOP_MS });
+      this.#exit(exitCodes.failed);
+    }, STOP_MS).unref();
+    const stopping = async (): Promise<void> => {
+      for (const step of closingSteps) await step();
+      log.info('stopped');
+      this.#exit(exitCodes.fine);
+    };
+    stopping().catch((error: unknown) => this.fail(error));
+  }
+
+  /** Releases all resources after a failed start. The caller reports the reason. */
+  async undoStart(): Promise<void> {
+    for (const step of this.#host.closingSteps) await step();
+    this.#host.log.finish();
+    this.#host.logs.flush();
+  }
+
+  /** Ends the process after a failure. Its state is no longer reliable; the data on disk is. */
+  fail(error: unknown): void {
+    const { message, stack } = error instanceof Error ? error : new Error(String(error));
+    this.#isStopping = true;
+    this.#host.log.fatal(`this node stops: ${message}`, { advice: adviceFor(error, this.#host.settings.data), stack });
+    this.#exit(exitCodes.failed);
+  }
+
+  #exit(code: number): never {
+    this.#host.log.finish();
+    this.#host.logs.flush();
+    process.exit(code);
+  }
+}

@@ -1,0 +1,77 @@
+import type { ReloadOutcome } from '@lockstep/admin';
+import { readConfig } from '@lockstep/config';
+import type { NodeSettings, Texts } from '@lockstep/config';
+import { formatAddress } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
+import { BrokerNode } from '@lockstep/node';
+import type { BrokerNodeOptions, ListenerKind, RunningNode } from '@lockstep/node';
+import { tuneGarbageCollector, usableCores } from '@lockstep/platform';
+import type { AuditEvent } from '@lockstep/security';
+import { logOutput, NodeHost, startFailure } from '@lockstep/server';
+import type { HostedNode, StartNode } from '@lockstep/server';
+
+import { endsWithStdin } from './cluster/node-process.ts';
+import { reloadSignal } from './reload-signal.ts';
+import { Shutdown } from './shutdown.ts';
+
+async function startBrokerNode(options: BrokerNodeOptions): Promise<RunningNode> {
+  tuneGarbageCollector(usableCores());
+  return BrokerNode.start(options);
+}
+
+/**
+ * Starts a node, and resolves when it is ready. The node runs until it is told to stop.
+ * @throws ConfigError, CommandError
+ */
+export async function start(
+  config: string | undefined,
+  flags: Texts,
+  anonymous: boolean,
+  startNode: StartNode = startBrokerNode,
+): Promise<void> {
+  const read = (): Promise<NodeSettings> => readConfig(config, flags, process.env, anonymous);
+  const settings = await read();
+  const host = await NodeHost.open(settings, await logOutput(settings.log.pretty));
+  const { log, logs, reloader } = host;
+  const shutdown = new Shutdown(host);
+  shutdown.watchProcess();
+  if (process.env[endsWithStdin] !== undefined) shutdown.watchParent();
+  let hosted: HostedNode;
+  try {
+    hosted = await host.start(startNode, read);
+  } catch (error) {
+    if (shutdown.isStopping) return;
+    await shutdown.undoStart();
+    throw startFailure(error, settings);
+  }
+  if (shutdown.isStopping) return;
+  const { node, admin } = hosted;
+  node.onFailure((error) => shutdown.fail(error));
+  node.onRoleChange((role, master) => log.info('role', { role, master }));
+  reloadSignal.begin(() => void reloader.reload().then((outcome) => logs.audit.record(reloadEvent(outcome))));
+  log.always('ready', readyFields(node, admin));
+}
+
+function reloadEvent(outcome: ReloadOutcome): AuditEvent {
+  const event = { action: 'reload', user: null, address: null, subject: null } as const;
+  return outcome.done ? { ...event, result: 'done' } : { ...event, result: 'refused', reason: outcome.reason };
+}
+
+/** Fields of the `ready` line: all bound addresses (lists are separated by commas), and the node's current role. */
+function readyFields(node: RunningNode, admin: Address | null): Record<string, string | null> {
+  const { role, master } = node.status();
+  const boundAddresses = (kind: ListenerKind): string | null => {
+    const addresses = node.listeners.filter((listener) => listener.kind === kind);
+    return addresses.length === 0 ? null : addresses.map((listener) => formatAddress(listener.bound)).join(',');
+  };
+  return {
+    role,
+    master,
+    stomp: boundAddresses('stomp'),
+    stomps: boundAddresses('stomps'),
+    ws: boundAddresses('ws'),
+    wss: boundAddresses('wss'),
+    admin: admin === null ? null : formatAddress(admin),
+    peers: node.peerAddress === null ? null : formatAddress(node.peerAddress),
+  };
+}

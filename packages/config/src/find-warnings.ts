@@ -1,0 +1,152 @@
+import { DestinationIndex, DestinationPattern, virtualTopicOf } from '@lockstep/core';
+import { LinkFilter } from '@lockstep/federation';
+import { isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
+
+import { formatProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import { wronglyEncoded } from './odd-characters.ts';
+import type { LinkValues } from './link-schema.ts';
+import type { ConfigValues } from './schema.ts';
+import { getIn } from './sources.ts';
+import type { MergedSources } from './sources.ts';
+import type { YamlFile } from './yaml-file.ts';
+
+/** Returns warnings about valid settings that are probably mistakes, one line each. */
+export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
+  const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, link }) => {
+    const allowed = explainPattern(pattern) ?? (link === undefined ? null : explainDrain(link, pattern));
+    return allowed === null
+      ? []
+      : [{ where: merged.origin(path), key: path.join('.'), given: `'${pattern}'`, allowed }];
+  });
+  for (const key of ['permissions', 'destinations'] as const) {
+    for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
+      // `topics` counts in every entry.
+      const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
+      if (written.includes('topics') && written.every((one) => /^(?:match|topics|selector)$/.test(one))) continue;
+      const path = [key, index, 'match'];
+      warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
+    }
+  }
+  warnings.push(...findPlainPlaceholders(values, merged));
+  const weakHashes = describeRabbitMqHashes(values.users ?? []);
+  if (weakHashes !== null)
+    warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
+  for (const { path } of wronglyEncoded(file?.scalars ?? [])) {
+    const allowed = 'contains characters that are not UTF-8 and cannot be read: save the file as UTF-8';
+    warnings.push({ where: merged.origin(path), key: path.join('.'), given: null, allowed });
+  }
+  for (const key of (['ldap', 'oidc'] as const).filter((one) => values[one] !== undefined)) {
+    const allowed = 'without `permissions`, each of its users can do everything, also administer the broker';
+    if (values.permissions === undefined) warnings.push({ where: merged.origin([key]), key, given: null, allowed });
+  }
+  // `/dev/null` is the usual way to name no file.
+  if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {
+    const allowed = 'the file has no settings: the node uses the defaults, without users';
+    warnings.push({ where: file.name, key: '', given: null, allowed });
+  }
+  return warnings.map(formatProblem);
+}
+
+/** How other keys and other products write the name of the user. */
+const namePlaceholder = /\$?\{(?:user(?:_?name)?|name|login|sub|dn|0)\}|%[su]\b/i;
+
+/** Finds placeholders for the user in places where the broker does not replace them. */
+function findPlainPlaceholders({ permissions = [], ldap }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+  const check = (path: ConfigPath, text: string, remedy: string): ConfigProblem[] => {
+    const found = namePlaceholder.exec(text)?.[0];
+    if (found === undefined) return [];
+    return [
+      { where: merged.origin(path), key: path.join('.'), given: null, allowed: `${found} is plain text: ${remedy}` },
+    ];
+  };
+  const inMatch = `a pattern can name the user only as ${USER_PLACEHOLDER}, which must be a whole level`;
+  const inFilter = 'remove this condition, because the node itself compares the login with `userAttribute`';
+  return [
+    ...permissions.flatMap(({ match }, i) =>
+      check(['permissions', i, 'match'], match.replaceAll(USER_PLACEHOLDER, ''), inMatch),
+    ),
+    ...check(['ldap', 'userFilter'], ldap?.userFilter ?? '', inFilter),
+  ];
+}
+
+/** An entry of `permissions` or `destinations` that never applies. */
+interface CoveredEntry {
+  readonly index: number;
+  readonly match: string;
+  /** Names the earlier entry and the remedy. */
+  readonly reason: string;
+}
+
+/** Finds the entries that never apply, because an earlier entry matches all of their destinations. */
+export function findCoveredEntries(entries: readonly { readonly match: string }[]): readonly CoveredEntry[] {
+  const earlier = new DestinationIndex<string>();
+  const covered: CoveredEntry[] = [];
+  let hasCatchAll = false;
+  for (const [index, { match }] of entries.entries()) {
+    // The index takes the wildcards of `match` for names, so it finds more entries than those that cover it.
+    const wider = hasCatchAll
+      ? '>'
+      : [...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match));
+    if (wider === undefined) {
+      if (match === '>') hasCatchAll = true;
+      else earlier.add(match, match);
+      continue;
+    }
+    const remedy = wider === match ? 'merge the two entries' : 'put this entry before it';
+    const reason = `never applies, because only the first matching entry counts and '${wider}' comes first: ${remedy}`;
+    covered.push({ index, match, reason });
+  }
+  return covered;
+}
+
+/** Returns a warning that names the users whose hash comes from RabbitMQ, or null. */
+export function describeRabbitMqHashes(
+  users: readonly { readonly name: string; readonly password?: string | null | undefined }[],
+): string | null {
+  const names = users.filter(({ password }) => isRabbitMqHash(password)).map(({ name }) => name);
+  if (names.length === 0) return null;
+  return `RabbitMQ's password hashes are weaker than scrypt: set the password again for ${names.join(', ')}`;
+}
+
+interface PlacedPattern {
+  readonly path: ConfigPath;
+  readonly pattern: string;
+  /** The link that drains the queues of this pattern. */
+  readonly link?: LinkValues;
+}
+
+/** Returns the patterns of all permissions, policies and links. */
+export function listPatterns({ permissions, destinations, links }: ConfigValues): readonly PlacedPattern[] {
+  const matches = (key: string, entries: readonly { readonly match: string }[] | undefined): PlacedPattern[] =>
+    (entries ?? []).map(({ match }, i) => ({ path: [key, i, 'match'], pattern: match }));
+  const ofLinks = (links ?? []).flatMap((link, i) =>
+    (['include', 'exclude', 'static', 'drain'] as const).flatMap((key) =>
+      link[key].map((pattern, j) => ({ path: ['links', i, key, j], pattern, ...(key === 'drain' ? { link } : {}) })),
+    ),
+  );
+  const collected = (destinations ?? []).flatMap(({ topics = [] }, i) =>
+    topics.map((pattern, j) => ({ path: ['destinations', i, 'topics', j], pattern })),
+  );
+  return [...matches('permissions', permissions), ...matches('destinations', destinations), ...collected, ...ofLinks];
+}
+
+/** Returns a warning about wildcards that match nothing or only themselves, or null. */
+function explainPattern(pattern: string): string | null {
+  const levels = pattern.replace(/^\/[a-z-]+\//, '').split('.');
+  if (levels.includes('#')) return 'matches nothing: use > where RabbitMQ uses #, for example /queue/orders.>';
+  if (!levels.some((level) => level.length > 1 && /[*>]/.test(level))) return null;
+  return 'matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>';
+}
+
+/** Returns a warning if the messages of ActiveMQ's virtual topics would arrive more than once, or null. */
+function explainDrain({ peer, include, exclude }: LinkValues, queue: string): string | null {
+  if (peer !== 'activemq') return null;
+  if (queue.startsWith('/queue/Consumer.*.')) {
+    return 'ActiveMQ creates a queue with exactly this name, which gets a copy of each message: list each queue, or use /queue/>';
+  }
+  const drainsAll = DestinationPattern.parse(queue)?.covers('/queue/Consumer.A.VirtualTopic.A') === true;
+  const topic = virtualTopicOf(queue) ?? (drainsAll ? '/topic/VirtualTopic.>' : null);
+  if (topic === null || !new LinkFilter({ include, exclude }).passes(topic)) return null;
+  return `messages of virtual topics arrive twice, from their queues and over the topic: add ${topic} to \`exclude\``;
+}

@@ -1,0 +1,55 @@
+/** The configuration of a node, and the settings of a broker. */
+export { user } from './access-schema.ts';
+export type { ConfiguredListenerKind, TlsValues } from './access-schema.ts';
+export { ConfigError } from './config-error.ts';
+export { credentials, trustRemedy } from './credentials.ts';
+export type { LoginFlags } from './credentials.ts';
+export { destinationKey } from './destination-schema.ts';
+export { configurationDocument } from './documentation.ts';
+export { configJsonSchema } from './json-schema.ts';
+export { idAllowed, idKey, idPattern, parseAddress, reachableAddressKey, textKey, valueKey } from './leaves.ts';
+export { link } from './link-schema.ts';
+export { checkDocument, loadConfig } from './load-config.ts';
+export type { ListenerSettings, LoginFile, NodeSettings } from './load-config.ts';
+export { hostOf } from './login-schema.ts';
+export { isTrustedUrl } from './oidc-schema.ts';
+export {
+  brokerHasUsers,
+  readConfig,
+  readConfigOrExit,
+  readSecret,
+  readStoredDocument,
+  readYamlFile,
+  usableMemoryBytes,
+} from './read-config.ts';
+export { documentKeys, nameSecrets, pickDocument, secretVariable } from './settings-document.ts';
+export type { SettingsDocument } from './settings-document.ts';
+export type {
+  AdoptionResult,
+  ChangeResult,
+  SettingsEffect,
+  SettingsHistoryItem,
+  SettingsView,
+} from './settings/answers.ts';
+export { changeSettings, documentCharactersMax, documentOf } from './settings/change-settings.ts';
+export type { ChangeRequest, SettingsHost } from './settings/change-settings.ts';
+export {
+  entriesOf,
+  findDifferences,
+  formatDifference,
+  formatValue,
+  summarizeDifferences,
+} from './settings/differences.ts';
+export type { EntrySection } from './settings/differences.ts';
+export { adoptEntries, editEntry, passwordOf, SettingsRefusal } from './settings/edit-document.ts';
+export type { EntryEdit } from './settings/edit-document.ts';
+export { effectLines } from './settings/effect-text.ts';
+export { FileOverrides, findPrevailing } from './settings/file-overrides.ts';
+export { explainOpenings, findOpenings } from './settings/find-openings.ts';
+export { findValuesAboveLevel } from './settings/needed-level.ts';
+export { describePolicy, policySchema } from './settings/policy-in-force.ts';
+export type { PolicyInForce } from './settings/policy-in-force.ts';
+export { queuePages } from './settings/queue-pages.ts';
+export { environmentName, getIn, settings } from './sources.ts';
+export type { Texts } from './sources.ts';
+export { missingSecret, withoutSecrets } from './without-secrets.ts';

@@ -1,0 +1,390 @@
+import { assert, suggestName } from '@lockstep/kernel';
+import type { Address, BrokerId, NodeId } from '@lockstep/kernel';
+import type {
+  ClusterOptions,
+  DestinationRule,
+  DuplicateOptions,
+  JournalOptions,
+  LimitOptions,
+  LinkSettings,
+} from '@lockstep/node';
+import type { SecuritySettings } from '@lockstep/security';
+
+import { listenerKinds } from './access-schema.ts';
+import type { ConfiguredListenerKind, ListenerValues, TlsValues } from './access-schema.ts';
+import { ConfigError, formatProblem } from './config-error.ts';
+import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import { findWarnings } from './find-warnings.ts';
+import { linkSettings } from './link-schema.ts';
+import { loginSettings } from './login-schema.ts';
+import { checkRules, findUnprotected } from './rules.ts';
+import { configSchema, knownKeys } from './schema.ts';
+import type { ClusterTlsValues, ConfigValues, LimitValues, LogLevel } from './schema.ts';
+import { findPrivateValues, overlayDocument, pickDocument, resolveSecrets } from './settings-document.ts';
+import type { SettingsDocument } from './settings-document.ts';
+import { getIn, mergeSources, PathReader } from './sources.ts';
+import type { ConfigSources, MergedSources } from './sources.ts';
+import { mayHoldSecret, showUnlessSecret } from './without-secrets.ts';
+import type { YamlFile } from './yaml-file.ts';
+
+const DEFAULT_LISTENERS = [
+  { kind: 'stomp', listen: { host: '127.0.0.1', port: 61_613 } },
+  { kind: 'ws', listen: { host: '127.0.0.1', port: 61_614 } },
+] as const;
+const DEFAULT_ADMIN: Address = { host: '127.0.0.1', port: 8161 };
+const DEFAULT_PEERS: Address = { host: '127.0.0.1', port: 61_619 };
+
+const GIBIBYTE = 1024 ** 3;
+
+export interface ListenerSettings {
+  readonly kind: ConfiguredListenerKind;
+  readonly listen: Address;
+  readonly advertise: Address | null;
+  readonly anonymous: boolean;
+  readonly proxyProtocol: boolean;
+  readonly clientCertificates: 'none' | 'optional' | 'required';
+  /** Origins of the web pages that may connect; null: not configured. */
+  readonly origins: readonly string[] | null;
+}
+
+/** A file that a key of `ldap` or `oidc` names. */
+export interface LoginFile {
+  /** Example: `ldap.ca`. */
+  readonly key: string;
+  /** Absolute. */
+  readonly path: string;
+}
+
+/** All settings of a node. */
+export interface NodeSettings extends SettledValues {
+  /** Warnings for the log about settings that are probably mistakes. */
+  readonly warnings: readonly string[];
+  /** Descriptions of the keys that need users, if there are none, and of the named secrets without a value. */
+  readonly unprotected: readonly string[];
+  readonly missingSecrets: readonly string[];
+  /** The keys of the broker's settings that the node's own configuration sets. */
+  readonly localKeys: readonly string[];
+  /** These keys as they are written in the node's file, with their secrets. */
+  readonly fileEntries: () => SettingsDocument;
+  /** Returns the node's own configuration together with these settings of the broker. @throws ConfigError */
+  readonly withDocument: (document: SettingsDocument) => NodeSettings;
+}
+
+interface SettledValues {
+  readonly broker: BrokerId;
+  readonly node: NodeId;
+  /** Absolute path of the data directory. */
+  readonly data: string;
+  readonly listeners: readonly ListenerSettings[];
+  readonly admin: Address | null;
+  /** Whether the admin port accepts requests without a login. */
+  readonly adminIsOpen: boolean;
+  /** Whether the admin port uses HTTPS, with the certificate in `tls`. */
+  readonly adminIsSecure: boolean;
+  /** Addresses and ranges of the trusted proxies in front of the admin port. */
+  readonly adminProxies: readonly string[];
+  /** Additional host names for requests to the admin port; null: not configured. */
+  readonly adminHosts: readonly string[] | null;
+  readonly cluster: Omit<ClusterOptions, 'secret' | 'tls'>;
+  readonly slaveClients: 'serve' | 'refuse';
+  readonly clientThreads: number | 'auto';
+  readonly keepAliveMs: number;
+  readonly destinations: readonly DestinationRule[];
+  readonly duplicates: DuplicateOptions;
+  readonly links: readonly LinkSettings[];
+  /** Absolute path. */
+  readonly secretFile: string | null;
+  /** The secret of the members, if it is not in a file. */
+  readonly secret: string | null;
+  /** Absolute paths. */
+  readonly clusterTls: ClusterTlsValues | null;
+  /** Certificate files of the listeners with TLS; absolute paths. */
+  readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | null } | null;
+  readonly security: SecuritySettings;
+  readonly loginFiles: readonly LoginFile[];
+  readonly journal: JournalOptions;
+  readonly limits: LimitOptions;
+  /** `auditFile`: absolute path; null: none. */
+  readonly log: { readonly level: LogLevel; readonly pretty: boolean; readonly auditFile: string | null };
+}
+
+/**
+ * Merges, validates and completes the configuration. @throws ConfigError with the position, the given value and the
+ * allowed values of each mistake
+ */
+export function loadConfig(sources: ConfigSources): NodeSettings {
+  const { settings, values, unprotected, missingSecrets } = load(sources, null);
+  // A node that joins a cluster learns the broker's users later, and refuses clients until then.
+  const mayJoin = settings.cluster.members.length > 1;
+  const isProtected =
+    unprotected.length === 0 ||
+    (!values.cluster.witness && (mayJoin || sources.brokerHasUsers?.(settings.data) === true));
+  const problems = [...(isProtected ? [] : unprotected), ...missingSecrets];
+  if (problems.length > 0) throw new ConfigError(problems.map((problem) => ({ ...problem, isOfNode: true })));
+  return settings;
+}
+
+/**
+ * Validates the settings of a broker by themselves, and returns warnings. `file`: the file that they come from.
+ * @throws ConfigError
+ */
+export function checkDocument(values: SettingsDocument, file?: YamlFile): readonly string[] {
+  const yaml = file ?? { name: '/dev/null', values, scalars: [], oddBlank: null, locate: () => '' };
+  const problems = findPrivateValues(values, (path) => yaml.locate(path));
+  if (problems.length > 0) throw new ConfigError(problems);
+  const anyMachine = { environment: {}, flags: {}, anonymous: false, memoryBytes: GIBIBYTE, workingDirectory: '' };
+  const paths = { resolvePath: (_directory: string, path: string) => path, exists: () => false };
+  return load({ file: { yaml, directory: '' }, ...anyMachine, ...paths }, null).settings.warnings;
+}
+
+interface Loaded {
+  readonly settings: NodeSettings;
+  readonly values: ConfigValues;
+  readonly unprotected: readonly ConfigProblem[];
+  readonly missingSecrets: readonly ConfigProblem[];
+}
+
+/** `document`: the settings of the broker; null: they are left out. @throws ConfigError */
+function load(sources: ConfigSources, document: SettingsDocument | null): Loaded {
+  const yaml = sources.file?.yaml ?? null;
+  const local = mergeSources(yaml, sources.environment, sources.flags);
+  const named = document === null ? local : overlayDocument(local, document);
+  const { values: resolved, missing: missingSecrets } = resolveSecrets(named, local.values, sources.environment);
+  const merged = { ...named, values: resolved };
+  const origin = (path: ConfigPath): string => merged.origin(path);
+  const parsed = configSchema.safeParse(merged.values);
+  if (!parsed.success) {
+    const problems = parsed.error.issues.flatMap((issue) => problemsOf(issue, merged, yaml));
+    const cause = yaml?.oddBlank ?? null;
+    throw new ConfigError(cause === null ? problems : [cause, ...problems]);
+  }
+  const misread = yaml === null || document !== null ? [] : misreadNumbers(yaml, merged, parsed.data);
+  if (misread.length > 0) throw new ConfigError(misread);
+  const values = sources.anonymous ? withAnonymousListeners(parsed.data) : parsed.data;
+  const unprotected = findUnprotected(values, origin);
+  const broken = checkRules(values, origin, document !== null);
+  if (broken.length > 0) throw new ConfigError([...unprotected, ...broken]);
+  const paths = new PathReader(sources, merged);
+  const settled = settle(values, (path, text) => paths.read(path, text), sources.memoryBytes);
+  if (paths.problems.length > 0) throw new ConfigError(paths.problems);
+  const security = {
+    ...settled.security,
+    users: settled.security.users.map((user) =>
+      sources.isHashedHere === undefined ? user : { ...user, isHashedHere: sources.isHashedHere(user.password) },
+    ),
+    ...(unprotected.length === 0 ? {} : { needsUsers: true }),
+    ...(document?.['users'] === undefined ? {} : { isReplicated: true }),
+  };
+  const settings: NodeSettings = {
+    ...settled,
+    security,
+    warnings: findWarnings(yaml, values, merged),
+    unprotected: unprotected.map(formatProblem),
+    missingSecrets: missingSecrets.map(formatProblem),
+    localKeys: Object.keys(pickDocument(local.values)),
+    fileEntries: () => pickDocument(yaml?.values ?? {}),
+    withDocument: (other) => load(sources, other).settings,
+  };
+  return { settings, values, unprotected, missingSecrets };
+}
+
+function withAnonymousListeners(values: ConfigValues): ConfigValues {
+  return {
+    ...values,
+    listeners: values.listeners?.map((listener) => ({ ...listener, anonymous: true })),
+    admin: values.admin === undefined ? undefined : { ...values.admin, anonymous: true },
+  };
+}
+
+interface Issue {
+  readonly code: string;
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+  readonly keys?: readonly string[];
+  /** The expected type, if the value has another one. */
+  readonly expected?: string;
+}
+
+function problemsOf(issue: Issue, merged: MergedSources, file: YamlFile | null): ConfigProblem[] {
+  const path = issue.path as ConfigPath;
+  if (issue.code === 'unrecognized_keys') return (issue.keys ?? []).map((key) => unknownKey([...path, key], merged));
+  const given = getIn(merged.values, path);
+  const hint = spellingHint(file, path, given, issue.expected === 'string');
+  return [
+    {
+      where: merged.origin(path),
+      key: path.join('.'),
+      given: given === undefined ? null : showUnlessSecret(path, given),
+      allowed: given === undefined ? `is missing; it ${issue.message}` : `${issue.message}${hint}`,
+    },
+  ];
+}
+
+function sectionOf(path: ConfigPath): readonly string[] {
+  return path.filter((step) => typeof step === 'string');
+}
+
+function unknownKey(path: ConfigPath, merged: MergedSources): ConfigProblem {
+  const name = String(path[path.length - 1]);
+  const section = sectionOf(path.slice(0, -1));
+  const where = merged.origin(path);
+  const key = path.join('.');
+  const known = knownKeys[section.join('.')] ?? [];
+  if (getIn(merged.values, path) === null && mayHoldSecret(path.slice(0, -1))) {
+    // In `{ name: ann, password:secret }`, the secret is part of the key, so the key is not shown.
+    const allowed = 'a key has no value; write `key: value`, with a space after the colon';
+    return { where, key: path.slice(0, -1).join('.'), given: null, allowed };
+  }
+  const meant = suggestName(name, known);
+  const hint = meant === undefined ? `known keys: ${known.join(', ')}` : `did you mean '${meant}'?`;
+  return { where, key, given: null, allowed: `there is no such key; ${hint}` };
+}
+
+function settle(
+  values: ConfigValues,
+  absolute: (path: ConfigPath, text: string) => string,
+  memoryBytes: number,
+): SettledValues {
+  const { cluster, journal, log, limits, listeners } = values;
+  const { sendWait, transactionAge, ...otherLimits } = limits;
+  const node = values.node as NodeId;
+  const named = listeners !== undefined;
+  const members = Object.entries(cluster.members ?? { [node]: DEFAULT_PEERS }).map(([id, address]) => ({
+    id: id as NodeId,
+    address,
+  }));
+  const memberAddress = members.find(({ id }) => id === node)?.address ?? DEFAULT_PEERS;
+  return {
+    broker: values.broker as BrokerId,
+    node,
+    data: absolute(['data'], values.data),
+    listeners: listeners?.map(listenerSettings) ?? defaultListeners(),
+    admin: values.admin?.listen ?? (named ? null : DEFAULT_ADMIN),
+    adminIsOpen: values.admin?.anonymous ?? false,
+    adminIsSecure: values.admin?.tls ?? false,
+    adminProxies: values.admin?.trustedProxies ?? [],
+    adminHosts: values.admin?.hosts ?? null,
+    cluster: {
+      members,
+      // Other nodes may join a broker whose only member is this node.
+      listen: cluster.members === undefined ? null : (cluster.listen ?? memberAddress),
+      witness: cluster.witness,
+      refusedMeansDead: cluster.refusedMeansDead,
+      electionMs: cluster.electionMs,
+      heartbeatMs: cluster.heartbeatMs,
+      leaseMs: cluster.lease,
+      masterWaitMs: cluster.masterWait,
+    },
+    slaveClients: values.slaveClients,
+    clientThreads: values.clientThreads,
+    keepAliveMs: values.keepAlive,
+    tls: values.tls === undefined ? null : certificatePaths(values.tls, absolute),
+    ...settleSecurity(values, absolute),
+    destinations: values.destinations ?? [],
+    links: (values.links ?? []).map((link, i) =>
+      linkSettings(link, (key, file) => absolute(['links', i, ...key], file)),
+    ),
+    duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
+    secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),
+    secret: cluster.secret ?? null,
+    clusterTls: cluster.tls === undefined ? null : tlsPaths(cluster.tls, absolute),
+    journal: {
+      ...journal,
+      snapshotBytes: journal.snapshotBytes ?? journal.segmentBytes,
+      softLimitBytes: journal.softLimitBytes ?? null,
+      hardLimitBytes: journal.hardLimitBytes ?? null,
+    },
+    limits: {
+      ...otherLimits,
+      sendWaitMs: sendWait,
+      transactionAgeMs: transactionAge,
+      halfSentBytes: limits.halfSentBytes ?? defaultHalfSentBytes(limits, memoryBytes),
+      indexBytes: limits.indexBytes ?? Math.floor(memoryBytes / 2),
+    },
+    log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
+  };
+}
+
+/** Each path of `ldap` and `oidc` names a file that the node reads. */
+function settleSecurity(
+  values: ConfigValues,
+  absolute: (path: ConfigPath, text: string) => string,
+): Pick<SettledValues, 'security' | 'loginFiles'> {
+  const loginFiles: LoginFile[] = [];
+  const security = {
+    users: (values.users ?? []).map((user) => ({ ...user, password: user.password ?? null })),
+    permissions: values.permissions?.map((rule) => ({ ...rule, create: rule.create ?? null })) ?? null,
+    hosts: values.hosts ?? null,
+    ...loginSettings(values, (key, text) => {
+      const path = absolute(key, text);
+      loginFiles.push({ key: key.join('.'), path });
+      return path;
+    }),
+  };
+  return { security, loginFiles };
+}
+
+/**
+ * At least twice the maximum frame size, because a frame without `content-length` can need that much memory while it
+ * arrives.
+ */
+function defaultHalfSentBytes({ headerBytes, bodyBytes }: LimitValues, memoryBytes: number): number {
+  const share = Math.min(GIBIBYTE, Math.floor(memoryBytes / 8));
+  return Math.max(share, 2 * (headerBytes + bodyBytes));
+}
+
+function listenerSettings(listener: ListenerValues): ListenerSettings {
+  const { anonymous, proxyProtocol, clientCertificates } = listener;
+  const kind = listenerKinds.find((one) => listener[one] !== undefined);
+  const listen = kind === undefined ? undefined : listener[kind];
+  assert(kind !== undefined && listen !== undefined, 'every listener has an address');
+  const others = { advertise: listener.advertise ?? null, origins: listener.origins ?? null };
+  return { kind, listen, anonymous, proxyProtocol, clientCertificates, ...others };
+}
+
+function defaultListeners(): readonly ListenerSettings[] {
+  const plain = { anonymous: false, proxyProtocol: false, clientCertificates: 'none' } as const;
+  return DEFAULT_LISTENERS.map((one) => ({ ...one, ...plain, advertise: null, origins: null }));
+}
+
+function certificatePaths(
+  { cert, key, ca }: TlsValues,
+  absolute: (path: ConfigPath, text: string) => string,
+): NodeSettings['tls'] {
+  const at = (name: string, text: string): string => absolute(['tls', name], text);
+  return { cert: at('cert', cert), key: at('key', key), ca: ca === undefined ? null : at('ca', ca) };
+}
+
+function tlsPaths(tls: ClusterTlsValues, absolute: (path: ConfigPath, text: string) => string): ClusterTlsValues {
+  const at = (key: keyof ClusterTlsValues): string => absolute(['cluster', 'tls', key], tls[key]);
+  return { cert: at('cert'), key: at('key'), ca: at('ca') };
+}
+
+const THOUSANDS = /^\d{1,3}(?:[.,'_ ]\d{3})+(?!\d)/;
+
+/**
+ * Finds unquoted text that YAML parses as a number and that would change: `01` to `1`, `1.10` to `1.1`. `values`:
+ * parsed by the schema.
+ */
+function misreadNumbers(file: YamlFile, merged: MergedSources, values: unknown): readonly ConfigProblem[] {
+  return file.scalars.flatMap(({ path, isKey, value, text }): ConfigProblem[] => {
+    if (typeof value !== 'number' || String(value) === text || !merged.fromFile(path)) return [];
+    const where = merged.origin(path);
+    const problem = { where, key: path.join('.'), given: text };
+    if (isKey || typeof getIn(values, path) === 'string') {
+      return [{ ...problem, allowed: `must be written "${text}": without quotes, YAML reads the number ${value}` }];
+    }
+    return THOUSANDS.test(text) ? [{ ...problem, allowed: separatorsHint }] : [];
+  });
+}
+
+const separatorsHint = 'must be written without thousands separators, for example 500000';
+
+/** Returns a hint for the error message if the value would be valid in another notation; otherwise an empty text. */
+function spellingHint(file: YamlFile | null, path: ConfigPath, given: unknown, wantsText: boolean): string {
+  if (wantsText && (typeof given === 'number' || typeof given === 'boolean')) return '; put it in quotes';
+  if (typeof given !== 'string' && typeof given !== 'number') return '';
+  const key = path.join('.');
+  const typed = file?.scalars.find((scalar) => !scalar.isKey && scalar.path.join('.') === key);
+  return THOUSANDS.test(typed?.value === given ? typed.text : String(given)) ? `; it ${separatorsHint}` : '';
+}

@@ -1,0 +1,128 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+
+import { decodeFile, parseSettingsFile, settingsFileName } from '@lockstep/node';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { hashPassword } from '@lockstep/security';
+
+import { SECRET_BYTES_MIN } from './leaves.ts';
+import { loadConfig } from './load-config.ts';
+import type { NodeSettings } from './load-config.ts';
+import type { SettingsDocument } from './settings-document.ts';
+import type { ConfigSources } from './sources.ts';
+import type { Texts } from './sources.ts';
+import { hashListedPasswords } from './user-list.ts';
+
+const REASONS: ReadonlyMap<string | undefined, string> = new Map([
+  ['ENOENT', 'the file does not exist'],
+  ['EACCES', 'this user has no read permission'],
+  ['EISDIR', 'it is a directory'],
+]);
+
+/** Reads a file. @throws CommandError that begins with `source`, the option or key that names the file */
+export function readConfigOrExit(path: string, source: string): Buffer {
+  try {
+    return readFileSync(path);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    throw new CommandError(exitCodes.usage, `${source}: cannot read ${path}: ${REASONS.get(code) ?? message}`);
+  }
+}
+
+/**
+ * Reads a file that holds a secret. If the file does not exist, the error omits its path, because the user may have
+ * given the secret itself.
+ * @throws CommandError
+ */
+export function readSecretFile(path: string, source: string): Buffer {
+  if (existsSync(path)) return readConfigOrExit(path, source);
+  throw new CommandError(exitCodes.usage, `${source}: the file that it names does not exist`);
+}
+
+/** Returns the memory of the machine, or of the container. */
+export function usableMemoryBytes(): number {
+  // Zero, or a value above the machine's memory, means that the process has no limit.
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/** Returns the broker's settings that the node of this data directory has applied last; null if that is unknown. */
+export function readStoredDocument(data: string): SettingsDocument | null {
+  try {
+    const stored = parseSettingsFile(readFileSync(join(data, settingsFileName)));
+    return stored === null ? null : (JSON.parse(stored.document) as SettingsDocument);
+  } catch {
+    return null;
+  }
+}
+
+/** See `ConfigSources.brokerHasUsers`. */
+export function brokerHasUsers(data: string): boolean {
+  const document = readStoredDocument(data);
+  // The log replaces a damaged file. The node refuses clients until then, and afterwards if there are no users.
+  if (document === null) return existsSync(join(data, settingsFileName));
+  const { users, ldap, oidc } = document;
+  return (Array.isArray(users) && users.length > 0) || (ldap ?? oidc) !== undefined;
+}
+
+/** `source`: the option or argument that names the file. @throws ConfigError, CommandError */
+export async function readYamlFile(path: string, source: string): Promise<NonNullable<ConfigSources['file']>> {
+  const text = decodeFile(readConfigOrExit(path, source));
+  // Loaded on demand, so that a start without a configuration file is faster.
+  const { parseYamlFile } = await import('./yaml-file.ts');
+  return { yaml: parseYamlFile(path, text), directory: dirname(resolve(path)) };
+}
+
+/** Hashes by password: a reload must not give users new hashes, because that would disconnect them. */
+const hashes = new Map<string, Promise<string>>();
+/** The results of `hashes`. */
+const hashesMadeHere = new Set<string | null>();
+
+async function hashOnce(password: string): Promise<string> {
+  const hashing = hashes.get(password) ?? hashPassword(password);
+  hashes.set(password, hashing);
+  const hash = await hashing;
+  hashesMadeHere.add(hash);
+  return hash;
+}
+
+/**
+ * Reads the settings from the configuration file (if any), the environment and the flags.
+ * @throws ConfigError for invalid settings
+ * @throws CommandError when the file cannot be read
+ */
+export async function readConfig(
+  file: string | undefined,
+  flags: Texts,
+  environment: Texts,
+  anonymous: boolean,
+): Promise<NodeSettings> {
+  const users = await hashListedPasswords(environment['LOCKSTEP_USERS'], hashOnce);
+  return loadConfig({
+    file: file === undefined ? null : await readYamlFile(file, '--config'),
+    environment: { ...environment, LOCKSTEP_USERS: users },
+    flags,
+    anonymous,
+    memoryBytes: usableMemoryBytes(),
+    workingDirectory: process.cwd(),
+    resolvePath: resolve,
+    exists: existsSync,
+    brokerHasUsers,
+    isHashedHere: (hash) => hashesMadeHere.has(hash),
+  });
+}
+
+/** Returns the secret shared by the cluster members, without surrounding white space. */
+export function readSecret({
+  secret: given,
+  secretFile: path,
+}: Pick<NodeSettings, 'secret' | 'secretFile'>): Uint8Array | null {
+  if (given !== null) return Buffer.from(given);
+  if (path === null) return null;
+  const secret = readSecretFile(path, 'cluster.secretFile').toString('latin1').trim();
+  if (secret.length < SECRET_BYTES_MIN) {
+    const message = `cluster.secretFile: ${path} holds ${secret.length} bytes: must hold at least ${SECRET_BYTES_MIN}`;
+    throw new CommandError(exitCodes.usage, `${message} (\`openssl rand -hex 32\` makes one)`);
+  }
+  return Buffer.from(secret, 'latin1');
+}

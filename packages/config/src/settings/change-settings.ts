@@ -1,0 +1,220 @@
+import type { SettingsRevision } from '@lockstep/core';
+import type { Clock } from '@lockstep/kernel';
+import { formatList } from '@lockstep/node';
+import type { RunningNode, SettingsCheck } from '@lockstep/node';
+import { hasLogins, PermissionRules } from '@lockstep/security';
+import type { SecuritySettings } from '@lockstep/security';
+
+import { ConfigError } from '../config-error.ts';
+import { checkDocument } from '../load-config.ts';
+import type { NodeSettings } from '../load-config.ts';
+import type { SettingsDocument } from '../settings-document.ts';
+import { findDifferences, summarizeDifferences } from './differences.ts';
+import type { ChangeResult, Difference, FileOverride } from './answers.ts';
+import { SettingsRefusal } from './edit-document.ts';
+import { describeEntries } from './file-overrides.ts';
+import { findEffect } from './find-effect.ts';
+import { explainOpenings, findOpenings } from './find-openings.ts';
+
+export interface SettingsHost {
+  readonly clock: Clock;
+  /** The configuration of this node, without the broker's settings. */
+  readonly local: () => NodeSettings;
+}
+
+export interface ChangeRequest {
+  /** Returns the new document. @throws SettingsRefusal, ConfigError */
+  readonly edit: (document: SettingsDocument) => SettingsDocument | Promise<SettingsDocument>;
+  /** Null: the request has no login. */
+  readonly author: string | null;
+  /** The revision that must still be the latest; absent: any. */
+  readonly baseRevision?: number | undefined;
+  readonly dryRun: boolean;
+  /** Whether the change may open the broker, or delete all its settings. */
+  readonly allowOpen: boolean;
+  /** In an `adoption`, the files of the members may still set the changed keys. */
+  readonly kind: 'document' | 'entry' | 'adoption';
+}
+
+type SettingsNode = Pick<RunningNode, 'queues' | 'services'>;
+
+/** Each revision is one entry of the log, and each node parses it in one turn. */
+export const documentCharactersMax: number = 4 * 1024 * 1024;
+/** How often a change without a base revision is made again after another one came first. */
+const attemptsMax = 20;
+
+export function documentOf({ document }: SettingsRevision): SettingsDocument {
+  return JSON.parse(document) as SettingsDocument;
+}
+
+/** Checks a change of the broker's settings with all members, and makes it. @throws SettingsRefusal */
+export async function changeSettings(
+  node: SettingsNode,
+  host: SettingsHost,
+  request: ChangeRequest,
+): Promise<ChangeResult> {
+  for (let attempt = 1; ; attempt++) {
+    const latest = await node.services.settings.readForChange();
+    if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
+    if ((request.baseRevision ?? latest.revision) !== latest.revision)
+      throw await describeConflict(node, request.baseRevision!, latest);
+    const { document, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(refuseInvalid);
+    if (request.dryRun || plan.differences.length === 0)
+      return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
+    const revision = latest.revision + 1;
+    const outcome = await node.services.settings.add({
+      revision,
+      atMs: Math.floor(host.clock.wallMs()),
+      author: request.author ?? '',
+      changes: summarizeDifferences(plan.differences),
+      document,
+    });
+    if (outcome.done) return { done: true, revision, changed: true, ...plan, pending: outcome.pending };
+    if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
+  }
+}
+
+function refuseInvalid(error: unknown): never {
+  throw error instanceof ConfigError ? new SettingsRefusal('refused', error.message) : error;
+}
+
+async function describeConflict(node: SettingsNode, base: number, latest: SettingsRevision): Promise<SettingsRefusal> {
+  const { value: old } = await node.services.settings.read(base);
+  const earlier = base === 0 ? {} : old === null ? null : documentOf(old);
+  const differences = earlier === null ? [] : findDifferences(earlier, documentOf(latest));
+  const since = differences.length === 0 ? '' : `; changed since then:\n${summarizeDifferences(differences)}`;
+  const reason = `nothing was changed: the change is based on revision ${base}, and the latest is ${latest.revision}${since}`;
+  return new SettingsRefusal('outdated', reason, { revision: latest.revision, differences });
+}
+
+/** @throws SettingsRefusal, ConfigError */
+async function planChange(
+  node: SettingsNode,
+  host: SettingsHost,
+  request: ChangeRequest,
+  old: SettingsDocument,
+): Promise<Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & { readonly document: string }> {
+  const document = await request.edit(old);
+  const text = JSON.stringify(document);
+  if (text.length > documentCharactersMax)
+    throw new SettingsRefusal(
+      'refused',
+      `the settings have ${text.length} characters; the limit is ${documentCharactersMax}`,
+    );
+  const warnings = [...checkDocument(document)];
+  const differences = findDifferences(old, document);
+  const local = host.local();
+  const [before, after] = [local.withDocument(old), local.withDocument(document)];
+  const review =
+    differences.length === 0 ? unreviewed : await reviewChange(node, request, { old, document, differences });
+  if (differences.length > 0) warnings.push(...checkAdministrators(before.security, after.security, request));
+  if (review.problems.length > 0) throw new SettingsRefusal('refused', review.problems.join('\n'));
+  return {
+    document: text,
+    differences,
+    effect: await findEffect(node, host.clock, before, after),
+    warnings: [...review.openings, ...warnings, ...review.warnings],
+    needsAllowOpen: review.openings.length > 0,
+    overrides: review.overrides,
+  };
+}
+
+/** Returns warnings. @throws SettingsRefusal if the broker would be closed to all administrators */
+function checkAdministrators(before: SecuritySettings, after: SecuritySettings, request: ChangeRequest): string[] {
+  const { users, permissions } = after;
+  if (!hasLogins(after)) return [];
+  const rules = permissions === null ? null : new PermissionRules(permissions);
+  const administrators = users.filter(
+    ({ name, password, groups }) => password !== null && rules?.isAdmin({ user: name, groups }, null) !== false,
+  );
+  if (administrators.length === 0) {
+    // Only the directory or the issuer knows the members of its groups.
+    const hasAdminGroup =
+      (permissions?.find(({ match }) => match === '>')?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
+    if (hasAdminGroup && hasLogins({ ...after, users: [] }))
+      return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
+    const remedy = "a user with a password needs a group that has `admin` in the permission with match: '>'";
+    throw new SettingsRefusal('refused', `nobody could administer the broker with these settings: ${remedy}`);
+  }
+  const names = formatList(administrators.slice(0, 5).map(({ name }) => name));
+  if (!hasLogins(before)) return [`clients and commands need a login with these settings; administrators: ${names}`];
+  const wasUser = before.users.some(({ name }) => name === request.author);
+  if (!wasUser || administrators.some(({ name }) => name === request.author)) return [];
+  return [`${request.author} cannot administer the broker with these settings; administrators: ${names}`];
+}
+
+interface PlannedChange {
+  readonly old: SettingsDocument;
+  readonly document: SettingsDocument;
+  readonly differences: readonly Difference[];
+}
+
+/** What a change means for the members, each of which has a file of its own. */
+interface Review {
+  /** Why members cannot use it. */
+  readonly problems: readonly string[];
+  readonly openings: readonly string[];
+  readonly overrides: readonly FileOverride[];
+  readonly warnings: readonly string[];
+}
+
+const unreviewed: Review = { problems: [], openings: [], overrides: [], warnings: [] };
+
+/** Asks all members about the change. @throws SettingsRefusal if it opens the broker without `allowOpen` */
+async function reviewChange(node: SettingsNode, request: ChangeRequest, change: PlannedChange): Promise<Review> {
+  const { old, document, differences } = change;
+  const { items, missing } = await node.services.settings.check(JSON.stringify(document));
+  const openings = findOpenings({
+    before: old,
+    after: document,
+    isSingleEntry: request.kind === 'entry',
+    withoutLocalLogins: [...items.filter((check) => !hasLocalLogins(check)).map((check) => check.node), ...missing],
+  });
+  if (openings.length > 0 && !request.allowOpen) throw new SettingsRefusal('refused', explainOpenings(openings));
+  const changesUsers = differences.some(({ section }) => section === 'users');
+  const witnesses = changesUsers && request.kind !== 'adoption' ? await node.services.settings.checkWitnesses() : [];
+  const overrides = [
+    ...items.flatMap((check) => findOverride(check, change)),
+    ...witnesses.flatMap((check) => findOverride({ ...check, localKeys: [] }, change)),
+  ];
+  const older = items.filter((check) => changesUsers && check.localKeys.includes('users') && !check.prevailingUsers);
+  return {
+    problems: items.flatMap((check) => findProblems(check, request.kind === 'adoption' ? [] : differences, document)),
+    openings: openings.map((opening) => opening.replace(/^it /, 'the change ')),
+    overrides,
+    warnings: [
+      ...overrides.map(
+        (one) =>
+          `node ${one.node} overrides the change with ${describeEntries(one)} of its own: delete that from its file, and reload the node`,
+      ),
+      ...older.map(
+        (check) => `node ${check.node} has local users, and is too old to say whether they override the change`,
+      ),
+      ...missing.map((id) => `node ${id} does not answer, so its file and its secrets were not checked`),
+    ],
+  };
+}
+
+function hasLocalLogins(check: SettingsCheck): boolean {
+  return check.hasLocalLogins ?? check.localKeys.some((key) => key === 'users' || key === 'ldap' || key === 'oidc');
+}
+
+function findOverride(check: SettingsCheck, { document, differences }: PlannedChange): FileOverride[] {
+  const names = new Set(differences.filter(({ section }) => section === 'users').map(({ name }) => name));
+  const users = (check.prevailingUsers ?? []).filter((name) => names.has(name));
+  const keys = changedLocalKeys(check, differences).filter((key) => !Object.hasOwn(document, key));
+  return users.length + keys.length === 0 ? [] : [{ node: check.node, users, keys }];
+}
+
+function changedLocalKeys({ localKeys }: SettingsCheck, differences: readonly Difference[]): readonly string[] {
+  return localKeys.filter((key) => key !== 'users' && differences.some(({ section }) => section === key));
+}
+
+function findProblems(check: SettingsCheck, differences: readonly Difference[], document: SettingsDocument): string[] {
+  const twice = changedLocalKeys(check, differences).filter((key) => Object.hasOwn(document, key));
+  const remedy =
+    'delete that there and reload the node; `lockstep settings adopt` first copies the entries into the broker';
+  const ofFile =
+    twice.length === 0 ? [] : [`its file still sets ${describeEntries({ users: [], keys: twice })}: ${remedy}`];
+  return [...check.problems, ...ofFile].map((line) => `node ${check.node}: ${line}`);
+}

@@ -1,0 +1,109 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { escapeControls } from '@lockstep/kernel';
+
+import { documentKeys } from '../settings-document.ts';
+import type { SettingsDocument } from '../settings-document.ts';
+import type { Difference } from './answers.ts';
+
+/** The sections that are lists of entries, with the key that identifies an entry. */
+export const entryKeys = { users: 'name', permissions: 'match', destinations: 'match', links: 'name' } as const;
+export type EntrySection = keyof typeof entryKeys;
+export type SettingsEntry = Readonly<Record<string, unknown>>;
+
+export function entriesOf(document: SettingsDocument, section: EntrySection): readonly SettingsEntry[] {
+  return (document[section] ?? []) as readonly SettingsEntry[];
+}
+
+/** Lists the differences between two valid documents. The order of users and of links is none. */
+export function findDifferences(before: SettingsDocument, after: SettingsDocument): readonly Difference[] {
+  return documentKeys.flatMap((section): readonly Difference[] => {
+    const [old, fresh] = [before[section], after[section]];
+    if (isDeepStrictEqual(old, fresh)) return [];
+    const change = old === undefined ? 'added' : fresh === undefined ? 'removed' : 'changed';
+    if (!Object.hasOwn(entryKeys, section)) return [{ change, section, name: null, details: describe(old, fresh) }];
+    const ofEntries = compareEntries(section as EntrySection, before, after);
+    // An empty list is not the same as none: `permissions: []` permits nothing.
+    return ofEntries.length === 0 && change !== 'changed'
+      ? [{ change, section, name: null, details: '[]' }]
+      : ofEntries;
+  });
+}
+
+function compareEntries(section: EntrySection, before: SettingsDocument, after: SettingsDocument): Difference[] {
+  const [old, fresh] = [indexEntries(before, section), indexEntries(after, section)];
+  const differences: Difference[] = [];
+  for (const [id, { name }] of old)
+    if (!fresh.has(id)) differences.push({ change: 'removed', section, name, details: '' });
+  for (const [id, { name, values }] of fresh) {
+    const earlier = old.get(id)?.values;
+    if (isDeepStrictEqual(earlier, values)) continue;
+    const change = earlier === undefined ? 'added' : 'changed';
+    differences.push({ change, section, name, details: describe(earlier, values) });
+  }
+  const oldOrder = [...old.keys()].filter((id) => fresh.has(id));
+  const freshOrder = [...fresh.keys()].filter((id) => old.has(id));
+  if (entryKeys[section] === 'match' && !isDeepStrictEqual(oldOrder, freshOrder)) {
+    const details = `new order: ${[...fresh.values()].map(({ name }) => name).join(', ')}`;
+    differences.push({ change: 'changed', section, name: null, details });
+  }
+  return differences;
+}
+
+/** A pattern can occur twice, so the id of an entry has the number of its occurrence. */
+function indexEntries(
+  document: SettingsDocument,
+  section: EntrySection,
+): Map<string, { name: string; values: SettingsEntry }> {
+  const index = new Map<string, { name: string; values: SettingsEntry }>();
+  const counts = new Map<string, number>();
+  for (const { [entryKeys[section]]: key, ...values } of entriesOf(document, section)) {
+    const name = String(key);
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+    index.set(`${counts.get(name)} ${name}`, { name, values });
+  }
+  return index;
+}
+
+function isMap(value: unknown): value is SettingsEntry {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function describe(old: unknown, fresh: unknown): string {
+  if (fresh === undefined) return old === undefined || isMap(old) ? '' : `${formatValue(old)} → none`;
+  if (!isMap(fresh)) return old === undefined ? formatValue(fresh) : `${formatValue(old)} → ${formatValue(fresh)}`;
+  const earlier = isMap(old) ? old : {};
+  const keys = Object.keys({ ...earlier, ...fresh }).filter((key) => !isDeepStrictEqual(earlier[key], fresh[key]));
+  const describeKey = (key: string): string => {
+    if (key === 'password' && !isMap(fresh[key])) return fresh[key] === undefined ? 'no password' : 'new password';
+    if (fresh[key] === undefined) return `${key} ${formatValue(earlier[key])} → none`;
+    return `${key} ${earlier[key] === undefined ? '' : `${formatValue(earlier[key])} → `}${formatValue(fresh[key])}`;
+  };
+  return keys.map(describeKey).join(', ');
+}
+
+/** Formats a value of a document like YAML in one line, without quotes. */
+export function formatValue(value: unknown): string {
+  if (Array.isArray(value)) return `[${value.map(formatValue).join(', ')}]`;
+  if (!isMap(value)) return String(value);
+  const pairs = Object.entries(value).map(([key, inner]) => `${key}: ${formatValue(inner)}`);
+  return `{ ${pairs.join(', ')} }`;
+}
+
+const signs = { added: '+', removed: '-', changed: '~' } as const;
+
+/** Example: `~ destinations /queue/orders.>: maxMessages 1000 → 5000`. */
+export function formatDifference({ change, section, name, details }: Difference): string {
+  return escapeControls(
+    `${signs[change]} ${section}${name === null ? '' : ` ${name}`}${details === '' ? '' : `: ${details}`}`,
+  );
+}
+
+/** The history keeps this many differences of a revision. */
+const listedChangesMax = 50;
+
+export function summarizeDifferences(differences: readonly Difference[]): string {
+  const lines = differences.slice(0, listedChangesMax).map((one) => formatDifference(one).slice(0, 500));
+  const more = differences.length - lines.length;
+  return [...lines, ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
+}

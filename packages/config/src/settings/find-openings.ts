@@ -1,0 +1,35 @@
+import { formatList } from '@lockstep/node';
+import { hasLogins } from '@lockstep/security';
+
+import type { SettingsDocument } from '../settings-document.ts';
+
+export interface DocumentChange {
+  readonly before: SettingsDocument;
+  readonly after: SettingsDocument;
+  /** Whether only one entry changes. Removing the last one is no accident. */
+  readonly isSingleEntry: boolean;
+  /** The nodes that are not known to have local logins. */
+  readonly withoutLocalLogins: readonly string[];
+}
+
+/** Describes how a change opens the broker or deletes all its settings. Such a change needs `--allow-open`. */
+export function findOpenings({ before, after, isSingleEntry, withoutLocalLogins }: DocumentChange): string[] {
+  const openings: string[] = [];
+  if (!isSingleEntry && !isEmpty(before) && isEmpty(after)) openings.push('it deletes all settings of the broker');
+  if (hasLogins(before) && !hasLogins(after) && withoutLocalLogins.length > 0) {
+    const nodes = `${withoutLocalLogins.length === 1 ? 'node' : 'nodes'} ${formatList(withoutLocalLogins.toSorted())}`;
+    openings.push(`it leaves ${nodes} without users, so anybody could do everything`);
+  }
+  // Permissions in the files of the nodes are no replacement, because nobody has compared them with these.
+  if (before['permissions'] !== undefined && after['permissions'] === undefined)
+    openings.push("it removes all permissions, so every user may do everything, unless a node's file has some");
+  return openings;
+}
+
+function isEmpty(document: SettingsDocument): boolean {
+  return Object.values(document).every((section) => Array.isArray(section) && section.length === 0);
+}
+
+export function explainOpenings(openings: readonly string[]): string {
+  return `the change is refused: ${openings.join('; ')}. If you intend this, add --allow-open (\`allowOpen\`)`;
+}

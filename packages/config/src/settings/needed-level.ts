@@ -1,0 +1,40 @@
+import { featureLevels } from '@lockstep/core';
+import { USER_PLACEHOLDER } from '@lockstep/security';
+
+import { isTrustedUrl } from '../oidc-schema.ts';
+import type { SettingsDocument } from '../settings-document.ts';
+import { getIn } from '../sources.ts';
+import { entriesOf } from './differences.ts';
+
+type Feature = keyof typeof featureLevels;
+
+/** The values in the broker's settings that a node of an earlier version would refuse or misread. */
+const newerValues: readonly (readonly [Feature, name: string, isUsed: (document: SettingsDocument) => boolean])[] = [
+  [
+    'userDestinations',
+    `${USER_PLACEHOLDER} in a permission`,
+    (document) => entriesOf(document, 'permissions').some(({ match }) => String(match).includes(USER_PLACEHOLDER)),
+  ],
+  [
+    'accounts',
+    '`countLostConnections`',
+    (document) => entriesOf(document, 'destinations').some((entry) => 'countLostConnections' in entry),
+  ],
+  ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
+  [
+    'issuerKeys',
+    'an `oidc.issuer` without https://',
+    ({ oidc }) => oidc !== undefined && !isTrustedUrl(String(getIn(oidc, ['issuer']))),
+  ],
+];
+
+/** Returns a line for each value of a valid document that needs a higher feature level than the one in use. */
+export function findValuesAboveLevel(document: SettingsDocument, level: number): string[] {
+  // The node that makes a change has waited for this level, so a node that sees a lower one is only behind.
+  if (level < featureLevels.settings) return [];
+  return newerValues
+    .filter(([feature, , isUsed]) => level < featureLevels[feature] && isUsed(document))
+    .map(([feature, name]) => {
+      return `${name} needs feature level ${featureLevels[feature]}, and level ${level} is in use: upgrade and start all members first`;
+    });
+}

@@ -1,0 +1,46 @@
+import { runInTurns } from '@lockstep/kernel';
+import type { DestinationRule } from '@lockstep/node';
+import { NodeClock } from '@lockstep/platform';
+import t from 'tap';
+
+import { destinationKey } from '../../src/destination-schema.ts';
+import { effectLines } from '../../src/settings/effect-text.ts';
+import { PolicyChanges } from '../../src/settings/policy-changes.ts';
+
+async function preview(before: object[], after: object[], queues: Record<string, string | null>): Promise<string[]> {
+  const parse = (entries: object[]): DestinationRule[] =>
+    entries.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule);
+  const changes = new PolicyChanges(parse(before), parse(after));
+  const list = Object.entries(queues).map(([name, topic]) => ({ name, topic }));
+  const items = await runInTurns(new NodeClock(), changes.find(list));
+  return [`${changes.queues.size}`, ...effectLines({ policies: { items, count: items.length } })];
+}
+
+t.test('a narrower entry names the keys that it does not inherit, also without a queue', async (t) => {
+  const wide = { match: '/queue/>', maxBytes: '64MiB', timeToLive: '90m' };
+  const after = [{ match: '/queue/q', maxMessages: 10, maxBytes: 1500 }, wide];
+  const keys = [
+    '    timeToLive: 90m → no limit (not inherited from /queue/>: repeat the key to keep it; for new messages only)',
+    '    maxMessages: no limit → 10 messages',
+    '    maxBytes: 64 MiB → 1500 bytes',
+  ];
+  const entries = '(entry /queue/q instead of entry /queue/>)';
+  t.same(await preview([wide], after, { '/queue/q': null, '/queue/r': null }), ['1', `  /queue/q ${entries}`, ...keys]);
+  t.same(await preview([wide], after, {}), ['0', `  no queue at present ${entries}`, ...keys]);
+});
+
+t.test('a durable subscription changes with the policy of its topic', async (t) => {
+  t.same(await preview([], [{ match: '/topic/t', deleteIdle: '2d' }], { '/dsub/c.s': '/topic/t' }), [
+    '1',
+    '  /dsub/c.s (entry /topic/t instead of the defaults)',
+    '    deleteIdle: never → 2d',
+  ]);
+});
+
+t.test('ten of many queues are named, and an entry with the same values changes nothing', async (t) => {
+  const queues = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [`/queue/q${i}`, null]));
+  const [count, names] = await preview([{ match: '>' }], [{ match: '>', maxDeliveries: 1 }], queues);
+  t.equal(count, '5000');
+  t.match(names, /q9 and 4990 more \(entry >\)$/);
+  t.same(await preview([], [{ match: '>', maxDeliveries: 6 }], queues), ['0']);
+});

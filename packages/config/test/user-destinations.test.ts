@@ -1,0 +1,159 @@
+import type { DestinationDirectory } from '@lockstep/node';
+import { decideAccess, levelOfUser, PermissionRules } from '@lockstep/security';
+import type { PermissionRule } from '@lockstep/security';
+import { explainDenial } from '@lockstep/stomp-server';
+import type { Action } from '@lockstep/stomp-server';
+import { fc } from '@lockstep/testkit';
+import t from 'tap';
+
+import { findCoveredEntries } from '../src/find-warnings.ts';
+import { checkDocument } from '../src/load-config.ts';
+import { entriesOf } from '../src/settings/differences.ts';
+import { editEntry } from '../src/settings/edit-document.ts';
+import { findValuesAboveLevel } from '../src/settings/needed-level.ts';
+
+function rule(match: string, more: Partial<PermissionRule> = {}): PermissionRule {
+  return { match, read: [], write: [], create: null, admin: [], ...more };
+}
+
+const rules = new PermissionRules([
+  rule('/topic/user.{user}.>', { read: ['*'], write: ['backend'] }),
+  rule('/topic/user.>', { read: ['backend'], write: ['backend'] }),
+  rule('/queue/inbox.{user}', { read: ['*'], write: ['*'], admin: ['*'] }),
+  rule('/queue/Consumer.{user}.VirtualTopic.>', { read: ['*'] }),
+  rule('/topic/VirtualTopic.{user}', { read: ['*'] }),
+  rule('/dsub/>', { read: ['*'] }),
+  rule('/retained/>', { read: ['*'] }),
+]);
+const directory: DestinationDirectory = {
+  exists: () => true,
+  topicOf: (queue) => (queue === '/dsub/web.main' ? '/topic/user.ann.x' : null),
+  ownerOf: (queue) => (queue === '/dsub/web.main' ? 'ann' : null),
+  exclusiveTo: () => null,
+};
+
+function refusal(user: string | null, action: Action, destination: string): string | null {
+  const who = { user, groups: user === 'backend' ? [user] : [], temporaryOwner: 'own' };
+  const denial = decideAccess(who, action, destination, { rules, directory });
+  return denial && explainDenial(who, destination, denial);
+}
+
+t.test('an entry with {user} applies to the destinations of that user, and the next entry to the others', async (t) => {
+  const users = ['ann', 'bob', 'backend', null];
+  for (const [action, destination, allowed] of [
+    ['read', '/topic/user.ann', ['ann', 'backend']],
+    ['read', '/topic/user.ann.x', ['ann', 'backend']],
+    ['read', '/topic/user.ann.>', ['ann', 'backend']],
+    ['write', '/topic/user.ann.x', ['backend']],
+    ['read', '/topic/user.Ann.x', ['backend']],
+    ['read', '/topic/user.*.x', ['backend']],
+    ['read', '/topic/user.>.ann', ['backend']],
+    ['read', '/topic/user.{user}.x', ['backend']],
+    ['read', '/topic/user.null.x', ['backend']],
+    ['read', '/topic/*.ann.x', []],
+    ['read', '/topic/user.ann.x,/topic/user.bob.x', ['backend']],
+    ['read', '/topic/user.ann.x,/queue/inbox.ann', ['ann']],
+    ['see', '/queue/inbox.bob', ['bob']],
+    ['manage', '/queue/inbox.bob', ['bob']],
+    ['moveTo', '/queue/inbox.bob', ['bob']],
+    ['manage', '/queue/inbox.*', []],
+    ['read', '/queue/Consumer.ann.VirtualTopic.ann', ['ann']],
+    ['read', '/queue/Consumer.ann.VirtualTopic.bob', []],
+    ['read', '/queue/Consumer.ann.VirtualTopic.*', []],
+    ['read', '/dsub/web.main', ['ann', 'backend']],
+    ['share', '/dsub/web.main', ['ann', 'backend']],
+    ['end', '/dsub/web.main', ['ann']],
+    ['read', '/retained/user.ann.x', ['ann', 'backend']],
+    ['write', '/remote-temp-queue/a-1-1.paris/reply', ['ann', 'bob', 'backend']],
+  ] as const) {
+    const found = users.filter((user) => refusal(user, action, destination) === null);
+    t.same(found, allowed, `${action} ${destination}`);
+  }
+});
+
+t.test('a name is one level that is no wildcard, and the refusal shows it', async (t) => {
+  t.equal(levelOfUser('a.b,c*d>e#f_g\u0085ü@$&'), 'a_2eb_2cc_2ad_3ee_23f_5fg_85ü@$&');
+  for (const user of ['*', '>', 'ann.x', 'ann,bob', '$&', '{user}']) {
+    t.equal(refusal(user, 'read', `/topic/user.${levelOfUser(user)}.x`), null, user);
+    for (const other of ['ann.x', '*', '>']) t.ok(refusal(user, 'read', `/topic/user.${other}`));
+  }
+  t.ok(refusal('a_2eb', 'read', '/topic/user.a_2eb'), 'a name cannot imitate the escapes of another');
+  t.equal(
+    refusal('a.b', 'read', '/topic/user.a.b'),
+    "/topic/user.a.b: user a.b has no read permission; in the user's own destinations, the name is written a_2eb",
+  );
+  t.equal(refusal('a.b', 'read', '/topic/news'), '/topic/news: user a.b has no read permission');
+  t.equal(refusal('ann', 'read', '/topic/user.bob'), '/topic/user.bob: user ann has no read permission');
+});
+
+t.test("lists of permissions and prefixes have the user's level", async (t) => {
+  t.same(rules.permissionsOf({ user: 'a.b', groups: [] })[0]?.match, '/topic/user.a_2eb.>');
+  t.same(rules.grantedPrefixes({ user: 'a.b', groups: [] }).slice(0, 2), ['/topic/user.a_2eb', '/queue/inbox.a_2eb']);
+  t.same(rules.grantedPrefixes({ user: null, groups: [] }), ['/dsub/', '/retained/']);
+});
+
+t.test('rules with {user} decide like the same rules with the name written out', async (t) => {
+  const name = (...levels: string[]) =>
+    fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((all) => `/topic/${all.join('.')}`);
+  const groups = fc.subarray(['x']);
+  const entries = fc.array(fc.record({ match: name('a', 'b', '*', '>', '{user}'), read: groups, admin: groups }));
+  const property = fc.property(entries, name('a', 'b', 'a', 'b', '*', '>'), (given, destination) => {
+    const who = { user: 'a', groups: ['x'] };
+    const [one, other] = ['{user}', 'a'].map((level) => {
+      const written = new PermissionRules(
+        given.map(({ match, ...more }) => rule(match.replaceAll('{user}', level), more)),
+      );
+      return [
+        written.missingPermission(who, 'read', destination, () => true),
+        written.isAdmin(who, destination),
+      ].join();
+    });
+    return one === other;
+  });
+  t.doesNotThrow(() => fc.assert(property, { numRuns: 1000 }));
+});
+
+t.test('{user} is a whole level of a permission, and an error elsewhere', async (t) => {
+  t.doesNotThrow(() => checkDocument({ permissions: [{ match: '/queue/{user}.a.{user}' }] }));
+  t.throws(() => checkDocument({ permissions: [{ match: '/queue/user-{user}' }] }), /as a whole level/);
+  for (const document of [
+    { destinations: [{ match: '/queue/{user}' }] },
+    { destinations: [{ match: '/queue/a', topics: ['/topic/{user}'] }] },
+    { destinations: [{ match: '/queue/a', deadLetterQueue: 'dead.{user}' }] },
+    { links: [{ name: 'far', uri: 'tcp://127.0.0.1:1', include: ['/topic/{user}'] }] },
+  ]) {
+    t.throws(() => checkDocument(document), /works only in `permissions`/, JSON.stringify(document));
+  }
+});
+
+t.test('an entry with {user} covers only entries with {user}', async (t) => {
+  const matches = ['{user}.>', 'ann.x', '*.x', '{user}.y', '*.*.z', '*.{user}.z'];
+  const covered = findCoveredEntries(matches.map((match) => ({ match: `/topic/${match}` })));
+  t.same(
+    covered.map(({ index }) => matches[index]),
+    ['{user}.y', '*.{user}.z'],
+  );
+});
+
+t.test("the broker's settings can have {user} from feature level 5 on", async (t) => {
+  const document = { permissions: [{ match: '/topic/{user}' }] };
+  t.match(findValuesAboveLevel(document, 4), ['{user} in a permission needs feature level 5, and level 4 is in use']);
+  t.same(findValuesAboveLevel(document, 5), []);
+  t.match(findValuesAboveLevel({ destinations: [{ countLostConnections: false }] }, 4), [/needs feature level 5/]);
+  t.same(findValuesAboveLevel({ permissions: [{ match: '>' }] }, 4), []);
+});
+
+t.test('a new entry goes before an entry with {user} that would hide it from the owner', async (t) => {
+  const permissions = [{ match: '/topic/user.{user}.>' }, { match: '>' }];
+  for (const [name, place] of [
+    ['/topic/user.ann.>', 0],
+    ['/topic/user.*.secret', 0],
+    ['/topic/user.{user}.secret', 0],
+    ['/topic/user.*.>', 1],
+    ['/topic/user.>', 1],
+    ['/topic/news', 1],
+  ] as const) {
+    const edited = editEntry({ permissions }, { section: 'permissions', name, action: 'set', values: {} });
+    t.equal(entriesOf(edited, 'permissions')[place]?.['match'], name);
+  }
+});

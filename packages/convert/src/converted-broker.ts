@@ -1,0 +1,193 @@
+import { destinationKey, user } from '@lockstep/config';
+import type { ConfiguredListenerKind, TlsValues } from '@lockstep/config';
+
+import { isPattern } from './patterns.ts';
+import { formatKeys } from './report.ts';
+import type { Verdict } from './report.ts';
+
+/** The group that administers the whole broker. */
+export const ADMIN_GROUP = 'lockstep-admins';
+/** The user in the node's file who applies the settings. */
+export const ADMIN_USER = 'lockstep-admin';
+
+export const MIB: number = 1024 * 1024;
+const BODY_BYTES_MAX = 128 * MIB;
+
+export interface ConvertedListener {
+  readonly kind: ConfiguredListenerKind;
+  readonly host: string;
+  readonly port: number;
+  readonly clientCertificates?: 'optional' | 'required' | undefined;
+  readonly proxyProtocol?: true | undefined;
+}
+
+export interface User {
+  readonly name: string;
+  readonly groups: readonly string[];
+  readonly plainPassword?: string | undefined;
+  readonly hash?: string | undefined;
+}
+
+/** The lists of an entry of `permissions`. */
+export type Grant = Partial<Record<'read' | 'write' | 'create' | 'admin', readonly string[]>>;
+
+export interface ConvertedAccess {
+  readonly users: readonly User[];
+  /** Without the administrators' rights. */
+  readonly permissions: readonly (Grant & { readonly match: string })[];
+  /** Whether clients without a login are admitted. */
+  readonly anonymous: boolean;
+}
+
+/** The keys of an entry of `destinations`, without `match`. */
+export type ConvertedPolicy = Readonly<Record<string, string | number | readonly string[] | undefined>>;
+
+export interface ConvertedLink {
+  readonly name: string;
+  readonly peer: 'activemq' | 'stomp';
+  readonly uri: string;
+  readonly login?: string | undefined;
+  readonly [key: string]: unknown;
+}
+
+/** One logical broker as it results from the input. */
+export interface ConvertedBroker {
+  name: string;
+  listeners: ConvertedListener[];
+  /** Absent if the listeners with TLS have to wait for the operator. */
+  tls?: TlsValues | undefined;
+  /** The files that these listeners will use then. */
+  laterTls?: TlsValues | undefined;
+  adminPort?: number | undefined;
+  limits: Record<string, string | number>;
+  journal: Record<string, string | number>;
+  log: Record<string, string>;
+  /** Null if the old broker admits everybody. */
+  access: ConvertedAccess | null;
+  destinations: readonly (ConvertedPolicy & { readonly match: string })[];
+  /** The entries of `destinations` with `topics`, one for each queue and selector. */
+  collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
+  hosts?: readonly string[] | undefined;
+  /** The link that fetches the old broker's messages. */
+  move?: ConvertedLink | undefined;
+  /** Links to third brokers. They start after the move, because the old broker has them until then. */
+  laterLinks: ConvertedLink[];
+}
+
+export function newBroker(): ConvertedBroker {
+  const sections = { limits: {}, journal: {}, log: {} };
+  return {
+    name: 'lockstep',
+    listeners: [],
+    ...sections,
+    access: null,
+    destinations: [],
+    collectors: new Map(),
+    laterLinks: [],
+  };
+}
+
+export function hasTls({ kind }: ConvertedListener): boolean {
+  return kind === 'stomps' || kind === 'wss';
+}
+
+export function formatListener({ kind, host, port }: ConvertedListener): Record<string, string> {
+  return { [kind]: `${host.includes(':') ? `[${host}]` : host}:${port}` };
+}
+
+/** Adds a listener unless its port is taken. */
+export function addListener(broker: ConvertedBroker, listener: ConvertedListener): Verdict {
+  const { host, port, kind } = listener;
+  const isWildcard = (name: string): boolean => name === '0.0.0.0' || name === '::';
+  const other = broker.listeners.find(
+    (one) => port !== 0 && one.port === port && (one.host === host || isWildcard(one.host) || isWildcard(host)),
+  );
+  if (other !== undefined) {
+    const taken = `The listener ${formatKeys(formatListener(other))} has this port.`;
+    return other.kind === kind
+      ? ['unneeded', taken]
+      : ['todo', `${taken} Add a listener \`${kind}\` with another one.`];
+  }
+  broker.listeners.push(listener);
+  return ['converted', `The listener ${formatKeys(formatListener(listener))}.`];
+}
+
+/** Raises `limits.bodyBytes` to the size. */
+export function allowBodies(broker: ConvertedBroker, bytes: number, largest: number = bytes): Verdict {
+  const allowed = Math.max(1024, Math.min(largest, BODY_BYTES_MAX));
+  broker.limits['bodyBytes'] = formatSize(allowed);
+  const text = `\`limits.bodyBytes: ${formatSize(allowed)}\`.`;
+  return bytes > allowed
+    ? ['todo', `${text} That is the maximum: send larger messages in parts.`]
+    : ['converted', text];
+}
+
+/** Returns the size in the notation of the configuration. */
+export function formatSize(bytes: number): string | number {
+  const power = [3, 2, 1].find((one) => bytes % 1024 ** one === 0);
+  return power === undefined ? bytes : `${bytes / 1024 ** power}${'KMG'[power - 1]}iB`;
+}
+
+/** Returns a valid id of a broker or a link. */
+export function toId(name: string, fallback: string): string {
+  return (
+    name
+      .replace(/[^A-Za-z0-9._-]+/g, '-')
+      .replace(/^[.-]+|-+$/g, '')
+      .slice(0, 56) || fallback
+  );
+}
+
+/** Returns the name, or the name with a number if it is taken. */
+export function freeName(name: string, isTaken: (name: string) => boolean): string {
+  let free = name;
+  for (let number = 2; isTaken(free); number++) free = `${name}-${number}`;
+  return free;
+}
+
+export function isConvertibleName(name: string): boolean {
+  return name !== ADMIN_USER && user.safeParse({ name }).success;
+}
+
+/** Whether an entry of `destinations` can have these keys. */
+export function isPolicy(policy: ConvertedPolicy): boolean {
+  return destinationKey.safeParse({ match: '/queue/a', ...policy }).success;
+}
+
+/**
+ * Returns the lists of an entry from the groups that may read, write, and create or delete. `admin` also purges and
+ * moves messages, so it needs all three. `isCreated`: whether clients create the destination.
+ */
+export function toGrant(
+  read: readonly string[],
+  write: readonly string[],
+  manage: readonly string[],
+  isCreated: boolean,
+): Grant {
+  const has = (groups: readonly string[], group: string): boolean => groups.includes('*') || groups.includes(group);
+  const tidy = (groups: readonly string[]): string[] => (groups.includes('*') ? ['*'] : [...new Set(groups)].sort());
+  const admin = [...read, ...write, ...manage].filter((one) => [read, write, manage].every((list) => has(list, one)));
+  const limitsCreation = isCreated && [...read, ...write].some((group) => !has(manage, group));
+  return {
+    ...(read.length > 0 ? { read: tidy(read) } : {}),
+    ...(write.length > 0 ? { write: tidy(write) } : {}),
+    ...(limitsCreation ? { create: tidy(manage) } : {}),
+    ...(admin.length > 0 ? { admin: tidy(admin) } : {}),
+  };
+}
+
+/** Lets a queue collect a topic. */
+export function collectTopics(broker: ConvertedBroker, queue: string, topic: string, selector?: string): Verdict {
+  const keys = formatKeys({ topics: [topic], selector });
+  if (!isPolicy({ topics: [topic], selector }) || !isPattern(topic) || queue.length > 255) {
+    return [
+      'todo',
+      `${queue} cannot collect with ${keys}. Add an entry with another pattern or selector to \`destinations\`.`,
+    ];
+  }
+  const id = JSON.stringify([queue, selector]);
+  const entry = broker.collectors.get(id) ?? { match: queue, topics: [], selector };
+  if (!entry.topics.includes(topic)) entry.topics.push(topic);
+  broker.collectors.set(id, entry);
+  return ['converted', `${queue} collects with ${keys}.`];
+}

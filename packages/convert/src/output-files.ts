@@ -1,0 +1,136 @@
+import { randomBytes } from 'node:crypto';
+
+import { Document, isScalar, visit } from 'yaml';
+
+import { hashPassword } from '@lockstep/security';
+
+import { ADMIN_GROUP, ADMIN_USER, formatListener, hasTls } from './converted-broker.ts';
+import type { ConvertedAccess, ConvertedBroker, ConvertedLink, ConvertedListener } from './converted-broker.ts';
+
+export const ADMIN_PASSCODE_FILE = 'admin.passcode';
+const ADMIN_PORT = 8161;
+
+/** How the link of the move reaches the old broker. */
+export interface OldBroker {
+  readonly uri?: string | undefined;
+  readonly login?: string | undefined;
+  readonly passcode?: string | undefined;
+}
+
+/** Formats values as YAML: a block for each key, and a line for each short entry of a list. */
+function toYaml(values: object): string {
+  const isEmpty = (value: unknown): boolean =>
+    value === undefined || (typeof value === 'object' && Object.keys(value!).length === 0);
+  const given = Object.entries(values).filter(([, value]) => !isEmpty(value));
+  if (given.length === 0) return '';
+  const document = new Document(Object.fromEntries(given), { aliasDuplicateObjects: false });
+  visit(document, {
+    Seq(_key, list) {
+      list.flow = list.items.every(isScalar) && JSON.stringify(list).length < 100;
+    },
+  });
+  return document.toString({ lineWidth: 0, singleQuote: true, flowCollectionPadding: false });
+}
+
+function toComment(text: string): string {
+  return text.replace(/^(?=.)/gm, '# ');
+}
+
+function newPasscode(): string {
+  return `p${randomBytes(16).toString('hex')}`;
+}
+
+/** The administrators get `admin` in every entry, because only the first matching one counts. */
+function formatPermissions({ permissions }: ConvertedAccess): readonly object[] {
+  const entries = [...permissions, { match: '>', admin: [] }];
+  return entries.map((entry) => ({
+    ...entry,
+    admin: entry.admin?.includes('*') === true ? entry.admin : [...(entry.admin ?? []), ADMIN_GROUP],
+  }));
+}
+
+/** Adds `topics` to the entry that a queue has. The others come last, because `topics` counts in every entry. */
+function formatDestinations({ destinations, collectors }: ConvertedBroker): readonly object[] {
+  const entries = new Map(destinations.map((entry) => [entry.match, entry]));
+  const further: object[] = [];
+  for (const collector of collectors.values()) {
+    const existing = entries.get(collector.match);
+    if (existing === undefined || 'topics' in existing) further.push(collector);
+    else entries.set(existing.match, { ...existing, ...collector });
+  }
+  return [...entries.values(), ...further];
+}
+
+function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
+  const { name, access, tls, laterTls, limits, journal, log } = broker;
+  const format = (listener: ConvertedListener): object => {
+    const { clientCertificates, proxyProtocol } = listener;
+    return {
+      ...formatListener(listener),
+      clientCertificates,
+      proxyProtocol,
+      anonymous: access?.anonymous !== false || undefined,
+    };
+  };
+  const ready = broker.listeners.filter((listener) => tls !== undefined || !hasTls(listener));
+  const listeners = ready.length > 0 ? ready.map(format) : [format({ kind: 'stomp', host: '127.0.0.1', port: 61_613 })];
+  const text = toYaml({
+    broker: name,
+    data: './data',
+    listeners,
+    tls,
+    admin: `127.0.0.1:${adminPortOf(broker)}`,
+    limits,
+    journal,
+    log,
+    ...nodeKeys,
+  });
+  const later =
+    laterTls === undefined
+      ? ''
+      : `\n# When the certificate is ready, use these keys in place of \`listeners\`:\n${toComment(toYaml({ listeners: broker.listeners.map(format), tls: laterTls }))}`;
+  return `# The configuration of a node: lockstep start --config lockstep.yaml\n${text}${later}`;
+}
+
+export function adminPortOf({ adminPort, listeners }: ConvertedBroker): number {
+  let port = adminPort ?? ADMIN_PORT;
+  while (listeners.some((listener) => listener.port === port)) port++;
+  return port;
+}
+
+function withPasscode(link: ConvertedLink): ConvertedLink {
+  return link.login === undefined ? link : { ...link, passcode: { secret: link.name } };
+}
+
+/** Returns the contents of a logical broker's files, by their names. */
+export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Promise<ReadonlyMap<string, string>> {
+  const { access, move, laterLinks, hosts } = broker;
+  const files = new Map<string, string>();
+  const users = await Promise.all(
+    (access?.users ?? []).map(async ({ name, groups, hash, plainPassword }) => {
+      return { name, password: plainPassword === undefined ? hash : await hashPassword(plainPassword), groups };
+    }),
+  );
+  // In the node's file, this user keeps the node closed until the settings are applied.
+  const administrators: object[] = [];
+  if (access !== null) {
+    const passcode = newPasscode();
+    files.set(ADMIN_PASSCODE_FILE, `${passcode}\n`);
+    administrators.push({ name: ADMIN_USER, password: await hashPassword(passcode), groups: [ADMIN_GROUP] });
+  }
+  const login = old.login ?? (access === null ? undefined : 'lockstep');
+  const links = move === undefined ? [] : [withPasscode({ ...move, uri: old.uri ?? move.uri, login })];
+  const secrets = move === undefined || login === undefined ? {} : { [move.name]: old.passcode ?? newPasscode() };
+  files.set('lockstep.yaml', formatNodeFile(broker, { users: administrators, secrets }));
+
+  const permissions = access === null ? undefined : formatPermissions(access);
+  const destinations = formatDestinations(broker);
+  const text = toYaml({ hosts, users: [...users, ...administrators], permissions, destinations, links });
+  const entries = toYaml({ links: laterLinks.map(withPasscode) }).replace(links.length === 0 ? '' : 'links:\n', '');
+  const later =
+    entries === ''
+      ? ''
+      : `# Enable these links after the move, and add their passcodes to \`secrets\` of each node:\n${toComment(entries)}`;
+  files.set('broker.yaml', `# The settings of the broker: lockstep settings apply broker.yaml\n${text}${later}`);
+  return files;
+}

@@ -1,0 +1,86 @@
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { USER_PLACEHOLDER } from '@lockstep/security';
+
+/** Overlapping patterns multiply, and the work grows with the square of their number. */
+const WILDCARD_PATTERNS_MAX = 3000;
+
+/** Whether the text is a queue, a topic or a pattern of them that has `>` only as its last level. */
+export function isPattern(text: string): boolean {
+  // For the other broker, it is plain text.
+  if (text.includes(USER_PLACEHOLDER)) return false;
+  // oxlint-disable-next-line no-control-regex -- it detects control characters
+  if (!/^\/(?:queue|topic)\/[^,\u0000-\u001f]+$/.test(text) || DestinationPattern.parse(text) === undefined)
+    return false;
+  return !split(text).levels.slice(0, -1).includes('>');
+}
+
+/** Whether `wide` matches every destination that `narrow` matches. */
+export function covers(wide: string, narrow: string): boolean {
+  return wide === narrow || (hasWildcard(wide) && DestinationPattern.parse(wide)?.covers(narrow) === true);
+}
+
+function split(pattern: string): { readonly kind: string; readonly levels: readonly string[] } {
+  const kindEnd = pattern.indexOf('/', 1) + 1;
+  return { kind: pattern.slice(0, kindEnd), levels: pattern.slice(kindEnd).split('.') };
+}
+
+/** Returns the pattern of the destinations that both match; null if there are none. See `isPattern`. */
+export function intersect(one: string, other: string): string | null {
+  const [{ kind, levels: ours }, { kind: otherKind, levels: theirs }] = [split(one), split(other)];
+  if (kind !== otherKind) return null;
+  const levels: string[] = [];
+  for (let i = 0; i < Math.max(ours.length, theirs.length); i++) {
+    const [our, their] = [ours[i], theirs[i]];
+    if (our === '>' || their === '>') return kind + [...levels, ...(our === '>' ? theirs : ours).slice(i)].join('.');
+    if (our === undefined || their === undefined || (our !== their && our !== '*' && their !== '*')) return null;
+    levels.push(our === '*' ? their : our);
+  }
+  return kind + levels.join('.');
+}
+
+/** Returns the patterns and all their intersections, each before those that cover it. */
+function narrowFirst(patterns: readonly string[]): readonly string[] {
+  const all = new Set<string>();
+  for (const pattern of new Set(patterns)) {
+    for (const known of [...all]) all.add(intersect(known, pattern) ?? known);
+    if (all.add(pattern).size <= WILDCARD_PATTERNS_MAX) continue;
+    const cause = `the patterns overlap in more than ${WILDCARD_PATTERNS_MAX} ways`;
+    throw new CommandError(exitCodes.usage, `${cause}: remove entries with wildcards, and add them by hand afterwards`);
+  }
+  const ranked = [...all].map((pattern) => {
+    const { kind, levels } = split(pattern);
+    const names = levels.filter((level) => level !== '*' && level !== '>').length;
+    return { pattern, kind, isOpen: Number(levels.at(-1) === '>'), names, length: levels.length };
+  });
+  ranked.sort(
+    (a, b) => a.kind.localeCompare(b.kind) || a.isOpen - b.isOpen || b.names - a.names || b.length - a.length,
+  );
+  return ranked.map(({ pattern }) => pattern);
+}
+
+/**
+ * Builds a list in which the first matching entry decides, from rules that combine in another way. The first entry that
+ * matches a destination is the intersection of all `patterns` that match it. So `decide` has to consider only the rules
+ * that cover the pattern that it gets. It returns `{}` if none applies.
+ */
+export function toFirstMatch<T extends object>(
+  patterns: readonly string[],
+  decide: (pattern: string) => T,
+): (T & { readonly match: string })[] {
+  const names = [...new Set(patterns.filter((pattern) => !hasWildcard(pattern)))];
+  const entries: (T & { readonly match: string })[] = [];
+  const laterWildcards: { readonly match: string; readonly text: string }[] = [];
+  for (const match of [...names, ...narrowFirst(patterns.filter(hasWildcard))].reverse()) {
+    const value = decide(match);
+    const text = JSON.stringify(value);
+    const overlapping = laterWildcards.filter((later) => intersect(later.match, match) !== null);
+    const coverAt = overlapping.findIndex((later) => covers(later.match, match));
+    const fallbacks = coverAt === -1 ? [...overlapping, { text: '{}' }] : overlapping.slice(0, coverAt + 1);
+    // Without this entry, the later ones would decide the same.
+    if (fallbacks.every((later) => later.text === text)) continue;
+    entries.push({ match, ...value });
+    if (hasWildcard(match)) laterWildcards.unshift({ match, text });
+  }
+  return entries.reverse();
+}

@@ -1,0 +1,265 @@
+import {
+  ANONYMOUS_GROUP,
+  hasUserWithinLevel,
+  levelOfUser,
+  parsePasswordHash,
+  USER_PLACEHOLDER,
+} from '@lockstep/security';
+
+import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
+import type { ConvertedAccess, Grant, User } from '../converted-broker.ts';
+import { isPlaceholder } from '../input-files.ts';
+import { toFirstMatch } from '../patterns.ts';
+import { formatKeys } from '../report.ts';
+import type { Verdict } from '../report.ts';
+import { textOf, toQueue } from './definitions.ts';
+import type { Definition, Definitions } from './definitions.ts';
+import type { Exchange, Exchanges } from './exchanges.ts';
+import { NameSet } from './name-set.ts';
+
+/** The STOMP plugin makes a queue with such a name for each subscriber of a topic. */
+const SUBSCRIPTION_QUEUE = 'stomp-subscription-Zq3xW0bT7kPe1LmYc9VdAg';
+
+/** Stands for every user's name in expressions and patterns, until it is replaced by `{user}`. */
+const ANY_USER = 'userHd7Kq2vXw9LpZc4N';
+
+/** RabbitMQ gives permissions to users, so each user gets a group of the same name. */
+function groupOf(user: string): string {
+  return ['*', ANONYMOUS_GROUP, ADMIN_GROUP].includes(user) || user.startsWith('user:') ? `user:${user}` : user;
+}
+
+/** Returns the password's hash in the format of the configuration. Old exports do not name the algorithm. */
+function hashOf(definition: Definition): string | undefined {
+  const named = /sha256|sha512|md5/.exec(definition.text('hashing_algorithm').toLowerCase())?.[0];
+  const digests =
+    named !== undefined ? [named] : definition.text('hashing_algorithm') === '' ? ['sha256', 'sha512', 'md5'] : [];
+  const hashes = digests.map(
+    (digest) => `rabbit_password_hashing_${digest}$${definition.text('password_hash').trim()}`,
+  );
+  return hashes.find((hash) => parsePasswordHash(hash) !== undefined);
+}
+
+/** Returns the user, or the reason why there is none. */
+export function convertUser(definition: Definition): { readonly user?: User; readonly verdicts: readonly Verdict[] } {
+  const { name, fields } = definition;
+  if (!isConvertibleName(name) || !isConvertibleName(groupOf(name)) || isPlaceholder(name))
+    return {
+      verdicts: [['todo', 'The name is a placeholder or not allowed. Add the user with `lockstep users add`.']],
+    };
+  const tags = [fields['tags']]
+    .flat()
+    .flatMap((tag) => textOf(tag).split(','))
+    .map((tag) => tag.trim());
+  const isAdmin = tags.includes('administrator') || fields['administrator'] === true;
+  const groups = [groupOf(name), ...(isAdmin ? [ADMIN_GROUP] : [])];
+  const password = definition.text('password');
+  const plainPassword = password === '' || isPlaceholder(password) ? undefined : password;
+  const hash = plainPassword === undefined ? hashOf(definition) : undefined;
+  const text = `The user ${name} with ${formatKeys({ groups })}`;
+  const kept =
+    hash === undefined ? 'a hash of the password' : "RabbitMQ's hash, which is valid until the password is changed";
+  const verdicts: Verdict[] = [
+    (hash ?? plainPassword) === undefined
+      ? [
+          'todo',
+          `${text} cannot log in yet, because the password is missing, a placeholder or has no valid hash. Set it with \`lockstep users passwd ${name}\`.`,
+        ]
+      : ['converted', `${text} and ${kept}.`],
+  ];
+  if (Object.keys(fields['limits'] ?? {}).length > 0)
+    verdicts.push(['todo', '`limits.connections` counts the connections of all users together.']);
+  return { user: { name, groups, hash, plainPassword }, verdicts };
+}
+
+/** What one user may do in the virtual host. */
+interface Rights {
+  readonly groups: readonly string[];
+  readonly configure: NameSet;
+  readonly write: NameSet;
+  readonly read: NameSet;
+  /** Limits of the routing keys, by the name of a topic exchange. */
+  readonly keys: Map<string, KeyLimits>;
+}
+
+interface KeyLimits {
+  readonly write: NameSet;
+  readonly read: NameSet;
+}
+
+function limitsOf(definition: Definition, { prefix }: Exchange, user: string): KeyLimits {
+  const fill = (text: string): string =>
+    text.replaceAll('{username}', () => user).replaceAll('{vhost}', () => definition.vhost);
+  return { write: namesOf(definition, 'write', prefix, fill), read: namesOf(definition, 'read', prefix, fill) };
+}
+
+function patternsOf({ read, write }: KeyLimits): readonly string[] {
+  return [...read.patterns, ...write.patterns];
+}
+
+/** Gives all users the same limits with `ANY_USER`, for each exchange where that grants the same as their own limits. */
+function shareLimits(definitions: Definitions, byUser: ReadonlyMap<string, Rights>, exchanges: Exchanges): void {
+  // A client without a login has no name. RabbitMQ puts a name into the expression as it is.
+  const hasPlainNames = [...byUser].every(([name, { groups }]) => {
+    return !groups.includes(ANONYMOUS_GROUP) && levelOfUser(name) === name && !/[\\^$|?+()[\]{}]/.test(name);
+  });
+  for (const exchange of hasPlainNames ? exchanges.all : []) {
+    const rules = definitions.topic_permissions.filter(
+      (rule) => rule.text('exchange') === exchange.name && byUser.has(rule.text('user')),
+    );
+    const texts = new Set(rules.map((rule) => JSON.stringify([rule.text('write'), rule.text('read')])));
+    if (texts.size !== 1 || [...byUser.values()].some(({ keys }) => !keys.has(exchange.name))) continue;
+    const limits = limitsOf(rules[0]!, exchange, ANY_USER);
+    const patterns = [...patternsOf(limits), ...exchanges.all.map(({ prefix }) => prefix)];
+    // The destinations of such a user would overlap with those of another entry.
+    const hasNameAsLevel = patterns.some((pattern) =>
+      pattern
+        .slice('/topic/'.length)
+        .split('.')
+        .some((level) => byUser.has(level)),
+    );
+    const isExact =
+      limits.read.isExact && limits.write.isExact && !patterns.map(withPlaceholder).some(hasUserWithinLevel);
+    if (isExact && !hasNameAsLevel) for (const { keys } of byUser.values()) keys.set(exchange.name, limits);
+  }
+}
+
+function withPlaceholder(pattern: string): string {
+  return pattern.replaceAll(ANY_USER, USER_PLACEHOLDER);
+}
+
+function namesOf(definition: Definition, key: string, prefix: string, fill = (text: string): string => text): NameSet {
+  // An empty expression matches nothing.
+  return new NameSet(fill(definition.text(key)) || '^$', prefix);
+}
+
+function maySubscribe({ configure, write, read }: Rights): boolean {
+  return [configure, write, read].every((names) => names.has(SUBSCRIPTION_QUEUE));
+}
+
+function describeRights(rights: Rights, exchanges: Exchanges): readonly Verdict[] {
+  const { groups, configure, write, read } = rights;
+  const verdicts: Verdict[] = [['converted', `\`permissions\` for the group ${groups[0]}.`]];
+  if (!configure.isExact || !read.isExact) {
+    verdicts.push([
+      'todo',
+      'The queues in the definitions have the same rights. Patterns have only whole levels as wildcards, so add entries for other queues that the expressions match.',
+    ]);
+  }
+  if (!write.has('amq.default') && write.patterns.length > 0) {
+    verdicts.push([
+      'converted',
+      'As at RabbitMQ, the user cannot send to /queue/NAME, because `write` does not match amq.default.',
+    ]);
+  }
+  if (!maySubscribe(rights) && exchanges.all.some(({ name }) => read.has(name))) {
+    verdicts.push([
+      'todo',
+      'The user may not subscribe to topics, because the expressions do not match the queues stomp-subscription-…. If its clients bind queues of their own, give it `read` for their topics.',
+    ]);
+  }
+  return verdicts;
+}
+
+function readRights(
+  definitions: Definitions,
+  users: ReadonlyMap<string, User>,
+  anonymous: string | null,
+  exchanges: Exchanges,
+): ReadonlyMap<string, Rights> {
+  const all = new Map<string, Rights>();
+  for (const definition of definitions.permissions) {
+    const user = definition.text('user');
+    const [configure, write, read] = ['configure', 'write', 'read'].map((key) =>
+      namesOf(definition, key, '/queue/'),
+    ) as [NameSet, NameSet, NameSet];
+    const rights = {
+      groups: [groupOf(user), ...(user === anonymous ? [ANONYMOUS_GROUP] : [])],
+      configure,
+      write,
+      read,
+      keys: new Map(),
+    };
+    if (users.has(user)) all.set(user, rights);
+    definition.report(
+      ...(users.has(user)
+        ? describeRights(rights, exchanges)
+        : [['todo', 'Its user is not converted. Add `permissions` together with the user.'] as const]),
+    );
+  }
+  for (const definition of definitions.topic_permissions) {
+    const [user, exchange] = [
+      definition.text('user'),
+      exchanges.all.find(({ name }) => name === definition.text('exchange')),
+    ];
+    if (exchange?.type !== 'topic' || !all.has(user)) {
+      definition.report(['unneeded', 'It names no topic exchange, or no user with permissions here.']);
+      continue;
+    }
+    const { write, read } = limitsOf(definition, exchange, user);
+    all.get(user)!.keys.set(exchange.name, { write, read });
+    const text = `\`permissions\` below ${exchange.prefix}> for the group ${groupOf(user)}.`;
+    definition.report(
+      write.isExact && read.isExact
+        ? ['converted', text]
+        : [
+            'todo',
+            `${text} Patterns have only whole levels as wildcards, so add entries for other keys that the expressions match.`,
+          ],
+    );
+  }
+  return all;
+}
+
+/** Converts the permissions of a virtual host. `anonymous`: the user as whom clients without a login act. */
+export function convertRabbitMqAccess(
+  definitions: Definitions,
+  users: ReadonlyMap<string, User>,
+  anonymous: string | null,
+  exchanges: Exchanges,
+): ConvertedAccess {
+  const byUser = readRights(definitions, users, anonymous, exchanges);
+  shareLimits(definitions, byUser, exchanges);
+  const all = [...byUser.values()];
+  const groupsThat = (may: (rights: Rights) => boolean): readonly string[] =>
+    all.filter(may).flatMap(({ groups }) => groups);
+  const declared = new Set(definitions.queues.flatMap(({ name }) => toQueue(name) ?? []));
+  // A SEND to a queue goes through the default exchange, so its permission counts for all queues.
+  const senders = groupsThat(({ write }) => write.has('amq.default'));
+  const ofQueue = (pattern: string): Grant =>
+    toGrant(
+      groupsThat(({ read }) => read.covers(pattern)),
+      senders,
+      groupsThat(({ configure }) => configure.covers(pattern)),
+      !declared.has(pattern),
+    );
+  const ofTopic = (pattern: string, { name, isInternal }: Exchange): Grant => {
+    const may = (rights: Rights, action: 'read' | 'write'): boolean =>
+      rights[action].has(name) && rights.keys.get(name)?.[action].covers(pattern) !== false;
+    const writers = groupsThat((rights) => !isInternal && may(rights, 'write'));
+    return toGrant(
+      groupsThat((rights) => may(rights, 'read') && maySubscribe(rights)),
+      writers,
+      [],
+      false,
+    );
+  };
+  const sets = all.flatMap(({ configure, read, keys }) => [
+    configure,
+    read,
+    ...[...keys.values()].flatMap((one) => [one.read, one.write]),
+  ]);
+  const isQueueName = (pattern: string): boolean => !pattern.startsWith('/queue/amq.') || pattern.endsWith('>');
+  const patterns = [
+    ...declared,
+    ...sets.flatMap((set) => set.patterns).filter(isQueueName),
+    ...exchanges.all.map(({ prefix }) => `${prefix}>`),
+    '/queue/>',
+  ];
+  return {
+    users: [...users.values()].filter(({ name }) => byUser.has(name)),
+    permissions: toFirstMatch(patterns, (pattern) =>
+      pattern.startsWith('/queue/') ? ofQueue(pattern) : ofTopic(pattern, exchanges.ofTopic(pattern)),
+    ).map((entry) => ({ ...entry, match: withPlaceholder(entry.match) })),
+    anonymous: anonymous !== null && byUser.has(anonymous),
+  };
+}

@@ -1,0 +1,27 @@
+/** The real clock, disk, sockets and threads behind the ports of the kernel. */
+export { parseOrigin } from './clients/allowed-origins.ts';
+export { ClientNetwork } from './clients/client-network.ts';
+export type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from './clients/client-network.ts';
+export { LinkDialler } from './clients/dial-broker.ts';
+export type { ClientTrust, LinkTrust } from './clients/dial-broker.ts';
+export { ClientThreads } from './clients/threads/client-threads.ts';
+export { canSharePorts, countClientThreads, usableCores } from './clients/threads/machine.ts';
+export { DataLockedError, DataLockLostError, lockDataDirectory, requireUnlocked } from './data-lock.ts';
+export type { DataLock } from './data-lock.ts';
+export { EventLoopDelay } from './event-loop-delay.ts';
+export { tuneGarbageCollector } from './garbage-collector.ts';
+export { HttpPort } from './http-port.ts';
+export type { HttpApplication, HttpPortOptions } from './http-port.ts';
+export { HttpsListener, httpTimeouts } from './https-listener.ts';
+export { KeepAlive } from './keep-alive.ts';
+export type { OnLockWait } from './lock-holder.ts';
+export { NameMatcher } from './match-names.ts';
+export { toNetworkError } from './network-errors.ts';
+export { NodeClock } from './node-clock.ts';
+export { addressesOf, remoteOf } from './node-connection.ts';
+export { NodeDisk } from './node-disk.ts';
+export { createHostLookups, NodeNetwork } from './node-network.ts';
+export { NodeRandom } from './node-random.ts';
+export { readCertificateNames, toTlsError } from './node-tls.ts';
+export { openFilesMax, readProcessUsage } from './process-usage.ts';
+export { SocketSlots } from './socket-slots.ts';

@@ -1,0 +1,2 @@
+/** Certificates for the tests of other packages. */
+export { damageCertificate, makeAuthority, makeCertificate } from './certificates.ts';

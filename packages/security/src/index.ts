@@ -1,0 +1,24 @@
+/** Users, passwords and permissions: whom a node admits, and what each user may do. */
+export type { AuditEvent } from './audit-event.ts';
+export { decideAccess } from './decide-access.ts';
+export { decideAdmission, usersRemedy } from './decide-admission.ts';
+export type { AdminPort, Admitted, EntranceRefusal, NodeSituation, RequestKind } from './decide-admission.ts';
+export type { ExternalIdentity } from './external-access.ts';
+export { foldName } from './external-logins.ts';
+export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';
+export { encodeFilter, escapeFilterValue } from './ldap-filter.ts';
+export type { BerElement } from './ldap-filter.ts';
+export { forgetOldest } from './login-cache.ts';
+export type { LoginTrace } from './login-step.ts';
+export { NodeSecurity } from './node-security.ts';
+export type { NodeProgress, RefusedLogin } from './node-security.ts';
+export { isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
+export { PermissionRules } from './permission-rules.ts';
+export type { PermissionRule, UserView } from './permission-rules.ts';
+export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';
+export { hashPassword, hashUnlessSame, ScryptHasher } from './scrypt-hasher.ts';
+export { ANONYMOUS_GROUP, hasLogins, isUserName } from './security-settings.ts';
+export type { LdapSettings, OidcSettings, SecuritySettings, UserSettings } from './security-settings.ts';
+export { tryLogin } from './try-login.ts';
+export type { LoginTest, TriedSecurity } from './try-login.ts';
+export { hasUserWithinLevel, levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';

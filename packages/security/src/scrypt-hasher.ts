@@ -1,0 +1,68 @@
+import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+
+import { formatPasswordHash, HASH_BYTES, parsePasswordHash, PASSWORD_COST, SALT_BYTES } from './password-hash.ts';
+import type { PasswordHash, ScryptHash } from './password-hash.ts';
+import type { PasswordHasher } from './password-queue.ts';
+
+type Derived = (error: Error | null, key: Buffer) => void;
+
+function derive(password: string, parameters: Omit<ScryptHash, 'hash'>, length: number, done: Derived): void {
+  const { logCost, blockSize, parallel, salt } = parameters;
+  const cost = 2 ** logCost;
+  scrypt(password, salt, length, { N: cost, r: blockSize, p: parallel, maxmem: 2 * 128 * cost * blockSize }, done);
+}
+
+function hasDigest(password: string, digest: string, salt: Uint8Array, expected: Uint8Array): boolean {
+  try {
+    return timingSafeEqual(createHash(digest).update(salt).update(password).digest(), expected);
+  } catch {
+    // OpenSSL has no MD5 in FIPS mode.
+    return false;
+  }
+}
+
+/** Computes scrypt hashes on a worker thread. */
+export class ScryptHasher implements PasswordHasher {
+  readonly #key = randomBytes(32);
+
+  matches(password: string, hash: PasswordHash, done: (matches: boolean) => void): void {
+    if ('digest' in hash) {
+      // RabbitMQ refuses an empty password, whatever the hash is.
+      const matches = password !== '' && hasDigest(password, hash.digest, hash.salt, hash.hash);
+      // The unused scrypt hash makes a guess as slow as for other users, and for users that do not exist.
+      derive(password, { ...PASSWORD_COST, salt: hash.salt }, HASH_BYTES, () => done(matches));
+      return;
+    }
+    // If the hash cannot be computed, the password does not match.
+    derive(password, hash, hash.hash.length, (error, key) => done(error === null && timingSafeEqual(key, hash.hash)));
+  }
+
+  fingerprint(login: string, password: string): string {
+    return createHmac('sha256', this.#key)
+      .update(JSON.stringify([login, password]))
+      .digest('base64');
+  }
+}
+
+/**
+ * Returns the hash for a user whose hash is `current`. It stays if it is one of this password, because a new hash
+ * disconnects the user's clients. A hash of RabbitMQ is weak, and is always replaced.
+ */
+export async function hashUnlessSame(password: string, current: unknown): Promise<string> {
+  if (typeof current !== 'string') return hashPassword(password);
+  const hash = parsePasswordHash(current);
+  if (hash === undefined || 'digest' in hash) return hashPassword(password);
+  const isSame = await new Promise<boolean>((resolve) => new ScryptHasher().matches(password, hash, resolve));
+  return isSame ? current : hashPassword(password);
+}
+
+/** Hashes a password for the configuration, with a new salt. */
+export function hashPassword(password: string): Promise<string> {
+  const parameters = { ...PASSWORD_COST, salt: randomBytes(SALT_BYTES) };
+  return new Promise((resolve, reject) => {
+    derive(password, parameters, HASH_BYTES, (error, hash) => {
+      if (error === null) resolve(formatPasswordHash({ ...parameters, hash }));
+      else reject(error);
+    });
+  });
+}

@@ -1,0 +1,150 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+import type { Clock } from '@lockstep/kernel';
+import type { Access, Admission } from '@lockstep/stomp-server';
+import t from 'tap';
+
+import type { LoginService, LoginVerdict } from '../src/external-logins.ts';
+import { NodeSecurity } from '../src/node-security.ts';
+import type { LdapSettings, SecuritySettings } from '../src/security-settings.ts';
+
+const ldap = { servers: ['ldap://a'], userBase: 'dc=example', cache: 60_000 } as unknown as LdapSettings;
+const settings: SecuritySettings = { users: [], permissions: null, hosts: null, ldap };
+const ann: LoginVerdict = { name: 'ann', groups: [], expiresAtMs: Infinity };
+
+/** A node with a directory whose checks the test answers, and a clock whose timers never run. */
+class Bench {
+  nowMs = 0;
+  readonly checks: ((verdict: LoginVerdict) => void)[] = [];
+  readonly answers: Admission[] = [];
+  readonly security: NodeSecurity;
+
+  constructor() {
+    const now = (): number => this.nowMs;
+    const clock = { wallMs: now, monotonicMs: now, setTimer: () => ({ cancel() {} }) } as unknown as Clock;
+    const service: LoginService = {
+      check: () => new Promise((resolve) => this.checks.push(resolve)),
+      probe: async () => {},
+      failures: new Map(),
+    };
+    const hasher = { matches() {}, fingerprint: (...parts: string[]) => JSON.stringify(parts) };
+    const create = async (): Promise<LoginService> => service;
+    this.security = new NodeSecurity(settings, hasher, clock, { ldap: create, oidc: create });
+  }
+
+  async logIn(login: string, passcode: string, host = 'h'): Promise<void> {
+    const from = { remote: { host, port: 1 }, certifiedNames: undefined };
+    const listener = this.security.forListener({ anonymous: false, directorySessionMs: 1_000_000 });
+    listener.admit({ login, passcode, host: undefined }, from, (admission) => this.answers.push(admission));
+    await nextTurn();
+  }
+
+  async answer(verdict: LoginVerdict): Promise<void> {
+    this.checks.shift()!(verdict);
+    await nextTurn();
+  }
+
+  get outcomes(): readonly string[] {
+    return this.answers.map(({ outcome }) => outcome);
+  }
+
+  get lastAccess(): Access {
+    return (this.answers.at(-1) as Extract<Admission, { outcome: 'admitted' }>).access;
+  }
+}
+
+t.test('many clients of one user cost one check, until the cache runs out', async (t) => {
+  const bench = new Bench();
+  for (let i = 0; i < 3; i++) await bench.logIn('ann', 'secret');
+  await bench.answer(ann);
+  bench.nowMs = 59_999;
+  await bench.logIn('ann', 'secret');
+  t.same([bench.outcomes, bench.checks.length], [Array(4).fill('admitted'), 0]);
+  bench.nowMs = 60_000;
+  await bench.logIn('ann', 'secret');
+  t.equal(bench.checks.length, 1);
+});
+
+t.test('guesses are delayed, however the name is spelled, and other users are not', async (t) => {
+  const bench = new Bench();
+  for (const login of ['ann', 'Ann', 'ANN', ' ann', 'ａnn', 'an\u00adn']) {
+    await bench.logIn(login, 'guess');
+    await bench.answer({ refusal: 'wrong' });
+  }
+  await bench.logIn('aNN', 'guess');
+  t.same([bench.checks.length, bench.security.failedLogins], [0, 6]);
+  await bench.logIn('bob', 'secret');
+  t.equal(bench.checks.length, 1);
+});
+
+t.test('clients at many addresses with one wrong password cost one check', async (t) => {
+  const bench = new Bench();
+  for (let i = 0; i < 20; i++) await bench.logIn('ann', 'outdated', `host${i}`);
+  t.equal(bench.checks.length, 1);
+  await bench.answer({ refusal: 'wrong' });
+  t.same([bench.outcomes, bench.checks.length], [Array(20).fill('refused'), 0]);
+});
+
+t.test('a forgotten login is checked again, also if its check was running', async (t) => {
+  const bench = new Bench();
+  await bench.logIn('bob', 'secret');
+  await bench.answer({ name: 'bob', groups: [], expiresAtMs: Infinity });
+  await bench.logIn('ANN', 'secret');
+  await bench.answer(ann);
+  await bench.logIn('Ann', 'secret');
+  bench.security.external.forgetLogins('ann');
+  await bench.answer(ann);
+  for (const login of ['ANN', 'bob']) await bench.logIn(login, 'secret');
+  await bench.logIn('Ann', 'secret', 'other');
+  t.same([bench.outcomes.length, bench.checks.length], [4, 2], 'only bob is still in the cache');
+});
+
+t.test('a trial reaches the directory in spite of the cache, and its result replaces the cached one', async (t) => {
+  const bench = new Bench();
+  await bench.logIn('ann', 'secret');
+  await bench.answer(ann);
+  const trial = bench.security.external.tryDirectory('ann', 'secret', () => {});
+  await nextTurn();
+  await bench.answer({ refusal: 'the account is locked' });
+  t.equal(await trial, 'the account is locked');
+  await bench.logIn('ann', 'secret');
+  t.equal(bench.checks.length, 1);
+});
+
+t.test('passwords that a directory may misread never reach it', async (t) => {
+  const bench = new Bench();
+  for (const passcode of ['', '\0', 'x'.repeat(1025)]) await bench.logIn('ann', passcode);
+  t.same([bench.outcomes, bench.checks.length], [Array(3).fill('refused'), 0]);
+});
+
+t.test('the logins that wait behind a failed check are refused with it, and count as no guesses', async (t) => {
+  const bench = new Bench();
+  for (let i = 0; i < 20; i++) await bench.logIn(`user${i}`, 'secret');
+  t.equal(bench.checks.length, 8);
+  await bench.answer('unavailable');
+  t.same([bench.outcomes, bench.security.failedLogins], [Array(13).fill('refused'), 0]);
+  await bench.logIn('ann', 'secret');
+  t.equal(bench.checks.length, 8, 'a later login is checked again');
+});
+
+t.test('an answer for settings that have changed admits nobody', async (t) => {
+  const bench = new Bench();
+  await bench.logIn('ann', 'secret');
+  bench.security.reload({ ...settings, ldap: { ...ldap, userFilter: '(uid=bob)' } });
+  await bench.answer(ann);
+  t.same([bench.outcomes, bench.checks.length], [[], 1]);
+});
+
+t.test("a session ends after its lifetime, and when a configured user gets the directory's name", async (t) => {
+  const bench = new Bench();
+  await bench.logIn('ann@example', 'secret');
+  await bench.answer(ann);
+  const access = bench.lastAccess;
+  t.same([access.user, access.revoked, access.mayLink], ['ann', null, false]);
+  bench.security.reload({ ...settings, users: [{ name: 'ANN', password: null, groups: [], link: true }] });
+  t.equal(access.revoked, 'There is a configured user ann now: log in again');
+  await bench.logIn('ann@example', 'secret');
+  t.same(bench.outcomes, ['admitted', 'refused'], 'also from the cache');
+  bench.nowMs = 1_000_000;
+  t.equal(access.revoked, 'The session of ann has expired: log in again');
+});

@@ -1,0 +1,165 @@
+import { parseQueueName } from '@lockstep/admin';
+import type { QueueStatus } from '@lockstep/core';
+import { formatAddress } from '@lockstep/kernel';
+import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
+
+import type { HostedNode, NodeHost } from '../host/node-host.ts';
+import { BrokerError } from './api.ts';
+import type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
+
+const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
+
+/** How often `ready` looks. */
+const readyCheckMs = 5;
+const queuesPerPage = 1000;
+const messagesPerPage = 1000;
+const bodyBytesMax = 2 ** 31 - 1;
+
+/** A node of the application's process. */
+export class EmbeddedNode implements EmbeddedBroker {
+  readonly url: string;
+  readonly urls: readonly string[];
+  readonly adminUrl: string | null;
+  readonly data: string;
+  readonly #host: Pick<NodeHost, 'close'>;
+  readonly #node: RunningNode;
+  readonly #cleanUp: () => Promise<void>;
+  readonly #failureListeners: ((error: Error) => void)[] = [];
+  #closed: Promise<void> | null = null;
+
+  constructor(
+    host: Pick<NodeHost, 'close'>,
+    { node, admin, settings }: Pick<HostedNode, 'node' | 'admin' | 'settings'>,
+    cleanUp: () => Promise<void>,
+  ) {
+    this.urls = node.listeners.map(({ kind, advertised }) => `${schemes[kind]}://${formatAddress(advertised)}`);
+    this.url = this.urls[0] as string;
+    const scheme = settings.adminIsSecure ? 'https' : 'http';
+    this.adminUrl = admin === null ? null : `${scheme}://${formatAddress(admin)}`;
+    this.data = settings.data;
+    this.#host = host;
+    this.#node = node;
+    this.#cleanUp = cleanUp;
+    node.onFailure((error) => void this.#fail(error));
+  }
+
+  async ready(signal?: AbortSignal): Promise<void> {
+    for (;;) {
+      const { ready, reason } = this.#node.readiness();
+      if (ready) return;
+      if (this.#closed !== null) throw new BrokerError('the broker is closed');
+      if (signal?.aborted === true)
+        throw new BrokerError(`the broker is not ready: ${reason}`, { cause: signal.reason });
+      await new Promise((resolve) => void setTimeout(resolve, readyCheckMs));
+    }
+  }
+
+  async queues(): Promise<readonly QueueSummary[]> {
+    this.#requireOpen();
+    const query = { limit: queuesPerPage, search: '', sort: 'name', descending: false };
+    const queues: QueueSummary[] = [];
+    let after: string | null = null;
+    do {
+      const { items, next } = await this.#node.services.queueAdmin.list({ ...query, after });
+      queues.push(...items.map(summarize));
+      after = next;
+    } while (after !== null);
+    return queues;
+  }
+
+  async queue(name: string): Promise<QueueSummary> {
+    this.#requireOpen();
+    const canonical = queueName(name);
+    const found = await this.#node.services.queueAdmin.queue(canonical);
+    if (found !== null) return summarize(found);
+    return { name: canonical, messages: 0, unacknowledged: 0, consumers: 0, bytes: 0 };
+  }
+
+  async messages(queue: string, { limit = Infinity }: { readonly limit?: number } = {}): Promise<QueuedMessage[]> {
+    this.#requireOpen();
+    const name = queueName(queue);
+    const messages: QueuedMessage[] = [];
+    let from: number | null = 0;
+    while (from !== null && messages.length < limit) {
+      const pageLimit = Math.min(messagesPerPage, limit - messages.length);
+      const page = await this.#node.services.queueAdmin.page({
+        queue: name,
+        from,
+        limit: pageLimit,
+        bodyBytes: bodyBytesMax,
+      });
+      if (page === null) throw new BrokerError(`${name}: no master has answered: wait for \`ready\`, and try again`);
+      messages.push(...page.messages.map(readMessageView));
+      from = page.next;
+    }
+    return messages;
+  }
+
+  async purge(queue: string): Promise<number> {
+    this.#requireOpen();
+    const result = await this.#node.services.queueAdmin.carryOut({ type: 'purge', queue: queueName(queue) });
+    if (result.done) return result.messages;
+    if (result.why === 'not-found') return 0;
+    throw new BrokerError(result.reason);
+  }
+
+  onFailure(listener: (error: Error) => void): void {
+    this.#failureListeners.push(listener);
+  }
+
+  close(): Promise<void> {
+    this.#closed ??= this.#closeAll();
+    return this.#closed;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #closeAll(): Promise<void> {
+    try {
+      await this.#host.close();
+    } finally {
+      await this.#cleanUp();
+    }
+  }
+
+  #requireOpen(): void {
+    if (this.#closed !== null) throw new BrokerError('the broker is closed');
+  }
+
+  async #fail(error: Error): Promise<void> {
+    // Parts of a broken node may refuse to close, and the cause is more important.
+    await this.close().catch(() => {});
+    if (this.#failureListeners.length === 0) {
+      queueMicrotask(() => {
+        throw error;
+      });
+    }
+    // The error of one listener is an uncaught exception, and the others still run.
+    for (const listener of this.#failureListeners) queueMicrotask(() => listener(error));
+  }
+}
+
+/** @throws BrokerError */
+function queueName(text: string): string {
+  const name = parseQueueName(text);
+  if (name === null) throw new BrokerError(`'${text}' is not a queue: write /queue/NAME or NAME`);
+  return name;
+}
+
+function summarize({ name, depth, unsettled, consumers, bytes }: QueueStatus): QueueSummary {
+  return { name, messages: depth, unacknowledged: unsettled, consumers, bytes };
+}
+
+function readMessageView({ id, headers, state, body, bodyBase64 }: MessageView): QueuedMessage {
+  const bytes = bodyBase64 === undefined ? Buffer.from(body ?? '') : Buffer.from(bodyBase64, 'base64');
+  return {
+    id,
+    headers: new Map(Object.entries(headers)),
+    body: bytes,
+    isUnacknowledged: state === 'held' || state === 'settling',
+    text: () => bytes.toString(),
+    json: () => JSON.parse(bytes.toString()) as unknown,
+  };
+}

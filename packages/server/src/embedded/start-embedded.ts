@@ -1,0 +1,85 @@
+import { rmSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
+import type { NodeSettings } from '@lockstep/config';
+import { BrokerNode } from '@lockstep/node';
+
+import { startFailure } from '../host/failures.ts';
+import { logOutput } from '../host/log-output.ts';
+import type { LogOutput } from '../host/log-output.ts';
+import { NodeHost } from '../host/node-host.ts';
+import { BrokerError } from './api.ts';
+import type { EmbeddedBroker } from './api.ts';
+import { EmbeddedNode } from './embedded-node.ts';
+import type { CreateBrokerOptions } from './options.ts';
+import { givenOptions, readOptions, withDefaults } from './read-options.ts';
+
+const noOutput: LogOutput = { stream: { write() {} }, flush() {}, close() {} };
+
+/** `directory`: the working directory, or null if it has been deleted. @throws BrokerError */
+export async function startEmbedded(options: CreateBrokerOptions, directory: string | null): Promise<EmbeddedBroker> {
+  const given = givenOptions(options);
+  const temporary = given['data'] === undefined ? await makeTemporaryDirectory() : null;
+  let output = noOutput;
+  const cleanUp = async (): Promise<void> => {
+    output.close();
+    if (temporary !== null) await removeTemporaryDirectory(temporary);
+  };
+  try {
+    const settings = readOptions(withDefaults(given, temporary), directory);
+    const wantsLog = options.log?.level !== undefined || options.log?.pretty !== undefined;
+    if (wantsLog) output = await logOutput(settings.log.pretty);
+    const broker = await startNode(settings, output, cleanUp);
+    if (settings.cluster.members.length === 1) await broker.ready();
+    return broker;
+  } catch (error) {
+    await cleanUp();
+    throw error;
+  }
+}
+
+async function startNode(
+  settings: NodeSettings,
+  output: LogOutput,
+  cleanUp: () => Promise<void>,
+): Promise<EmbeddedNode> {
+  let host: NodeHost | null = null;
+  try {
+    host = await NodeHost.open(settings, output, 'keys');
+    const hosted = await host.start((options) => BrokerNode.start(options));
+    return new EmbeddedNode(host, hosted, cleanUp);
+  } catch (error) {
+    await host?.close();
+    const failure = startFailure(error, settings, 'keys');
+    throw new BrokerError(`createBroker: ${failure.message}`, { cause: error });
+  }
+}
+
+const directories = new Set<string>();
+
+/** For programs that end without closing their broker. */
+function removeAll(): void {
+  for (const path of directories) rmSync(path, { recursive: true, force: true });
+}
+
+/** @throws BrokerError */
+async function makeTemporaryDirectory(): Promise<string> {
+  let path: string;
+  try {
+    path = await mkdtemp(resolve(tmpdir(), 'lockstep-'));
+  } catch (error) {
+    const { message } = error as Error;
+    const remedy = 'name a writable directory with the option `data`, or with the environment variable TMPDIR';
+    throw new BrokerError(`createBroker: cannot make a temporary directory: ${message}: ${remedy}`, { cause: error });
+  }
+  if (directories.size === 0) process.on('exit', removeAll);
+  directories.add(path);
+  return path;
+}
+
+async function removeTemporaryDirectory(path: string): Promise<void> {
+  await rm(path, { recursive: true, force: true });
+  directories.delete(path);
+  if (directories.size === 0) process.off('exit', removeAll);
+}

@@ -1,0 +1,180 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+
+import { readConfigOrExit } from '@lockstep/config';
+import type { LoginFile, NodeSettings } from '@lockstep/config';
+import type { MutualTls } from '@lockstep/kernel';
+import type { LinkSettings } from '@lockstep/node';
+import { readCertificateNames } from '@lockstep/platform';
+import type { ClientTls, ClientTrust, LinkTrust } from '@lockstep/platform';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { certifies } from '@lockstep/raft-log';
+
+import { parseKeysFile } from '../logins/keys-file.ts';
+import { findDamage } from './certificate-alarms.ts';
+import type { CertificateFile } from './certificate-alarms.ts';
+
+/** All configured certificates and keys, from a single read. */
+export interface Certificates {
+  /** For the listeners and the admin port. */
+  readonly listeners: ClientTls | null;
+  /** For connections between the members. */
+  readonly peers: MutualTls | null;
+  readonly links: LinkTrust;
+  readonly files: readonly CertificateFile[];
+}
+
+/** @throws CommandError with exit code 2. */
+export function readCertificates(
+  settings: Pick<NodeSettings, 'tls' | 'clusterTls' | 'broker' | 'node' | 'links' | 'loginFiles'>,
+): Certificates {
+  const { tls, clusterTls } = settings;
+  const [listeners, peers] = [tls === null ? null : readPem('tls', tls), readClusterTls(settings)];
+  const links = readLinkTrust(settings.links);
+  const files = [
+    ...filesOf('tls', tls, listeners),
+    ...filesOf('cluster.tls', clusterTls, peers),
+    ...settings.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, links.get(link.name) ?? null)),
+    ...settings.loginFiles.flatMap(readLoginFile),
+  ];
+  return { listeners, peers, links, files };
+}
+
+/** Checks a file that `ldap` or `oidc` names, and returns it if it has certificates. @throws CommandError with exit code 2 */
+export function readLoginFile({ key, path }: LoginFile): readonly CertificateFile[] {
+  if (key.endsWith('.ca')) return [{ about: key, path, pem: readCertificate(key, path), areAuthorities: true }];
+  const text = readConfigOrExit(path, key).toString();
+  try {
+    if (key === 'oidc.keysFile') parseKeysFile(text, path);
+  } catch (error) {
+    throw new CommandError(exitCodes.usage, `${key}: ${(error as Error).message}`);
+  }
+  return [];
+}
+
+/** `key`: the one that names the file. @throws CommandError with exit code 2 */
+function readCertificate(key: string, path: string): Buffer {
+  const pem = readConfigOrExit(path, key);
+  if (parseCertificate(pem) !== null) return pem;
+  const why = `${path} contains no certificate: must be PEM, such as -----BEGIN CERTIFICATE-----`;
+  throw new CommandError(exitCodes.usage, `${key}: ${why}`);
+}
+
+/**
+ * Refuses files with a damaged certificate. A start accepts a damaged authority beside an intact one, and an alarm
+ * reports it; a reload must not lose an authority that clients need.
+ * @throws CommandError with exit code 2
+ */
+export function requireIntact({ files }: Pick<Certificates, 'files'>): void {
+  for (const file of files) {
+    const damage = findDamage(file);
+    if (damage !== null) throw new CommandError(exitCodes.usage, `${file.about}: ${file.path} ${damage}`);
+  }
+}
+
+interface Paths {
+  readonly cert: string | null;
+  readonly ca: string | null;
+}
+
+interface Contents {
+  readonly cert: Uint8Array | null;
+  readonly ca: Uint8Array | null;
+}
+
+/** Returns the files of a section. Its authorities are reported as `SECTION.ca`. */
+export function filesOf(section: string, paths: Paths | null, contents: Contents | null): readonly CertificateFile[] {
+  const files: CertificateFile[] = [];
+  if (paths === null || contents === null) return files;
+  if (paths.cert !== null && contents.cert !== null) {
+    files.push({ about: section, path: paths.cert, pem: contents.cert, areAuthorities: false });
+  }
+  if (paths.ca !== null && contents.ca !== null) {
+    files.push({ about: `${section}.ca`, path: paths.ca, pem: contents.ca, areAuthorities: true });
+  }
+  return files;
+}
+
+/**
+ * Reads and checks the files in `cluster.tls`. A node whose certificate the other members would refuse does not start.
+ * @throws CommandError with exit code 2
+ */
+function readClusterTls({
+  clusterTls,
+  broker,
+  node,
+}: Pick<NodeSettings, 'clusterTls' | 'broker' | 'node'>): MutualTls | null {
+  if (clusterTls === null) return null;
+  const { cert, key, ca } = readPem('cluster.tls', clusterTls);
+  const names = readCertificateNames(cert);
+  if (ca === null || !certifies(names, broker, node)) {
+    const rule = `must be for node ${node}, by common name or DNS name ${node}, or by the URI lockstep://${broker}/${node}`;
+    throw invalidPem('cluster.tls', 'cert', `${clusterTls.cert} is for ${names.join(', ') || 'no name'}: ${rule}`);
+  }
+  return { cert, key, ca };
+}
+
+/** Paths of a certificate, its key and trusted authorities, as in the configuration. */
+export interface PemFiles {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string | null;
+}
+
+export interface Pem {
+  readonly cert: Buffer;
+  readonly key: Buffer;
+  readonly ca: Buffer | null;
+}
+
+/** Reads and validates the files that the configuration section names. @throws CommandError with exit code 2 */
+export function readPem(section: string, files: PemFiles): Pem {
+  if (files.key.includes('PRIVATE KEY')) {
+    throw invalidPem(section, 'key', 'must be the path of the key file, not the key itself');
+  }
+  const cert = readCertificate(`${section}.cert`, files.cert);
+  const key = readConfigOrExit(files.key, `${section}.key`);
+  const ca = files.ca === null ? null : readCertificate(`${section}.ca`, files.ca);
+  if (!isKeyOf(cert, key)) {
+    throw invalidPem(section, 'key', `${files.key} is not the private key of ${files.cert}: must be PEM, unencrypted`);
+  }
+  try {
+    // Detects now, rather than at the first connection, what OpenSSL rejects: a damaged chain, or a weak key or signature.
+    createSecureContext({ cert, key, ...(ca === null ? {} : { ca }) });
+  } catch (error) {
+    throw invalidPem(section, 'cert', `${files.cert} cannot be used: ${(error as Error).message}`);
+  }
+  return { cert, key, ca };
+}
+
+function invalidPem(section: string, key: string, why: string): CommandError {
+  return new CommandError(exitCodes.usage, `${section}.${key}: ${why}`);
+}
+
+function parseCertificate(pem: Buffer): X509Certificate | null {
+  try {
+    return new X509Certificate(pem);
+  } catch {
+    return null;
+  }
+}
+
+function isKeyOf(certificate: Buffer, pem: Buffer): boolean {
+  try {
+    return parseCertificate(certificate)?.checkPrivateKey(createPrivateKey(pem)) ?? false;
+  } catch {
+    return false;
+  }
+}
+
+/** Reads the files named in `tls` of each link. @throws CommandError with exit code 2 */
+export function readLinkTrust(links: readonly LinkSettings[]): LinkTrust {
+  return new Map(
+    links.map(({ name, tls }, i): [string, ClientTrust] => {
+      const section = `links.${i}.tls`;
+      const { ca, cert, key } = tls;
+      if (cert !== null && key !== null) return [name, readPem(section, { ca, cert, key })];
+      return [name, { ca: ca === null ? null : readConfigOrExit(ca, `${section}.ca`), cert: null, key: null }];
+    }),
+  );
+}

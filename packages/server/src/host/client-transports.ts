@@ -1,0 +1,118 @@
+import type { ListenerSettings, NodeSettings } from '@lockstep/config';
+import { formatAddress } from '@lockstep/kernel';
+import type { Address, Clock, Logger } from '@lockstep/kernel';
+import type { ClientTransport, ListenerOptions } from '@lockstep/node';
+import {
+  canSharePorts,
+  ClientNetwork,
+  ClientThreads,
+  countClientThreads,
+  createHostLookups,
+  NodeNetwork,
+} from '@lockstep/platform';
+import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '@lockstep/platform';
+import { NodeSecurity, ScryptHasher } from '@lockstep/security';
+import type { LoginServices } from '@lockstep/security';
+
+/** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
+const MORE_MESSAGE_BYTES = 64 * 1024;
+
+/** The listeners for clients with their transports, and the access policy. */
+export class ClientTransports {
+  readonly listeners: readonly ListenerOptions[];
+  readonly security: NodeSecurity;
+  /** Null: the main thread serves the sockets. */
+  readonly threads: ClientThreads | null;
+  readonly #networks: ClientNetwork[] = [];
+  #state: ListenerState;
+
+  /** `tls` is not null if a listener needs it. */
+  constructor(
+    settings: NodeSettings,
+    tls: ClientTls | null,
+    sockets: Required<ClientSockets>,
+    log: Logger,
+    clock: Clock,
+  ) {
+    this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock, loginServices(log, clock));
+    this.#state = { tls, hasUsers: this.security.hasUsers };
+    this.security.onChange(() => this.#update(this.#state.tls));
+    const { clientThreads, keepAliveMs } = settings;
+    const count = countClientThreads(clientThreads);
+    const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
+    this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
+    // At low rates, plain TCP would cost more in a thread than it saves, so it moves only on request.
+    const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
+    this.listeners = settings.listeners.map((listener) => {
+      const { kind, listen, advertise, anonymous } = listener;
+      const transport = this.#createTransport(
+        layersOf(listener, settings),
+        isMoved(listener) ? this.threads : null,
+        sockets,
+        (remote, why) => {
+          const client = formatAddress(remote);
+          log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
+        },
+      );
+      return { kind, listen, advertise, anonymous, transport };
+    });
+  }
+
+  /** Applies to new connections. */
+  renewTls(tls: ClientTls): void {
+    this.#update(tls);
+  }
+
+  #update(tls: ClientTls | null): void {
+    const { hasUsers } = this.security;
+    if (tls === this.#state.tls && hasUsers === this.#state.hasUsers) return;
+    this.#state = { tls, hasUsers };
+    this.threads?.update(this.#state);
+    for (const network of this.#networks) network.update(this.#state);
+  }
+
+  #createTransport(
+    layers: ListenerLayers,
+    threads: ClientThreads | null,
+    sockets: Required<ClientSockets>,
+    onRefused: (remote: Address, why: string) => void,
+  ): ClientTransport {
+    if (threads !== null) return threads.transport(layers, onRefused);
+    if (!layers.isSecure && !layers.proxyProtocol && layers.webSocket === null) {
+      const plain = new NodeNetwork(sockets.keepAlive, sockets.slots);
+      return { listen: (address, onConnection) => plain.listen(address, onConnection) };
+    }
+    const network = new ClientNetwork(layers, this.#state, sockets, onRefused);
+    this.#networks.push(network);
+    return network;
+  }
+}
+
+/** The libraries are loaded on demand, so that other nodes start faster. */
+function loginServices(log: Logger, clock: Clock): LoginServices {
+  return {
+    log,
+    async ldap(settings) {
+      const { LdapDirectory } = await import('../logins/ldap-directory.ts');
+      return new LdapDirectory(settings, createHostLookups(), log, clock);
+    },
+    async oidc(settings) {
+      const { TokenIssuer } = await import('../logins/token-issuer.ts');
+      return new TokenIssuer(settings, { lookups: createHostLookups(), environment: process.env }, log, clock);
+    },
+  };
+}
+
+function layersOf(
+  { kind, anonymous, origins, proxyProtocol, clientCertificates }: ListenerSettings,
+  { limits }: NodeSettings,
+): ListenerLayers {
+  const messageBytesMax = limits.headerBytes + limits.bodyBytes + MORE_MESSAGE_BYTES;
+  return {
+    proxyProtocol,
+    isSecure: kind === 'stomps' || kind === 'wss',
+    clientCertificates,
+    webSocket: kind === 'ws' || kind === 'wss' ? { origins, anonymous, messageBytesMax } : null,
+    handshakeMs: limits.connectMs,
+  };
+}

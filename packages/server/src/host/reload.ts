@@ -1,0 +1,323 @@
+import { stillStarting } from '@lockstep/admin';
+import type { ReloadOutcome } from '@lockstep/admin';
+import {
+  ConfigError,
+  documentKeys,
+  findPrevailing,
+  findValuesAboveLevel,
+  missingSecret,
+  readSecret,
+} from '@lockstep/config';
+import type { NodeSettings, SettingsDocument } from '@lockstep/config';
+import type { SettingsRevision } from '@lockstep/core';
+import { formatAddress, isLoopback } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
+import type { DestinationPolicies, OperatorServices, SettingsCheck, SettingsFollower } from '@lockstep/node';
+import type { HttpsListener, LinkDialler, NodeNetwork } from '@lockstep/platform';
+import { CommandError, exitCodes } from '@lockstep/platform/program';
+import { hasLogins } from '@lockstep/security';
+import type { SecuritySettings } from '@lockstep/security';
+import { Lock } from '@rocicorp/lock';
+
+import type { ProgramLog } from '../logging/program-log.ts';
+import type { ClientTransports } from './client-transports.ts';
+import type { CertificateFile } from './certificate-alarms.ts';
+import { filesOf, readCertificates, requireIntact, readLinkTrust, readLoginFile } from './certificates.ts';
+import type { AuditFile } from './logs.ts';
+
+export interface ReloadOptions {
+  /** The settings with which the node was started. */
+  readonly settings: NodeSettings;
+  /** The members' secret, as it was read at the start. */
+  readonly secret: Uint8Array | null;
+  /** Reads the configuration as the start did. */
+  readonly read: () => Promise<NodeSettings>;
+  readonly clientTransports: Pick<ClientTransports, 'renewTls'> & {
+    readonly security: Pick<ClientTransports['security'], 'reload'> & {
+      readonly external: { forgetRefusals(): void };
+    };
+  };
+  /** The HTTPS listener of the admin port; null: it uses HTTP. */
+  readonly https: Pick<HttpsListener, 'replaceCertificate'> | null;
+  /** Renews the certificates for connections between members. */
+  readonly peers: Pick<NodeNetwork, 'renewTls'>;
+  readonly destinations: Pick<DestinationPolicies, 'reload'>;
+  readonly links: Pick<LinkDialler, 'renew'>;
+  readonly node: {
+    readonly services: {
+      readonly links: Pick<OperatorServices['links'], 'reload'>;
+      readonly clients: Pick<OperatorServices['clients'], 'forgetLogins'>;
+    };
+  };
+  readonly log: ProgramLog;
+  readonly auditFile: Pick<AuditFile, 'open' | 'reopen'>;
+}
+
+/**
+ * Changes users, permissions, hosts, certificates, policies of destinations, links and the log level of a running node:
+ * when its file is reloaded, and for each revision of the broker's settings. An invalid file changes nothing.
+ */
+export class Reloader implements SettingsFollower {
+  #options: ReloadOptions | null = null;
+  readonly #lock = new Lock();
+  #local: NodeSettings | null = null;
+  #document: SettingsDocument | null = null;
+  #settings: NodeSettings | null = null;
+  #certificates: readonly CertificateFile[];
+  #refusal: string | null = null;
+  #gaps: readonly string[] = [];
+
+  /** `certificates`: those read at the start. */
+  constructor(certificates: readonly CertificateFile[]) {
+    this.#certificates = certificates;
+  }
+
+  /** The settings in force; null: those of the start. */
+  get settings(): NodeSettings | null {
+    return this.#settings;
+  }
+
+  /** The node's own configuration as it was read last; null before `begin`. */
+  get local(): NodeSettings | null {
+    return this.#local;
+  }
+
+  /** The certificates that were read last. */
+  get certificates(): readonly CertificateFile[] {
+    return this.#certificates;
+  }
+
+  /** Why the last reload was refused; null: it was not, or there was none. */
+  get refusal(): string | null {
+    return this.#refusal;
+  }
+
+  /** Why parts of the broker's settings are not in force at this node. */
+  get gaps(): readonly string[] {
+    return this.#gaps;
+  }
+
+  /** Enables reloads. Call it when the node runs. */
+  begin(options: ReloadOptions): void {
+    this.#options = options;
+    this.#local = options.settings;
+  }
+
+  /**
+   * Reloads run one at a time. An invalid configuration is an outcome; other errors reject, and later reloads still
+   * run.
+   */
+  reload(): Promise<ReloadOutcome> {
+    const options = this.#options;
+    if (options === null) return Promise.resolve({ done: false, reason: stillStarting });
+    return this.#lock.withLock(async () => {
+      const outcome = await this.#reload(options);
+      this.#refusal = outcome.done ? null : outcome.reason;
+      return outcome;
+    });
+  }
+
+  /** A revision is committed, so the node takes as much of it as it can. */
+  putInForce({ revision, document, author }: SettingsRevision): void {
+    const options = this.#options!;
+    this.#document = JSON.parse(document) as SettingsDocument;
+    try {
+      this.#take(options, this.#combine(this.#local!));
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      // Only a later version can have accepted it. The users of an earlier revision may have lost their rights.
+      const { users, permissions, hosts } = this.#local!.security;
+      options.clientTransports.security.reload({ users, permissions, hosts, isUnusable: true });
+      this.#gaps = [`revision ${revision} is not valid for this version: ${error.message}`];
+      return options.log.error("the broker's settings are not in force", { why: this.#gaps[0]! });
+    }
+    options.log.info("the broker's settings are in force", { revision, author: author === '' ? null : author });
+  }
+
+  check(text: string, level: number): SettingsCheck {
+    const { settings } = this.#options!;
+    const local = this.#local!;
+    const document = JSON.parse(text) as SettingsDocument;
+    const answer = (problems: readonly string[]): SettingsCheck => ({
+      node: settings.node,
+      problems,
+      localKeys: local.localKeys,
+      hasLocalLogins: hasLogins(local.security),
+      prevailingUsers: findPrevailing(local, document).users,
+    });
+    try {
+      const fresh = local.withDocument(document);
+      if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
+      readLinkTrust(fresh.links);
+      fresh.loginFiles.forEach(readLoginFile);
+      return answer([...fresh.unprotected, ...fresh.missingSecrets, ...findValuesAboveLevel(document, level)]);
+    } catch (error) {
+      if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
+      return answer([error.message]);
+    }
+  }
+
+  /** @throws ConfigError */
+  #combine(local: NodeSettings): NodeSettings {
+    return this.#document === null ? local : local.withDocument(this.#document);
+  }
+
+  /** Puts the keys in force that the broker's settings can have. A link whose files can't be read stays closed. */
+  #take({ clientTransports, destinations, links, node, log }: ReloadOptions, fresh: NodeSettings): void {
+    const gaps = [...fresh.missingSecrets];
+    const trust = new Map(
+      fresh.links.flatMap((link) => {
+        // The other broker, or its directory, would count the placeholder as a wrong passcode.
+        if (link.passcode === missingSecret) return [];
+        try {
+          return [...readLinkTrust([link])];
+        } catch (error) {
+          if (!(error instanceof CommandError)) throw error;
+          gaps.push(`link ${link.name}: ${error.message.replace(/^links\.0\./, '')}`);
+          return [];
+        }
+      }),
+    );
+    const ofLogins = fresh.loginFiles.flatMap((file) => {
+      try {
+        return readLoginFile(file);
+      } catch (error) {
+        if (!(error instanceof CommandError)) throw error;
+        gaps.push(error.message);
+        return [];
+      }
+    });
+    clientTransports.security.reload(fresh.security);
+    destinations.reload(fresh.destinations);
+    links.renew(trust);
+    node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
+    [this.#settings, this.#gaps] = [fresh, gaps];
+    const ofLinks = fresh.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, trust.get(link.name) ?? null));
+    const ofNode = this.#certificates.filter(({ about }) => !documentKeys.includes(about.split('.')[0]!));
+    this.#certificates = [...ofNode, ...ofLinks, ...ofLogins];
+    const ignored = fresh.localKeys.filter((key) => key !== 'users' && Object.hasOwn(this.#document ?? {}, key));
+    if (ignored.length > 0)
+      log.warn("the broker's settings replace keys of this node's file: delete them there", {
+        keys: ignored.join(', '),
+      });
+  }
+
+  async #reload(options: ReloadOptions): Promise<ReloadOutcome> {
+    const { settings, read, clientTransports, https, peers, log, auditFile } = options;
+    // Also if the configuration is invalid, because log rotation may have moved the old file.
+    auditFile.reopen();
+    let fresh: NodeSettings;
+    try {
+      const local = await read();
+      fresh = this.#combine(local);
+      if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
+      else if ((this.#settings ?? settings).unprotected.length === 0)
+        throw new CommandError(exitCodes.usage, fresh.unprotected.join('\n'));
+      // All steps that can fail come before the first change.
+      const { broker, node } = settings;
+      const certificates = readCertificates({ ...fresh, broker, node });
+      requireIntact(certificates);
+      auditFile.open(fresh.log.auditFile);
+      log.setLevel(fresh.log.level);
+      const { listeners, peers: ofPeers } = certificates;
+      if (listeners !== null) clientTransports.renewTls(listeners);
+      if (listeners !== null) https?.replaceCertificate(listeners);
+      if (ofPeers !== null) peers.renewTls(ofPeers);
+      [this.#local, this.#certificates] = [local, certificates.files];
+      warnIfOpened(log, (this.#settings ?? settings).security, fresh.security);
+      this.#take(options, fresh);
+      clientTransports.security.external.forgetRefusals();
+      void options.node.services.clients.forgetLogins(null);
+    } catch (error) {
+      if (!(error instanceof ConfigError || error instanceof CommandError)) throw error;
+      log.error('the configuration was not reloaded: the node keeps its current settings', { why: error.message });
+      return { done: false, reason: `nothing has changed: ${error.message}` };
+    }
+    return reportReload(options, fresh);
+  }
+}
+
+function warnIfOpened(log: ProgramLog, before: SecuritySettings, after: SecuritySettings): void {
+  if (hasLogins(before) && !hasLogins(after))
+    log.warn('the reload has removed the last user: anybody can do everything');
+  else if (before.permissions !== null && after.permissions === null)
+    log.warn('the reload has removed all permissions: every user can do everything');
+}
+
+function reportReload(options: ReloadOptions, fresh: NodeSettings): ReloadOutcome {
+  const { settings, log } = options;
+  for (const warning of fresh.warnings) log.warn(warning);
+  const { users, permissions } = fresh.security;
+  log.info('reloaded users, permissions, certificates, destinations, links and log level', {
+    users: users.length,
+    permissions: permissions?.length ?? 0,
+    destinations: fresh.destinations.length,
+    links: fresh.links.length,
+  });
+  const waiting = Object.entries(restartKeys).flatMap(([key, valueOf]) =>
+    JSON.stringify(valueOf(fresh)) === JSON.stringify(valueOf(settings)) ? [] : [key],
+  );
+  if (!hasSecret(fresh, options.secret)) waiting.push(fresh.secret === null ? 'cluster.secretFile' : 'cluster.secret');
+  waiting.sort();
+  if (waiting.length > 0) log.warn('some changed keys take effect only after a restart', { keys: waiting.join(', ') });
+  return { done: true, atNextStart: waiting };
+}
+
+/** True if the next start would use this secret. If the file cannot be read, the next start fails. */
+function hasSecret(settings: NodeSettings, secret: Uint8Array | null): boolean {
+  try {
+    return Buffer.from(readSecret(settings) ?? []).equals(secret ?? new Uint8Array());
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+}
+
+/** Keys of the configuration that take effect only at a start, with their values; for the members' secret, see `hasSecret`. */
+const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>> = {
+  broker: ({ broker }) => broker,
+  node: ({ node }) => node,
+  data: ({ data }) => data,
+  listeners: ({ listeners }) => listeners,
+  admin: ({ admin }) => admin,
+  'admin.anonymous': ({ adminIsOpen }) => adminIsOpen,
+  'admin.tls': ({ adminIsSecure }) => adminIsSecure,
+  'admin.trustedProxies': ({ adminProxies }) => adminProxies,
+  'admin.hosts': ({ adminHosts }) => adminHosts,
+  cluster: ({ cluster }) => cluster,
+  'cluster.tls': ({ clusterTls }) => clusterTls === null,
+  slaveClients: ({ slaveClients }) => slaveClients,
+  clientThreads: ({ clientThreads }) => clientThreads,
+  keepAlive: ({ keepAliveMs }) => keepAliveMs,
+  journal: ({ journal }) => journal,
+  limits: ({ limits }) => limits,
+  duplicates: ({ duplicates }) => duplicates,
+  'log.pretty': ({ log }) => log.pretty,
+};
+
+/**
+ * The listeners change only at the next start. Until then, a port beyond loopback that requires a login must keep it.
+ * @throws CommandError with exit code 2
+ */
+function requireLogins(settings: NodeSettings, fresh: NodeSettings): void {
+  if (hasLogins(fresh.security)) return;
+  const closed = portsOf(settings).find(
+    (port) =>
+      !port.isAnonymous &&
+      !isLoopback(port.address.host) &&
+      !portsOf(fresh).some(
+        (other) => other.isAnonymous && formatAddress(other.address) === formatAddress(port.address),
+      ),
+  );
+  if (closed === undefined) return;
+  const why = `without users, anybody could use ${formatAddress(closed.address)}, which stays open until the next start: restart the node instead`;
+  throw new CommandError(exitCodes.usage, `users: ${why}`);
+}
+
+function portsOf({ listeners, admin, adminIsOpen }: NodeSettings): readonly {
+  readonly address: Address;
+  readonly isAnonymous: boolean;
+}[] {
+  const ports = listeners.map(({ listen, anonymous }) => ({ address: listen, isAnonymous: anonymous }));
+  return admin === null ? ports : [...ports, { address: admin, isAnonymous: adminIsOpen }];
+}

@@ -1,0 +1,291 @@
+import type { HostLookups } from '@lockstep/client/connection';
+import type { Clock, Logger } from '@lockstep/kernel';
+import { escapeFilterValue, foldName, tryAgainLater, withoutToken } from '@lockstep/security';
+import type {
+  ExternalIdentity,
+  LdapSettings,
+  LoginRefusal,
+  LoginService,
+  LoginTrace,
+  LoginVerdict,
+} from '@lockstep/security';
+
+import { describeFailure, exchangeWithin } from './exchange.ts';
+import { accountLocked, LdapConnection, LdapError, results, valueOf } from './ldap-connection.ts';
+import type { LdapEntry } from './ldap-connection.ts';
+import { findGroups, primaryGroupAttributes } from './ldap-groups.ts';
+import { claimAttributes, claimOf, isWrongPassword, ServiceAccount, WrongPasswords } from './ldap-lockouts.ts';
+
+/** Results of a user's bind that are about the account and not about the server. */
+const accountResults: ReadonlySet<number> = new Set([
+  results.constraintViolation,
+  results.noSuchObject,
+  results.invalidDnSyntax,
+  results.inappropriateAuthentication,
+  results.invalidCredentials,
+  results.insufficientAccessRights,
+  results.unwillingToPerform,
+]);
+
+/** Results of a search that has found too much, or has taken too long. */
+const limitResults: ReadonlySet<number> = new Set([
+  results.timeLimitExceeded,
+  results.sizeLimitExceeded,
+  results.adminLimitExceeded,
+]);
+
+/** OpenLDAP reports a lock in its answer to a bind only with `ppolicy_use_lockout`. */
+const lockAttribute = 'pwdAccountLockedTime';
+const stateAttributes = [...claimAttributes, lockAttribute, ...primaryGroupAttributes];
+
+/** A login at one server. */
+interface Attempt {
+  readonly login: string;
+  readonly passcode: string;
+  /** Present if an administrator tries the login. The directory then also gets a password that was wrong before. */
+  readonly trace: LoginTrace | undefined;
+  /** The password is correct, and the server searches for the groups. */
+  awaitsGroups: boolean;
+}
+
+/** Checks passwords at an LDAP directory, on a new connection for each. Referrals are not followed. */
+export class LdapDirectory implements LoginService {
+  readonly failures: Map<string, string> = new Map();
+  readonly #settings: LdapSettings;
+  readonly #lookups: HostLookups;
+  readonly #log: Logger;
+  /** Null if searches are anonymous, or if users search with their own passwords. */
+  readonly #account: ServiceAccount | null;
+  readonly #wrongPasswords: WrongPasswords;
+
+  constructor(settings: LdapSettings, lookups: HostLookups, log: Logger, clock: Pick<Clock, 'monotonicMs'>) {
+    const { bindDn, passcode } = settings;
+    this.#settings = settings;
+    this.#lookups = lookups;
+    this.#log = log;
+    this.#account = bindDn === undefined || this.#searchesAsUser ? null : new ServiceAccount(bindDn, passcode, clock);
+    this.#wrongPasswords = new WrongPasswords(clock);
+  }
+
+  async check(login: string, passcode: string, trace?: LoginTrace): Promise<LoginVerdict> {
+    let verdict: LoginVerdict = 'unavailable';
+    for (const server of this.#orderedServers) {
+      const attempt: Attempt = { login, passcode, trace, awaitsGroups: false };
+      try {
+        const answer = await this.#atServer(server, (connection) => this.#logIn(connection, attempt));
+        // A refusal has not passed all steps, so it does not show that the server works.
+        if ('name' in answer) this.failures.delete(server);
+        return answer;
+      } catch (error) {
+        const reason = describeFailure(error);
+        if (attempt.awaitsGroups && !(error instanceof LdapError)) {
+          // The groups of one user can take too long at a server that works for all others.
+          this.#refuseAndLog(attempt, 'groups', `${server}: ${reason}`);
+          verdict = { refusal: `the directory has not returned the user's groups: ${tryAgainLater}`, isShown: true };
+        } else {
+          trace?.({ step: 'server', detail: `${server}: ${reason}`, failed: true });
+          this.#recordFailure(server, reason);
+        }
+      }
+    }
+    return verdict;
+  }
+
+  /** Makes the searches of a login, so that an alarm lasts as long as they fail. */
+  async probe(): Promise<void> {
+    const ask = async (connection: LdapConnection): Promise<void> => {
+      if (this.#searchesAsUser) return connection.bind('an anonymous bind', '', '').catch(ignoreResult);
+      await this.#account?.bind(connection);
+      await this.#findUser(connection, 'unknown user');
+      await findGroups(connection, this.#settings, this.#unknownUser, 'unknown user');
+    };
+    // One after the other, because the servers of a directory may count wrong passwords together.
+    for (const server of this.#orderedServers) {
+      await this.#atServer(server, ask).then(
+        () => this.failures.delete(server),
+        (error: unknown) => this.#recordFailure(server, describeFailure(error)),
+      );
+    }
+  }
+
+  forgetRefusals(): void {
+    this.#account?.resume();
+    this.#wrongPasswords.clear();
+  }
+
+  get #searchesAsUser(): boolean {
+    return this.#settings.bindDn?.includes('{name}') === true;
+  }
+
+  get #unknownUser(): LdapEntry {
+    return { dn: `cn=unknown user,${this.#settings.userBase}`, attributes: new Map() };
+  }
+
+  get #orderedServers(): readonly string[] {
+    const hasFailed = (server: string): number => Number(this.failures.has(server));
+    return this.#settings.servers.toSorted((a, b) => hasFailed(a) - hasFailed(b));
+  }
+
+  async #atServer<T>(server: string, ask: (connection: LdapConnection) => Promise<T>): Promise<T> {
+    this.#account?.requireUsable(server);
+    return exchangeWithin(this.#settings.timeout, async (keep) => {
+      const connection = await LdapConnection.open(server, this.#settings, this.#lookups, keep);
+      const answer = await ask(connection);
+      connection.close();
+      return answer;
+    });
+  }
+
+  #recordFailure(server: string, reason: string): void {
+    if (this.failures.get(server) !== reason) this.#log.warn('a directory server failed', { server, reason });
+    this.failures.set(server, reason);
+  }
+
+  async #logIn(connection: LdapConnection, attempt: Attempt): Promise<ExternalIdentity | LoginRefusal> {
+    pass(attempt, 'server', connection.server);
+    try {
+      const entry = await (this.#searchesAsUser
+        ? this.#bindThenSearch(connection, attempt)
+        : this.#searchThenBind(connection, attempt));
+      return 'refusal' in entry ? entry : await this.#identify(connection, attempt, entry);
+    } catch (error) {
+      if (!(error instanceof LdapError)) throw error;
+      const isOverLimit = attempt.awaitsGroups && limitResults.has(error.result);
+      // Users have different rights to search, and none at all while they must change their password.
+      const lacksRights = this.#searchesAsUser && accountResults.has(error.result);
+      if (!isOverLimit && !lacksRights) throw error;
+      const cause = isOverLimit ? "the user's groups exceed a limit of the directory" : 'the user cannot search';
+      this.#refuseAndLog(attempt, attempt.awaitsGroups ? 'groups' : 'entry', `${cause}: ${describeFailure(error)}`);
+      return { refusal: `${cause}: see the node's log`, isShown: true };
+    }
+  }
+
+  async #searchThenBind(connection: LdapConnection, attempt: Attempt): Promise<LdapEntry | LoginRefusal> {
+    await this.#account?.bind(connection);
+    pass(attempt, 'bind', this.#settings.bindDn ?? 'anonymous');
+    const entry = await this.#findEntry(connection, attempt);
+    if (!('refusal' in entry)) return (await this.#bindUser(connection, attempt, entry)) ?? entry;
+    // An unknown name takes the same steps, so that the time does not reveal it.
+    await this.#bindUser(connection, { ...attempt, trace: undefined }, this.#unknownUser, foldName(attempt.login));
+    return entry;
+  }
+
+  async #bindThenSearch(connection: LdapConnection, attempt: Attempt): Promise<LdapEntry | LoginRefusal> {
+    const { bindDn = '' } = this.#settings;
+    const { login } = attempt;
+    const dn = bindDn.replaceAll('{name}', () => (bindDn.includes('=') ? escapeDnValue(login) : login));
+    const refusal = await this.#bindUser(connection, attempt, { dn, attributes: new Map() });
+    const entry = refusal ?? (await this.#findEntry(connection, attempt));
+    // A one-time password is valid for one bind. But the name of that bind may denote another entry.
+    if ('refusal' in entry || (await isBoundAs(connection, dn, entry))) return entry;
+    return (await this.#bindUser(connection, attempt, entry)) ?? entry;
+  }
+
+  #findUser(connection: LdapConnection, login: string): ReturnType<LdapConnection['findOne']> {
+    const { userBase, userAttribute, userFilter } = this.#settings;
+    return connection.findOne({
+      step: 'the search in `userBase`',
+      base: userBase,
+      scope: 'sub',
+      filter: `(&(${userAttribute}=${escapeFilterValue(login)})${userFilter.trim()})`,
+      attributes: [userAttribute, ...stateAttributes],
+    });
+  }
+
+  async #findEntry(connection: LdapConnection, attempt: Attempt): Promise<LdapEntry | LoginRefusal> {
+    const { userBase, userAttribute } = this.#settings;
+    const entry = await this.#findUser(connection, attempt.login);
+    if (entry === 'several') {
+      return this.#refuseAndLog(attempt, 'entry', 'several entries of the directory have the name of one user');
+    }
+    if (entry === 'none') {
+      return refuse(
+        attempt,
+        'entry',
+        `no entry below ${userBase} has this ${userAttribute} and matches \`userFilter\``,
+      );
+    }
+    pass(attempt, 'entry', entry.dn);
+    return entry;
+  }
+
+  /** Returns null if the password is correct. */
+  async #bindUser(
+    connection: LdapConnection,
+    attempt: Attempt,
+    entry: LdapEntry,
+    account: string = entry.dn,
+  ): Promise<LoginRefusal | null> {
+    const { passcode, trace } = attempt;
+    const claim = claimOf(account, passcode, entry);
+    const wrong = `the directory does not accept it for ${entry.dn}`;
+    // A bind without a name is anonymous.
+    if (entry.dn === '' || (trace === undefined && this.#wrongPasswords.has(claim))) {
+      return refuse(attempt, 'password', wrong);
+    }
+    try {
+      await connection.bind('the bind of a user', entry.dn, passcode);
+    } catch (error) {
+      if (!(error instanceof LdapError) || !accountResults.has(error.result)) throw error;
+      const state = error.accountState ?? (valueOf(entry, lockAttribute) === undefined ? null : accountLocked);
+      if (state !== null) return this.#refuseAndLog(attempt, 'password', state);
+      if (!isWrongPassword(error)) return refuse(attempt, 'password', describeFailure(error));
+      this.#wrongPasswords.add(claim);
+      return refuse(attempt, 'password', wrong);
+    }
+    this.#wrongPasswords.delete(claim);
+    pass(attempt, 'password', `correct for ${entry.dn}`);
+    return null;
+  }
+
+  async #identify(connection: LdapConnection, attempt: Attempt, entry: LdapEntry): Promise<ExternalIdentity> {
+    const { login } = attempt;
+    const { userAttribute, groupBase } = this.#settings;
+    // The server may spell the name of the attribute differently.
+    const others = stateAttributes.map((one) => one.toLowerCase()).filter((one) => one !== userAttribute.toLowerCase());
+    const names = [...entry.attributes].flatMap(([type, values]) => (others.includes(type) ? [] : values.map(String)));
+    // The directory ignores case and some blanks. Its own spelling makes all variants one user.
+    const name = names.find((one) => foldName(one) === foldName(login)) ?? names[0] ?? foldName(login);
+    if (groupBase !== undefined) await this.#account?.bind(connection);
+    attempt.awaitsGroups = true;
+    const groups = await findGroups(connection, this.#settings, entry, name);
+    const none = groupBase === undefined ? 'none, because `groupBase` is not set' : `none below ${groupBase}`;
+    pass(attempt, 'groups', groups.join(', ') || none);
+    return { name, groups, expiresAtMs: Infinity };
+  }
+
+  /** For a cause that the user cannot remove with the correct password. */
+  #refuseAndLog(attempt: Attempt, step: string, reason: string): LoginRefusal {
+    this.#log.warn('the directory refuses a login', { login: withoutToken(attempt.login), reason });
+    return refuse(attempt, step, reason);
+  }
+}
+
+function pass({ trace }: Attempt, step: string, detail: string): void {
+  trace?.({ step, detail, failed: false });
+}
+
+function refuse({ trace }: Attempt, step: string, detail: string): LoginRefusal {
+  trace?.({ step, detail, failed: true });
+  return { refusal: detail };
+}
+
+/** Returns whether the server shows that the bind with `name` was one as this entry. */
+async function isBoundAs(connection: LdapConnection, name: string, entry: LdapEntry): Promise<boolean> {
+  if (name === entry.dn) return true;
+  // The root of Active Directory lists the SIDs of the bound account and of its groups. A group has no primary group.
+  const sid = valueOf(entry, 'primaryGroupID') === undefined ? undefined : valueOf(entry, 'objectSid');
+  const root = sid === undefined ? null : await connection.read('', ['tokenGroups']).catch(ignoreResult);
+  if (root?.attributes.get('tokengroups')?.some((one) => one.equals(sid!)) === true) return true;
+  return name.includes('=') && (await connection.read(name, ['1.1']).catch(ignoreResult))?.dn === entry.dn;
+}
+
+/** RFC 4514 §2.4. */
+function escapeDnValue(value: string): string {
+  return value.replace(/["#+,;<=>\\ ]/g, (character) => `\\${character.charCodeAt(0).toString(16)}`);
+}
+
+/** Any result shows that the server works. */
+function ignoreResult(error: unknown): undefined {
+  if (!(error instanceof LdapError)) throw error;
+}
