@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -6,9 +6,12 @@ import t from 'tap';
 import { brokenBuilds } from './broken-builds.ts';
 
 const packages = join(import.meta.dirname, '../../../packages');
-const compiled = readdirSync(packages, { recursive: true, encoding: 'utf8' }).filter((name) =>
-  /^[a-z-]+\/build\/src\/.*\.js$/.test(name),
-);
+const compiled = readdirSync(packages)
+  .map((name) => join(name, 'build/src'))
+  .filter((folder) => existsSync(join(packages, folder)))
+  .flatMap((folder) =>
+    readdirSync(join(packages, folder), { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
+  );
 
 t.test('the text that each broken build replaces occurs once in the compiled program', (t) => {
   for (const [name, { edits }] of Object.entries(brokenBuilds)) {

@@ -1,5 +1,5 @@
 /** Compares the package graph of `docs/internals/architecture.md` with the manifests and the TypeScript configurations. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import t from 'tap';
 
@@ -118,9 +118,16 @@ t.test('pure projects compile without the types of Node.js and the DOM', (t) => 
 t.test('tsconfig.json in the root folder references every project', (t) => {
   const { references = [] } = read<Project>('tsconfig.json');
   const built = new Set(references.map(({ path }) => path));
-  const missing = readdirSync(join(root, 'packages'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => basename(path) === 'tsconfig.json' && !path.includes('node_modules'))
-    .map((path) => `packages/${dirname(path)}`)
+  const listIn = (path: string): string[] => readdirSync(join(root, path)).map((name) => `${path}/${name}`);
+  // A search of `node_modules` would follow the links between the packages.
+  const missing = listIn('packages')
+    .flatMap(listIn)
+    .filter((path) => basename(path) !== 'node_modules' && statSync(join(root, path)).isDirectory())
+    .flatMap((path) =>
+      readdirSync(join(root, path), { recursive: true, encoding: 'utf8' }).map((name) => join(path, name)),
+    )
+    .filter((path) => basename(path) === 'tsconfig.json')
+    .map((path) => dirname(path))
     .filter((path) => !built.has(path));
   t.same(missing, []);
   t.end();

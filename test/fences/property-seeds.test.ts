@@ -25,8 +25,14 @@ t.test('property tests use the same random values in every process, and PROPERTY
 });
 
 t.test('no property test sets its own seed, which PROPERTY_SEED could not change', async (t) => {
-  const sources = readdirSync(join(root, 'packages'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => /^[a-z-]+\/test\/.*\.ts$/.test(path))
+  const sources = readdirSync(join(root, 'packages'))
+    .map((name) => join(name, 'test'))
+    .flatMap((folder) =>
+      readdirSync(join(root, 'packages', folder), { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(folder, name),
+      ),
+    )
+    .filter((path) => path.endsWith('.ts'))
     .map((path) => [path, readFileSync(join(root, 'packages', path), 'utf8')] as const)
     .filter(([, source]) => /\bfc\b.* from '@lockstep\/testkit'/.test(source));
   t.ok(sources.length > 20, 'the property tests are found');

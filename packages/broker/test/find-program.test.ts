@@ -17,7 +17,7 @@ t.test('the program runs its bundle, unless something that it is built from is n
   write('package.json', '{ "type": "module" }');
   write('packages/broker/bin/lockstep.js', '');
   for (const name of ['lockstep.js', 'find-program.js']) {
-    copyFileSync(join(import.meta.dirname, '../../../bin', name), join(clone, 'packages/broker/bin', name));
+    copyFileSync(join(import.meta.dirname, '../../bin', name), join(clone, 'packages/broker/bin', name));
   }
   const run = (): string =>
     execFileSync('env', ['-u', 'NODE_OPTIONS', process.execPath, join(clone, 'packages/broker/bin/lockstep.js')], {
