@@ -74,6 +74,7 @@ export class BoundSeries<T> {
   /** Binds a message and returns its number. */
   bind(item: T): number {
     this.#items.set(++this.#last, item);
+    this.#assertConsecutive();
     return this.#last;
   }
 
@@ -94,6 +95,7 @@ export class BoundSeries<T> {
       if (refusal === undefined) gone.push({ item, number });
       else back.push({ item, reason: refusal.reason });
     }
+    this.#assertConsecutive();
     return { gone, back };
   }
 
@@ -110,5 +112,9 @@ export class BoundSeries<T> {
     this.#items.clear();
     this.#settled = this.#last;
     return { gone, back: [...back, ...rest] };
+  }
+
+  #assertConsecutive(): void {
+    assert(this.#items.size === this.#last - this.#settled, 'each number that is not settled has one message');
   }
 }

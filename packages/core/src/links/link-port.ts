@@ -137,6 +137,8 @@ export interface LinkPort {
   /** Log position of the entry with which the mastership began. */
   readonly startPosition: number;
   readonly backlogs: BacklogPort;
+  /** See `BrokerOptions.checksInvariants`. */
+  readonly checksInvariants: boolean;
   /** The logical broker's time, in milliseconds since the epoch. */
   now(): number;
   /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 /** A range of numbers, both ends included. */
 export type NumberRange = readonly [first: number, last: number];
 
@@ -39,5 +41,13 @@ export class ReceivedNumbers {
     else this.#ranges.splice(at, 0, [number, number]);
     if (this.#ranges.length > rangesMax) this.#ranges.shift();
     return true;
+  }
+
+  checkInvariants(): void {
+    let previous = -Infinity;
+    for (const [first, last] of this.#ranges) {
+      assert(previous + 1 < first && first <= last, 'ranges of received numbers ascend, with gaps between them');
+      previous = last;
+    }
   }
 }

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import { compareSeries } from './series-id.ts';
 import type { SeriesId } from './series-id.ts';
 
@@ -81,5 +83,14 @@ export class ReceivedSeries {
   end(id: SeriesId): void {
     this.begin(id);
     if (compareSeries(id, this.#progress.id) === 0) this.#progress = { ...this.#progress, ended: true };
+  }
+
+  checkInvariants(): void {
+    let previous = 0;
+    for (const { number } of this.#progress.refused) {
+      assert(number > previous, 'refused numbers ascend');
+      previous = number;
+    }
+    assert(previous <= this.#progress.received, 'only a received number is refused');
   }
 }

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../model/commands/links.ts';
@@ -43,6 +44,7 @@ const demandUpdatesPerTurn = 500;
  */
 export class MasterLinkPort implements LinkPort {
   readonly startPosition: number;
+  readonly checksInvariants: boolean;
   readonly now: () => number;
   readonly backlogs: RemoteBacklogs;
   readonly limits: StoreLimits;
@@ -70,6 +72,7 @@ export class MasterLinkPort implements LinkPort {
     this.#context = context;
     this.#state = state;
     this.startPosition = startPosition;
+    this.checksInvariants = options.checksInvariants;
     this.now = now;
     this.limits = context.limits;
     this.topicMessages = new OutgoingTopicMessages(context);
@@ -318,6 +321,7 @@ export class MasterLinkPort implements LinkPort {
 
   /** Binds the messages that were dispatched to links, with one command for each link. */
   afterDispatch(): void {
+    if (this.checksInvariants) this.#checkInvariants();
     const assigned = this.#linkConsumers?.takeForwarded() ?? [];
     if (assigned.length === 0) return;
     const marksExclusive = hasFeature(this.#context.options, 'exclusiveLinks');
@@ -331,6 +335,19 @@ export class MasterLinkPort implements LinkPort {
       this.#bind('bind', link, bind);
       this.#bind('bindExclusive', link, bindExclusive);
     }
+  }
+
+  #checkInvariants(): void {
+    const { bound, received, seen } = this.#state.links;
+    for (const [link, { series }] of bound) {
+      assert(series.id.link === link, 'a series belongs to the link that it names');
+      for (const { place, forward, position } of series.items()) {
+        assert((place === null) !== (forward === null), 'a bound message is of a queue or of a topic');
+        assert(position <= this.#state.applied, 'only an applied message is bound');
+      }
+    }
+    for (const series of received.values()) series.checkInvariants();
+    for (const numbers of seen.values()) numbers.checkInvariants();
   }
 
   #bind(type: 'bind' | 'bindExclusive', link: string, messages: readonly ForwardedQueueMessage[]): void {

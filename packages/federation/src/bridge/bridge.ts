@@ -49,6 +49,8 @@ export interface BridgeOptions<M> {
   readonly store: LocalStore;
   /** Size of header block and body. */
   readonly sizeOf: (message: M) => number;
+  /** For tests: each `flush` checks that every message of the link is in one place. */
+  readonly checksInvariants?: boolean;
 }
 
 const anything = { credit: null, durable: false, selectors: null };
@@ -197,6 +199,7 @@ export class Bridge<M extends BridgedMessage> {
     }
     this.#remoteDemand.flush(out);
     if (this.#fetchedMessages.isOpen) this.#subscriptions.flush(nowMs, out);
+    if (this.#options.checksInvariants === true) this.#sends.checkInvariants();
   }
 
   /**
@@ -221,7 +224,7 @@ export class Bridge<M extends BridgedMessage> {
     const bound = number === null ? undefined : store.bound()?.at(number);
     const id = bound === undefined ? `transient ${++this.#transientCount}` : `${message.destination} ${bound.position}`;
     const bytes = bound?.size ?? sizeOf(message);
-    if (number !== null) this.#sentMessages.add(bytes);
+    if (number !== null) this.#sentMessages.add(number, bytes);
     this.#sends.add({ message, id, bytes, number }, nowMs);
   }
 

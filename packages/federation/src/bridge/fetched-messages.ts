@@ -1,5 +1,6 @@
 import { compareSeries } from '@lockstep/core';
 import type { TransferRefusal, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { BridgeAction, RemoteDelivery } from './bridge-host.ts';
 import { bridgeIncarnation } from './remote-demand-view.ts';
@@ -73,6 +74,7 @@ export class FetchedMessages<M> {
       this.#transfers.delete(number);
       outcomes.push({ delivery, refusal: refused.find((one) => one.number === number)?.reason ?? null });
     }
+    assert(this.#transfers.size === this.#last - this.#answered, 'each number without a reply has one message');
     return outcomes;
   }
 

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-host.ts';
 import { messageSize } from './fetched-messages.ts';
@@ -81,6 +83,7 @@ export class HeldMessages<M extends BridgedMessage> {
 
   /** Handles the link's reply to a transfer. Returns whether to acknowledge the message. */
   handleReply(delivery: RemoteDelivery<M>, refusal: 'message' | 'destination' | null, nowMs: number): boolean {
+    assert(this.inFlight > 0, 'each transfer has one reply');
     this.inFlight--;
     if (refusal === 'destination') {
       // Another message has taken the room meanwhile.

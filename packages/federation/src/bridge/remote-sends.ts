@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgeAction, BridgedMessage, BridgeObstacle, ConnectionFault } from './bridge-host.ts';
 import type { RecentIds } from './bridge-memory.ts';
@@ -242,6 +244,22 @@ export class RemoteSends<M extends BridgedMessage> {
     }
   }
 
+  checkInvariants(): void {
+    const pending: number[] = [];
+    for (const destination of this.#destinations.values()) {
+      const { connection, waiting, unconfirmed, isAbandoned } = destination;
+      const bytes = waiting.reduce((sum, message) => sum + messageSize(message), 0);
+      assert(bytes === destination.waitingBytes, 'the bytes of the waiting messages are counted');
+      assert(unconfirmed.size > 0 === (connection !== null), 'a destination has a connection until its last receipt');
+      assert(connection === null || this.#byConnection.get(connection.id) === destination, 'no connection is shared');
+      assert(waiting.length === 0 || this.#active.has(destination), 'waiting messages get their turn');
+      for (const { number } of isAbandoned ? waiting : [...waiting, ...[...unconfirmed.values()].flat()])
+        if (number !== null) pending.push(number);
+    }
+    for (const { id } of this.#idle) assert(!this.#byConnection.has(id), 'an idle connection has no destination');
+    this.#replies.checkInvariants(pending);
+  }
+
   /** Ends pauses, closes old connections, and forgets idle destinations. */
   #review(nowMs: number, out: BridgeAction<M>[]): void {
     for (const idle of this.#idle) if (isOld(idle, nowMs)) out.push({ type: 'close', connection: idle.id });
@@ -300,6 +318,7 @@ export class RemoteSends<M extends BridgedMessage> {
   }
 
   #acquire(destination: Destination<M>, nowMs: number): Connection | null {
+    assert(destination.connection === null, 'a destination has one connection at a time');
     let connection = this.#idle.pop();
     if (connection === undefined) {
       const sending = [...this.#byConnection.values()].filter(({ stalledAtMs }) => stalledAtMs > nowMs);

@@ -1,4 +1,5 @@
 import type { RefusedNumber, SeriesId } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { BridgeAction } from './bridge-host.ts';
 
@@ -7,6 +8,9 @@ import type { BridgeAction } from './bridge-host.ts';
  * destination that waits for a receipt must leave room for the others.
  */
 export const bridgeWindowBytes: number = 16 * 1024 * 1024;
+
+/** In place of the id of a message that the link has not handed over. */
+const skipped = '';
 
 /**
  * Replies to the link's series in place of the remote broker, which knows nothing about series. A message with a
@@ -23,7 +27,7 @@ export class SentMessages<M> {
 
   /** Ids of the accepted messages that the link has not been told about. */
   get unreported(): readonly string[] {
-    return [...this.#outcomes.values()].filter((id) => id !== null);
+    return [...this.#outcomes.values()].filter((id): id is string => id !== null && id !== skipped);
   }
 
   /** Whether a message without a reply holds up others, after `flush`. `window`: how many the link binds at most. */
@@ -50,7 +54,12 @@ export class SentMessages<M> {
     out.push({ type: 'toLink', message: { type: 'ended', series, progress } });
   }
 
-  add(bytes: number): void {
+  /** The link skips the numbers that were settled after `begin`, by a reply of the previous connection. */
+  add(number: number, bytes: number): void {
+    while (this.#answered + this.#sizes.length + 1 < number) {
+      this.#sizes.push(0);
+      this.#outcomes.set(this.#answered + this.#sizes.length, skipped);
+    }
     this.#sizes.push(bytes);
   }
 
@@ -61,6 +70,14 @@ export class SentMessages<M> {
   /** The message returns to its place in the queue. That counts no delivery, so it never becomes a dead letter. */
   refuse(number: number): void {
     this.#outcomes.set(number, null);
+  }
+
+  /** `pending`: the numbers that still get an outcome. A number with none would hold up all later replies. */
+  checkInvariants(pending: readonly number[]): void {
+    const numbers = [...pending, ...this.#outcomes.keys()].sort((left, right) => left - right);
+    const isComplete =
+      numbers.length === this.#sizes.length && numbers.every((number, i) => number === this.#answered + 1 + i);
+    assert(isComplete, 'each number that was handed over gets one outcome');
   }
 
   /** Sends the link all replies that follow without a gap. */

@@ -1,5 +1,6 @@
 import { temporaryDestinationDemand } from '@lockstep/core';
 import type { DemandStamp, LocalDemand } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
@@ -140,6 +141,10 @@ export class NetworkDemand {
     return neighbour.announcements.next((broker, destination) => this.#routeFor(neighbour, broker, destination));
   }
 
+  hasNeighbour(link: string): boolean {
+    return this.#neighbours.has(link);
+  }
+
   /** Whether an announcement for the link is due. */
   hasAnnouncement(link: string): boolean {
     return this.#neighbours.get(link)?.announcements.hasChanges ?? false;
@@ -247,6 +252,17 @@ export class NetworkDemand {
   /** Whether a route avoids that broker. Otherwise the broker would receive its own announcement. */
   isRouteAround(path: readonly string[], broker: string): boolean {
     return !path.includes(broker);
+  }
+
+  /** For tests: checks the route that a change has left. */
+  checkRoute({ broker, destination }: DemandChange): void {
+    const found = this.#best.get(destination, broker);
+    assert(found?.route === this.#announced.findBest(broker, destination)?.route, 'the best route is in use');
+    if (found === undefined) return;
+    const { path } = found.route;
+    assert(this.#neighbours.has(found.link), 'a route begins with an open link');
+    assert(!path.includes(this.#options.broker), 'no route leads back through this broker');
+    assert(path.length <= this.#options.networkTtl, 'no route has more hops than the network allows');
   }
 
   #nextStamp(): DemandStamp {

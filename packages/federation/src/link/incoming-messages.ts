@@ -1,5 +1,6 @@
 import { compareSeries, seriesLane } from '@lockstep/core';
 import type { TransferRefusal, SeriesId, SeriesProgress } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { LinkAction, LinkMessage } from './messages.ts';
 import { GrantedCredit } from './link-credit.ts';
@@ -123,6 +124,15 @@ export class IncomingMessages<M> {
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, stalledMsMax);
       out.push({ type: 'send', message: { type: 'progress', progress } });
     }
+  }
+
+  checkInvariants(): void {
+    if (this.#series === null) return;
+    const progress = this.#store.received(seriesLane(this.#series));
+    assert(progress !== undefined, 'a series is open only after its beginning is committed');
+    const order = compareSeries(progress.id, this.#series);
+    assert(order >= 0, 'the committed series of a sender never goes back');
+    assert(order > 0 || this.#confirmedUpTo <= progress.received, 'only committed numbers are confirmed');
   }
 
   get #isWaiting(): boolean {

@@ -35,6 +35,8 @@ export interface LinkOptions {
   readonly announceEveryMs: number;
   /** After the link has been down for this long, its topic messages also take another route, if there is one. */
   readonly rerouteAfterMs: number;
+  /** For tests: each step checks the link's state, and its actions against the committed state. */
+  readonly checksInvariants?: boolean;
 }
 
 /** The committed state and the dispatcher's knowledge that a link reads. */

@@ -1,4 +1,5 @@
 import type { RefusedNumber } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { presenceDestination } from '../demand/demand-route.ts';
@@ -7,6 +8,7 @@ import type { NetworkDemand } from '../demand/network-demand.ts';
 import { LinkFilter } from '../demand/link-filter.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
+import { checkAction } from './check-action.ts';
 import { IncomingMessages } from './incoming-messages.ts';
 import { faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
@@ -175,6 +177,10 @@ export class Link<M> implements LinkCapacity {
    * `MessageRouter` chose; null: the message is of a topic.
    */
   reserve(account: string | null, bytes: number, nowMs: number): void {
+    if (this.#options.checksInvariants === true) {
+      assert(this.windowAvailable(nowMs) > 0, 'a message is bound only to an open link with room');
+      assert(account === null || this.availableFor(account, nowMs) > 0, 'a message is bound only for credit');
+    }
     this.#outgoing.credit.reserve(account);
     this.#rateLimit.spend(bytes, nowMs);
     this.#rateLimitedUntilMs = this.#rateLimit.nextMs(nowMs);
@@ -197,6 +203,7 @@ export class Link<M> implements LinkCapacity {
 
   /** Appends the resulting actions to `out`. */
   step(input: LinkInput<M>, nowMs: number, out: LinkAction<M>[]): void {
+    const first = out.length;
     this.#nowMs = nowMs;
     switch (input.type) {
       case 'connected':
@@ -223,6 +230,17 @@ export class Link<M> implements LinkCapacity {
         this.#retryMs = nowMs;
         break;
     }
+    if (this.#options.checksInvariants === true) this.#checkInvariants(out.slice(first));
+  }
+
+  #checkInvariants(actions: readonly LinkAction<M>[]): void {
+    const isOpen = this.#state === 'open';
+    assert(isOpen === (this.#peer !== null), 'a link is open from the hello to the end of the connection');
+    assert(isOpen === (this.#downSinceMs === null), 'a link that is not open knows since when');
+    assert(isOpen || !this.#outgoing.isOpen, 'only an open link sends');
+    this.#outgoing.checkInvariants();
+    this.#incoming.checkInvariants();
+    for (const action of actions) checkAction(action, this.#store);
   }
 
   #sendHello(out: LinkAction<M>[]): void {
@@ -231,6 +249,7 @@ export class Link<M> implements LinkCapacity {
       out.push({ type: 'close', reason: 'paused' });
       return;
     }
+    assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
     const hello = { type: 'hello', ...self, link: name, sends, takes, locates: true, closesAccounts: true } as const;

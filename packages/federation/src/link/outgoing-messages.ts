@@ -1,5 +1,6 @@
 import { compareSeries } from '@lockstep/core';
 import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
@@ -201,6 +202,19 @@ export class OutgoingMessages<M> {
     return null;
   }
 
+  checkInvariants(): void {
+    this.window.checkInvariants();
+    assert(this.#peer !== null || this.#phase === 'closed', 'a link sends only to a known broker');
+    assert(this.#transients.length <= transientsMax, 'a limited number of transient messages wait');
+    const series = this.#store.bound();
+    // An operator can end the series at any time. `pump` then opens the next one.
+    if (!this.isOpen || series === null) return;
+    assert(compareSeries(series.id, this.#countedSeries!.id) === 0, 'a link sends only the series that it has begun');
+    assert(series.id.incarnation === this.#self.incarnation, 'a series of an earlier incarnation does not continue');
+    assert(this.#sentUpTo <= series.last, 'only committed numbers are sent');
+    assert(this.#settlingUpTo <= series.last, 'only committed numbers are settled');
+  }
+
   #countConfirmed(upTo: number, refused: readonly RefusedNumber[]): void {
     if (this.#countedSeries === null || upTo <= this.#countedSeries.upTo) return;
     const from = this.#countedSeries.upTo;
@@ -213,6 +227,7 @@ export class OutgoingMessages<M> {
       if (this.#transients.length > 0) this.#sendTransients(out);
       const number = ++this.#sentUpTo;
       const message = series.at(number);
+      assert(message !== undefined || number <= series.settled, 'a number is skipped only if it is settled');
       // Settled since: the receiver already had it.
       if (message === undefined) continue;
       const { account, size = 0, place } = message;

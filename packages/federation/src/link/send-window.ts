@@ -1,4 +1,5 @@
 import { Fifo } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 /** Bytes that may always be in flight. A line of 200 kB/s needs a third of a second for them. */
 const bytesMin = 64 * 1024;
@@ -44,6 +45,7 @@ export class SendWindow {
   }
 
   recordSent(number: number, bytes: number): void {
+    assert(number > (this.#sent.at(this.#sent.size - 1)?.number ?? -Infinity), 'numbers are sent in ascending order');
     this.cancelReservation();
     this.#sent.push({ number, bytes });
     this.#inFlight += bytes;
@@ -56,6 +58,7 @@ export class SendWindow {
     while ((this.#sent.peek()?.number ?? Infinity) <= upTo) bytes += this.#sent.shift()!.bytes;
     if (bytes === 0) return;
     this.#inFlight -= bytes;
+    assert(this.#inFlight >= 0, 'only bytes in flight are confirmed');
     // The time of a large message is mostly that of its bytes. One slow sample may be a pause of either broker, and a
     // line that it fills would not be measured again.
     const roundTripMsMax = Math.min(4 * this.#roundTripMs + 100, isLarge ? bufferedMs : Infinity);
@@ -74,6 +77,13 @@ export class SendWindow {
     this.#sent = new Fifo();
     this.#inFlight = 0;
     this.#probeMs = null;
+  }
+
+  checkInvariants(): void {
+    let bytes = this.#reserved.reduce((sum, reserved) => sum + reserved, 0);
+    for (let i = 0; i < this.#sent.size; i++) bytes += this.#sent.at(i)!.bytes;
+    assert(bytes === this.#inFlight, 'the bytes in flight are those of the reserved and the sent messages');
+    assert(this.#limit >= this.#limitMin, 'an empty window is open');
   }
 }
 

@@ -53,7 +53,7 @@ export interface BrokerLinksOptions {
   readonly holdMs: number;
 }
 
-export interface BrokerLink extends Omit<LinkOptions, 'self'> {
+export interface BrokerLink extends Omit<LinkOptions, 'self' | 'checksInvariants'> {
   /**
    * Clients of this broker have priority, and the link gets what exceeds their capacity. Otherwise both are served
    * alike.

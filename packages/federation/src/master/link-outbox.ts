@@ -1,4 +1,6 @@
+import { compareSeries } from '@lockstep/core';
 import type { BoundCopy, ForwardedMessage, LinkPort } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { LinkAction, LinkMessage } from '../link/messages.ts';
 
@@ -41,7 +43,10 @@ export class LinkOutbox {
       if (action.type === 'send') this.#send(action.message);
       else {
         // The receiver already has messages that were settled since.
-        const copy = this.#port.bound(this.#link)?.at(action.number);
+        const bound = this.#port.bound(this.#link);
+        const copy = bound?.at(action.number);
+        if (this.#port.checksInvariants && copy !== undefined)
+          assert(compareSeries(bound!.id, action.series) === 0, 'a transfer carries the message of its own series');
         const message = copy === undefined ? null : this.#port.toForwarded(copy);
         if (message === undefined) return action.number;
         if (message === null && copy !== undefined) {

@@ -1,5 +1,6 @@
 import { temporaryDestinationDemand, isTemporary } from '@lockstep/core';
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
@@ -99,10 +100,8 @@ export class MasterLinks {
     this.#linkOptions.set(name, options);
     this.#outboxes.set(name, new LinkOutbox(name, this.#port, (message) => this.#host.send(name, message)));
     const store = this.#storeFor(name);
-    this.#links.set(
-      name,
-      new Link({ ...options, self: this.#self }, this.#demand, store, this.#random, this.#port.now()),
-    );
+    const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
+    this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#random, this.#port.now()));
     this.#announceStatics(options.statics);
   }
 
@@ -147,6 +146,7 @@ export class MasterLinks {
     this.#away.advance();
     if (this.#resumeQueues() || this.#creditWatch.isBehind) this.#isFlushDue = true;
     for (const name of [...this.#outboxes.keys()]) this.#sendPending(name);
+    if (this.#port.checksInvariants) this.#checkInvariants();
   }
 
   /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
@@ -212,6 +212,12 @@ export class MasterLinks {
     this.#port.close();
   }
 
+  #checkInvariants(): void {
+    for (const [name, { state }] of this.#links)
+      assert((state === 'open') === this.#demand.hasNeighbour(name), 'exactly the open links exchange demand');
+    this.#interests.checkInvariants();
+  }
+
   #updateLocalDemand(): void {
     for (const destination of this.#port.takeChangedDemand()) {
       const before = this.#demand.localDemand(destination);
@@ -236,6 +242,7 @@ export class MasterLinks {
   /** Applies changes in the demand of other brokers. */
   #applyRemoteDemand(): void {
     const demanded = this.#demand.takeChanges();
+    if (this.#port.checksInvariants) for (const change of demanded) this.#demand.checkRoute(change);
     const changes = this.#interests.applyChanges(this.#port.now(), demanded);
     if (changes.length > 0) this.#propose(() => this.#port.propose({ type: 'interests', changes }));
     const queues = new Set<string>();

@@ -1,4 +1,5 @@
 import type { LinkPort, TopicForward, TopicBinding } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
@@ -119,6 +120,7 @@ export class TopicForwards<M> {
 }
 
 function positionOf({ messages, head }: ForwardQueue): number {
+  assert(head < messages.length, 'a queue of forwards ends with its last message');
   return messages[head]!.position;
 }
 

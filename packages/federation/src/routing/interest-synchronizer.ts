@@ -1,5 +1,6 @@
 import { compareStamps, RemoteInterests } from '@lockstep/core';
 import type { InterestChange, RemoteInterest } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
@@ -63,6 +64,15 @@ export class InterestSynchronizer {
     if (!propose(ending.map(({ destination }) => ({ destination, broker, interest: null })))) return false;
     for (const { destination } of ending) this.#end(destination, broker);
     return true;
+  }
+
+  checkInvariants(): void {
+    for (const [destination, brokers] of this.#unreachableSince)
+      for (const [broker, sinceMs] of brokers) {
+        const interest = this.#interests.get(destination, broker);
+        assert(interest !== undefined, 'only an interest that exists is unreachable');
+        assert(interest.durable || this.#nextMs <= sinceMs + this.#holdMs, 'an unreachable interest expires in time');
+      }
   }
 
   #endExpired(nowMs: number, changes: InterestChange[]): void {

@@ -79,6 +79,7 @@ export class BridgeBench {
       memory,
       store: this.#store,
       sizeOf,
+      checksInvariants: true,
       ...this.#options,
     });
     near.step({ type: 'connected' });

@@ -42,7 +42,7 @@ export class Side {
     this.demand = new NetworkDemand({ broker, incarnation, mastership: position, networkTtl: 8 });
     const self = { broker, incarnation };
     this.link = new Link<Mail>(
-      { ...defaults, self, name: 'l', connects, sends: true, takes: true, ...options },
+      { ...defaults, self, name: 'l', connects, sends: true, takes: true, checksInvariants: true, ...options },
       this.demand,
       {
         bound: () => state.bound.get('l') ?? null,

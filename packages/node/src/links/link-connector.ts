@@ -24,6 +24,8 @@ export interface LinkConnectorPorts {
   readonly storeOf: (link: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
+  /** See `BridgeOptions.checksInvariants`. */
+  readonly checksInvariants: boolean;
 }
 
 /** State of a link to another product that outlives its connections. */
@@ -87,7 +89,7 @@ export class LinkConnector {
   }
 
   #openBridge(link: LinkSettings, client: ClientConnection, events: LinkTransportEvents): BridgeConnection {
-    const { broker, clock, dial, storeOf, now } = this.#ports;
+    const { broker, clock, dial, storeOf, now, checksInvariants } = this.#ports;
     const state = this.#stateOf(link);
     const remote = { session: client.connectedHeader('session'), server: client.connectedHeader('server') };
     const options = bridgeOptions(link, remote);
@@ -97,6 +99,7 @@ export class LinkConnector {
       memory: state.memory,
       store: storeOf(link.name),
       openedMs: now(),
+      checksInvariants,
       sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,
     });
     const ports = {

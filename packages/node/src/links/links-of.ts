@@ -19,13 +19,14 @@ export interface NodeLinking {
 
 export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, host } = node;
-  const { clock, random, log: logger } = options;
+  const { clock, random, log: logger, checksInvariants = false } = options;
   const connector = new LinkConnector({
     broker: options.broker,
     clock,
     dial: (link, address) => dialLink(link, options, address),
     storeOf: (link) => localStore(broker, link),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
+    checksInvariants,
   });
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
@@ -46,6 +47,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
     wake: () => host.wakeFor(links),
+    checksInvariants,
   });
   host.setLinks(links);
   return {

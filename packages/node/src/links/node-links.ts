@@ -13,6 +13,7 @@ import type {
   LinkInput,
   MasterLinks,
 } from '@lockstep/federation';
+import { assert } from '@lockstep/kernel';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
@@ -50,6 +51,8 @@ export interface NodeLinksPorts {
   readonly idOfTransfer: MessageLocatorPorts['idOf'];
   /** An event has arrived: call `flush` at the end of this turn of the event loop. */
   readonly wake: () => void;
+  /** For tests: each `flush` compares the connections with the state of their links. */
+  readonly checksInvariants: boolean;
 }
 
 /** Interval between attempts to open the links of a mastership. */
@@ -208,6 +211,7 @@ export class NodeLinks implements ConnectionHost {
     for (const connection of this.#connections.values()) connection.flush();
     this.#logger.logChanges(this.#links);
     this.#turnTimer.schedule(this.#links.nextTurnInMs);
+    if (this.#ports.checksInvariants) this.#checkInvariants(this.#links);
   }
 
   /** Closes all connections and ends the links of this mastership. */
@@ -273,7 +277,15 @@ export class NodeLinks implements ConnectionHost {
     this.#locator.handleDisconnect(name);
   }
 
+  #checkInvariants({ details }: BrokerLinks): void {
+    const connected = details.filter(({ state }) => state === 'greeting' || state === 'open');
+    for (const { name } of connected) assert(this.#connections.has(name), 'a connected link has a connection');
+    assert(connected.length === this.#connections.size, 'each connection belongs to a connected link');
+    for (const hello of this.#unnamed.values()) assert(hello === null, 'no hello waits while the links are open');
+  }
+
   #openLinks(): void {
+    assert(this.#connections.size === 0, 'connections end with their mastership');
     const settings = [...this.#settings.values()];
     this.#links = this.#ports.open(networkOptions(settings), this);
     this.#isOpening = this.#links === null;

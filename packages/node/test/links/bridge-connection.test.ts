@@ -71,7 +71,14 @@ class Bench {
       return opening;
     };
     const store = { bound: () => null, countFree: () => Infinity, refusalOf: () => null };
-    this.connector = new LinkConnector({ broker: 'paris', clock, dial, storeOf: () => store, now: () => 7 });
+    this.connector = new LinkConnector({
+      broker: 'paris',
+      clock,
+      dial,
+      storeOf: () => store,
+      now: () => 7,
+      checksInvariants: true,
+    });
   }
 
   static async open(server: string, link: Partial<LinkSettings> = {}): Promise<Bench> {

@@ -68,6 +68,7 @@ class FakeLinks implements BrokerLinks {
     const what = input.type === 'received' ? input.message.type : 'reason' in input ? input.reason : input.type;
     this.calls.push(`${name}: ${what}`);
     if (input.type === 'received') this.#set(name, 'open', null);
+    else if (input.type === 'connected') this.#set(name, 'greeting', null);
     else if (input.type === 'disconnected') this.#set(name, 'waiting', input.reason);
     else if (input.type === 'pause') this.#set(name, 'paused', null);
   }
@@ -113,6 +114,7 @@ class Bench {
   constructor(settings: readonly LinkSettings[]) {
     const line = (message: string, _fields?: LogFields): void => void this.lines.push(message);
     this.links = new NodeLinks(settings, {
+      checksInvariants: true,
       bridges: { admits: () => true, obstacles: [] },
       broker: 'paris',
       clock: frozenClock,
