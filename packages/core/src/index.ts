@@ -22,7 +22,7 @@ export {
 } from './model/attributes.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';
 export type { ConsumerAttributes } from './model/consumer-attributes.ts';
-export type { QueueDeclaration } from './model/destinations/declared-queue.ts';
+export type { Binding, Collector, QueueDeclaration } from './model/declarations.ts';
 export type { MessageAttributes, MessageSchedule } from './model/attributes.ts';
 export type { LiveRecords } from './model/live-records.ts';
 export { readMessage, toDelivery, readMessageOrigin } from './model/read-message.ts';
@@ -94,7 +94,6 @@ export {
   isVirtualTopicQueue,
   virtualTopicOf,
 } from './model/destinations/topic-route.ts';
-export type { Binding } from './state/bindings.ts';
 export { joinComposite, isComposite, splitComposite } from './model/destinations/composite.ts';
 export {
   temporaryDestinationDemand,
@@ -162,7 +161,6 @@ export { parseSelector, Selector, selectorLengthMax } from './model/selector/sel
 export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';
-export type { Collector } from './model/destinations/records.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
 export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';

@@ -2,7 +2,6 @@ import type { Steps } from '@lockstep/kernel';
 import type { Broker } from './broker.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
-import { isDeclared } from './model/destinations/declared-queue.ts';
 import { endsWithConsumers, isRetainedQueue, isTopicBacklog } from './model/destinations/topic-route.ts';
 import type { Queue } from './state/queue.ts';
 import type { QueueMessages } from './state/queue-messages.ts';
@@ -134,8 +133,8 @@ class Forecaster {
   /** Infinity: the queue is in use, or `deleteIdle` does not apply to it. */
   #idleLeftMs(queue: string, deleteIdleMs: number): number {
     const { replica, master, time } = this.#broker;
-    const binding = replica.state.bindings.get(queue);
-    if (binding === undefined || isDeclared(binding) || endsWithConsumers(queue)) return Infinity;
+    const binding = replica.state.declarations.bindingOf(queue);
+    if (binding === undefined || endsWithConsumers(queue)) return Infinity;
     return (master?.idle.deletionTimeMs(binding, deleteIdleMs) ?? binding.usedMs + deleteIdleMs) - time.now();
   }
 

@@ -1,9 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
-import { isDeclared, isExclusive } from './model/destinations/declared-queue.ts';
-import { isCollectorRecord, isRecord, receivingQueue } from './model/destinations/records.ts';
-import type { Collector } from './model/destinations/records.ts';
+import type { Binding, Collector } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
@@ -11,7 +9,6 @@ import { jobQueue } from './schedule/job.ts';
 import { hashChunks } from './snapshot/digest.ts';
 import { StateSnapshotReader } from './snapshot/read.ts';
 import { StateSnapshot } from './snapshot/write.ts';
-import type { Binding } from './state/bindings.ts';
 import type { LinkRecovery } from './state/link-recovery.ts';
 import { liveMessages } from './state/live-messages.ts';
 import type { LiveMessage } from './state/live-messages.ts';
@@ -173,26 +170,26 @@ export class Replica {
 
   /** Queues that clients have bound to topics, in no particular order. */
   bindings(): readonly Binding[] {
-    return [...this.#state.bindings.all()].filter((binding) => !isDeclared(binding) && !isRecord(binding.queue));
+    return [...this.#state.declarations.all()].filter((one) => one.kind === 'binding');
   }
 
   /** All queues that receive the messages of a topic. */
   boundQueues(): readonly string[] {
-    return [...this.bindings().map(({ queue }) => queue), ...this.#state.bindings.collectors.keys()];
+    return [...this.bindings().map(({ queue }) => queue), ...this.#state.declarations.collectors.keys()];
   }
 
   /** What a queue collects, or which queues collect a topic. */
   collectorsOf(destination: string): readonly Collector[] {
-    const { bindings } = this.#state;
-    const records = [...(bindings.collectors.get(destination) ?? bindings.of(destination))];
-    return records.flatMap(({ queue, topic, selector }) =>
-      isCollectorRecord(queue) ? [{ queue: receivingQueue(queue), topic, selector }] : [],
+    const { declarations } = this.#state;
+    const sources = [...(declarations.collectors.get(destination) ?? declarations.matching(destination))];
+    return sources.flatMap(({ kind, queue, topic, selector }) =>
+      kind === 'collector' ? [{ queue, topic, selector }] : [],
     );
   }
 
   /** The topics whose messages the queue receives, as one destination; null: none. */
   topicOf(queue: string): string | null {
-    return this.#state.bindings.topicOf(queue);
+    return this.#state.declarations.topicOf(queue);
   }
 
   /**
@@ -200,7 +197,7 @@ export class Replica {
    * earlier version made it.
    */
   durableOwnerOf(queue: string): string | null {
-    return this.#state.bindings.ownersOf(queue)[0]?.notFrom ?? null;
+    return this.#state.declarations.ownersOf(queue)[0]?.login ?? null;
   }
 
   /**
@@ -208,8 +205,7 @@ export class Replica {
    * exclusive.
    */
   exclusiveOwnerOf(queue: string): string | null {
-    const binding = this.#state.bindings.get(queue);
-    return binding !== undefined && isExclusive(binding) ? binding.notFrom : null;
+    return this.#state.declarations.exclusiveOf(queue)?.owner ?? null;
   }
 
   /** The latest revisions of the broker's settings, oldest first. */

@@ -1,6 +1,7 @@
 import type { Mastership } from './master/mastership.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
-import { isRecord } from './model/destinations/records.ts';
+import { definesQueue } from './model/declarations.ts';
+import { isAuxiliaryKey } from './model/declaration-encoding.ts';
 import { readMessage } from './model/read-message.ts';
 import type { RecordPort } from './model/record-port.ts';
 import type {
@@ -83,15 +84,15 @@ export class StatusReader {
 
   /** Returns only the names of `queues`, which costs much less. */
   *queueNames(): Generator<string, void> {
-    const { queues, bindings, links } = this.#ports.state();
+    const { queues, declarations, links } = this.#ports.state();
     const bound = links.describeBound();
     for (const { name, list, paused } of queues.values()) {
       if (isInternal(name)) continue;
-      const isKept = list.length > 0 || paused || bound.has(name) || bindings.keeps(name);
+      const isKept = list.length > 0 || paused || bound.has(name) || declarations.keeps(name);
       if (isKept || this.#consumersOf(name).consumers > 0) yield name;
     }
-    for (const { queue } of bindings.all()) if (!queues.has(queue) && !isRecord(queue)) yield queue;
-    for (const queue of bindings.collectors.keys()) if (!queues.has(queue) && !bindings.get(queue)) yield queue;
+    for (const one of declarations.all()) if (definesQueue(one) && !queues.has(one.queue)) yield one.queue;
+    for (const queue of declarations.collectors.keys()) if (!queues.has(queue) && !declarations.get(queue)) yield queue;
   }
 
   /** Returns a function that describes a queue by name. It may be used for a short time. */
@@ -233,12 +234,12 @@ export class StatusReader {
   }
 
   #describe(name: string, all: BoundByQueue): Omit<QueueDetails, 'dispatch'> {
-    const { queues, bindings, copies, accounts } = this.#ports.state();
+    const { queues, declarations, copies, accounts } = this.#ports.state();
     const queue = queues.get(name);
     const bound = all.get(name) ?? [];
     const boundMessages = bound.reduce((sum, { messages }) => sum + messages, 0);
     const boundBytes = bound.reduce((sum, one) => sum + one.bytes, 0);
-    const topic = bindings.topicOf(name);
+    const topic = declarations.topicOf(name);
     const known = queue !== undefined || topic !== null || accounts.all.has(name);
     const { bytes, paused } = queue ?? { bytes: 0, paused: false };
     const rates = queue?.traffic.rates ?? noTraffic;
@@ -257,5 +258,5 @@ export class StatusReader {
 }
 
 function isInternal(queue: string): boolean {
-  return isClientDestination(queue) || isRecord(queue) || queue === jobQueue;
+  return isClientDestination(queue) || isAuxiliaryKey(queue) || queue === jobQueue;
 }

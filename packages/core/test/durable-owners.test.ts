@@ -1,7 +1,6 @@
 import t from 'tap';
-import { ownerRecord } from '../src/model/destinations/records.ts';
 import { ByteWriter } from '../src/model/commands/byte-writer.ts';
-import { writeBind } from '../src/model/commands/topics.ts';
+import { writeBind } from '../src/model/commands/declarations.ts';
 import type { SubscriptionOptions } from '../src/index.ts';
 import { Bench, deliveries, end, everywhere, replies, send, session, subscribe } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
@@ -84,7 +83,7 @@ t.test('a durable subscription without an owner belongs to the next user with a 
 t.test('the record of an owner is deleted unless a durable subscription uses it', async (t) => {
   const bench = new Bench(everywhere({ deleteIdleMs: 10_000 }));
   const out = new ByteWriter(0);
-  writeBind(out, ownerRecord(queue, 'ann'), { topic: queue, selector: '', notFrom: 'ann' }, bench.now);
+  writeBind(out, { kind: 'durable-owner', queue, login: 'ann' }, bench.now);
   bench.log.propose([out.view(0, out.length)]);
   bench.rest();
   t.equal(bench.broker.replica.durableOwnerOf(queue), 'ann');

@@ -1,3 +1,4 @@
+import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import { virtualTopicOf } from '../model/destinations/topic-route.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
@@ -20,11 +21,16 @@ export function boundQueueOf(
     const notFrom = options?.noLocal === true ? session.client : '';
     // The binding filters with the selector, so only matching messages enter the queue.
     const { selector, ...otherAttributes } = attributes ?? noConsumerAttributes;
-    const binding = { topic: destination, selector, notFrom };
-    return { destination: durableQueueName(name), attributes: { ...otherAttributes, selector: '' }, binding };
+    const queue = durableQueueName(name);
+    const request = requestDeclaration({ kind: 'binding', queue, topic: destination, selector, notFrom });
+    return { ...request, attributes: { ...otherAttributes, selector: '' } };
   }
   const declared = session.declared?.get(destination);
-  if (declared !== undefined) return { destination, attributes, binding: declared };
+  if (declared !== undefined) return { ...requestDeclaration(declared), attributes };
   const topic = virtualTopicOf(destination);
-  return topic === null ? null : { destination, attributes, binding: { topic, selector: '', notFrom: '' } };
+  if (topic === null) return null;
+  return {
+    ...requestDeclaration({ kind: 'binding', queue: destination, topic, selector: '', notFrom: '' }),
+    attributes,
+  };
 }

@@ -113,11 +113,12 @@ export class RetainedReplay implements CopySource {
 }
 
 /** Returns the queues that retain messages of these topics. `topics`: a name, a pattern or a composite. */
-export function* findRetainedQueues(topics: string, { bindings }: ReplicatedState): Steps<readonly string[]> {
+export function* findRetainedQueues(topics: string, { declarations }: ReplicatedState): Steps<readonly string[]> {
   const patterns = splitComposite(topics).flatMap((topic) => DestinationPattern.parse(topic) ?? []);
   const queues: string[] = [];
-  for (const { queue, topic } of bindings.all()) {
-    if (isRetainedQueue(queue) && patterns.some((pattern) => pattern.covers(topic))) queues.push(queue);
+  for (const one of declarations.all()) {
+    const isRetaining = one.kind === 'binding' && isRetainedQueue(one.queue);
+    if (isRetaining && patterns.some((pattern) => pattern.covers(one.topic))) queues.push(one.queue);
     yield patterns.length;
   }
   return yield* sortInSteps(queues, compareNames);

@@ -1,4 +1,4 @@
-import type { Binding } from '../state/bindings.ts';
+import type { Stored } from '../state/declarations.ts';
 import type { NodeOutbox } from './node-outbox.ts';
 import type { PendingTopicRequest } from './pending-topic-requests.ts';
 
@@ -19,7 +19,7 @@ export class DurableUnsubscribes {
     this.#outbox = outbox;
   }
 
-  request(queue: string, binding: Binding | undefined, answer: PendingTopicRequest): void {
+  request(queue: string, binding: Stored | undefined, answer: PendingTopicRequest): void {
     const number = ++this.#last;
     this.#waiting.set(number, { queue, position: binding?.position ?? 0, answer });
     this.#outbox.send({ type: 'unbind', number, queue });
@@ -36,7 +36,7 @@ export class DurableUnsubscribes {
    * Sends the requests to another master. Returns those that can be answered already: their binding has ended, even if
    * a new one exists.
    */
-  resendAll(bindingOf: (queue: string) => Binding | undefined): readonly PendingTopicRequest[] {
+  resendAll(bindingOf: (queue: string) => Stored | undefined): readonly PendingTopicRequest[] {
     const completed: PendingTopicRequest[] = [];
     for (const [number, { queue, position, answer }] of this.#waiting) {
       if (position !== 0 && bindingOf(queue)?.position !== position) {

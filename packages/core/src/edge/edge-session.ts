@@ -1,12 +1,11 @@
 import type { SessionId } from '@lockstep/kernel';
-import { isExclusive } from '../model/destinations/declared-queue.ts';
+import type { Declaration } from '../model/declarations.ts';
+import type { Declarations } from '../state/declarations.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
 import { Fifo } from '../model/fifo.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../model/requests.ts';
-import type { Bindings } from '../state/bindings.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
 import type { SessionKey } from '../stream/messages.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
@@ -72,7 +71,7 @@ export class EdgeSession {
   /** Token of the request that registered the owner. */
   #ownerToken = -1;
   /** The client's queue declarations, by queue; null: there are none. */
-  declared: Map<string, BindingOptions> | null = null;
+  declared: Map<string, Declaration<'exclusive' | 'auto-delete'>> | null = null;
   /** True if this turn's `SettlementBatch` includes requests of this session. */
   hasBatchedSettlements = false;
   /** Number of its last message in the node's series of topic messages; 0: none. */
@@ -122,10 +121,10 @@ export class EdgeSession {
   }
 
   /** True if the session has declared an exclusive queue that has not been its own ever since that log position. */
-  hasLostExclusiveQueue(bindings: Pick<Bindings, 'get'>, since: number): boolean {
+  hasLostExclusiveQueue(declarations: Pick<Declarations, 'exclusiveOf'>, since: number): boolean {
     return [...(this.declared ?? [])].some(([queue, declared]) => {
-      const binding = bindings.get(queue);
-      return isExclusive(declared) && (binding?.notFrom !== this.owner || binding.position > since);
+      const stored = declarations.exclusiveOf(queue);
+      return declared.kind === 'exclusive' && (stored?.owner !== this.owner || stored.position > since);
     });
   }
 

@@ -163,9 +163,9 @@ export class EdgeSessions {
    * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
    */
   handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
-    const { bindings, temporaryQueues } = this.#parts.state;
+    const { declarations, temporaryQueues } = this.#parts.state;
     for (const session of this.#sessions.values()) {
-      if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(bindings, position))
+      if (temporaryQueues.hasOwner(session.owner) && session.hasLostExclusiveQueue(declarations, position))
         this.abandon(session, 'it has lost an exclusive queue while this node was away', effects);
       else if (session.owner !== '') this.#stream.proposeOwner(null, session.owner, true);
     }
@@ -244,7 +244,7 @@ export class EdgeSessions {
     const { state } = this.#parts;
     if (session.hasNoPendingRequests || !isStoredTopic(state, destination, message)) return false;
     // Among messages that wait for other brokers anyway, it waits too, unless a queue here needs it in order.
-    return session.unloggedSince !== -1 || state.bindings.of(destination).size > 0;
+    return session.unloggedSince !== -1 || state.declarations.matching(destination).size > 0;
   }
 
   /** Records topic messages that wait outside the log for earlier requests of their session. */

@@ -7,7 +7,7 @@ import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
-import { isSameBinding } from '../state/bindings.ts';
+import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
@@ -276,9 +276,9 @@ export class Edge {
    */
   durableChange(request: Extract<Request, { type: 'subscribe' }>, client: string): 'new' | 'none' | 'replaced' {
     const bound = boundQueueOf(request, { client, declared: null });
-    const known = bound === null ? undefined : this.#parts.state.bindings.get(bound.destination);
+    const known = bound === null ? undefined : this.#parts.state.declarations.get(bound.destination);
     if (bound === null || known === undefined) return 'new';
-    return isSameBinding(known, bound.binding!) ? 'none' : 'replaced';
+    return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';
   }
 
   /** Describes the subscriptions of this node's sessions to that destination (null: to any), in no particular order. */

@@ -1,5 +1,5 @@
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isRecord } from '../model/destinations/records.ts';
+import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../model/copy-bytes.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import { Fifo } from '../model/fifo.ts';
@@ -170,7 +170,7 @@ export class MasterAttachment {
     const { epoch } = stream;
     outbox.begin(true, { type: 'attach', epoch, attachedAt: this.#attachedAt, consumers, topics: interests });
     stream.resendFrom(this.#completedNumber() + 1);
-    this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.bindings.get(queue)));
+    this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
     subscriptions.flush();
   }
 
@@ -270,7 +270,7 @@ export class MasterAttachment {
         localCopies.whenSynced((later) => session.reply(token, null, later));
       } else this.#sessions.answer(consumer, message.refusal, effects);
       if (message.refusal !== null) consumers.remove(consumer.key);
-      else if (isRecord(consumer.destination)) consumers.end(consumer, 'clean');
+      else if (isAuxiliaryKey(consumer.destination)) consumers.end(consumer, 'clean');
     }
   }
 

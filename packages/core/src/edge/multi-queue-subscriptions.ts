@@ -1,6 +1,5 @@
 import { compareNames, sortInSteps, stepCostPerTurn, TurnBudget } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
-import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { Fifo } from '../model/fifo.ts';
@@ -259,7 +258,7 @@ export class MultiQueueSubscriptions {
     const { consumers, session, request, window } = subscription;
     if (!subscription.isOpen || consumers.has(queue)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
-    if (isLockedFor(session.owner, this.#context.state.bindings.get(queue))) return checkCost;
+    if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
     const part = { ...request, destination: queue };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);

@@ -1,5 +1,5 @@
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
+import type { DeclarationTexts } from '../model/declaration-encoding.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../stream/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
@@ -32,7 +32,7 @@ export class QueueSubscription {
   readonly prefetchBytes: number;
   readonly window: number;
   readonly attributes: ConsumerAttributes | null;
-  readonly binding: BindingOptions | null;
+  readonly binding: DeclarationTexts | null;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
   #isOpen = true;

@@ -1,5 +1,5 @@
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isRecord } from '../model/destinations/records.ts';
+import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
 import { unpackDelivery } from '../model/packed-delivery.ts';
 import type { QueueMessages } from '../state/queue-messages.ts';
@@ -249,7 +249,7 @@ export class QueueSubscriptions {
     for (const consumer of this.#byKey.values()) {
       const { destination, isOpen, key, session, subscription } = consumer;
       if ((queue !== null && destination !== queue) || !isOpen) continue;
-      if (isClientDestination(destination) || isRecord(destination)) continue;
+      if (isClientDestination(destination) || isAuxiliaryKey(destination)) continue;
       const waiting = { waitingMessages: 0, waitingBytes: 0, droppedMessages: 0 };
       const about = { session: session.id, destination, subscription, consumer: key };
       yield { ...about, unsettled: consumer.unacknowledged, ...waiting };

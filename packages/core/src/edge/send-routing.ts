@@ -19,16 +19,16 @@ export interface TopicPublication extends Sent {
 }
 
 /** True if the log keeps the topic's message for a queue or for another broker. */
-export function isStoredTopic({ bindings, links }: ReplicatedState, topic: string, message: NewMessage): boolean {
+export function isStoredTopic({ declarations, links }: ReplicatedState, topic: string, message: NewMessage): boolean {
   const isStored =
-    bindings.of(topic).size > 0 || (message.attributes?.persistence !== 'no' && links.hasRemoteDemand(topic));
+    declarations.matching(topic).size > 0 || (message.attributes?.persistence !== 'no' && links.hasRemoteDemand(topic));
   // The master must see such a message first, because it may be a command.
   return isStored && topic !== jobCommandTopic;
 }
 
 /** Changes whenever `isStoredTopic` may have become true for a message. Never 0. */
-export function storedTopicsVersion({ bindings, links }: ReplicatedState): number {
-  return 1 + bindings.setCount + links.interestSetCount;
+export function storedTopicsVersion({ declarations, links }: ReplicatedState): number {
+  return 1 + declarations.setCount + links.interestSetCount;
 }
 
 /** Splits messages into those for the log, in order, and those for topics. */

@@ -1,9 +1,9 @@
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
-import { declaredBinding, isExclusive, isLockedFor } from '../model/destinations/declared-queue.ts';
+import { consumerDeclaration } from '../model/declarations.ts';
+import type { Declaration } from '../model/declarations.ts';
+import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
-import { expiryBinding, expiryRecord, ownerRecord } from '../model/destinations/records.ts';
 import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
 import { boundQueueOf, durableQueueName } from './bound-queue.ts';
@@ -23,7 +23,7 @@ import { hasFeature } from '../model/features.ts';
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
 type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSubscription | LocalCopySubscription;
 
-/** Number of the subscriptions that stand for the client-id and for owner records. Sessions number theirs from 1. */
+/** Number of the subscriptions that claim the client-id or store a declaration. Sessions number theirs from 1. */
 const internalSubscription = 0;
 
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
@@ -79,8 +79,8 @@ export class SessionSubscriptions {
     if (!parts.every((part) => isDestination(part, this.#parts.names))) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const queues = parts.filter((part) => !isTopic(part));
-    const { bindings } = this.#parts.state;
-    const isLocked = (queue: string): boolean => isLockedFor(session.owner, bindings.get(queue));
+    const { declarations } = this.#parts.state;
+    const isLocked = (queue: string): boolean => declarations.isLockedFor(session.owner, queue);
     // For a single queue with a consumer the master decides.
     const locked = parts.length > 1 || options?.browser === true ? queues.find(isLocked) : undefined;
     if (locked !== undefined) return queueLocked(locked);
@@ -115,11 +115,11 @@ export class SessionSubscriptions {
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
     if (declares === undefined || session.declared?.has(destination) === true) return null;
-    const { bindings, queues } = this.#parts.state;
-    if (bindings.get(destination) === undefined && (queues.get(destination)?.list.length ?? 0) > 0) {
+    const { declarations, queues } = this.#parts.state;
+    if (declarations.get(destination) === undefined && (queues.get(destination)?.list.length ?? 0) > 0) {
       return declares.isExclusive ? queueExists(destination) : null;
     }
-    (session.declared ??= new Map()).set(destination, declaredBinding(declares, session.owner));
+    (session.declared ??= new Map()).set(destination, consumerDeclaration(destination, declares, session.owner));
     return null;
   }
 
@@ -129,43 +129,42 @@ export class SessionSubscriptions {
    */
   #endDeclaration(session: EdgeSession, queue: string): void {
     const { declared } = session;
-    const binding = declared?.get(queue);
-    if (binding === undefined || isExclusive(binding)) return;
+    if (declared?.get(queue)?.kind !== 'auto-delete') return;
     for (const one of this.of(session).values()) if (one.kind === 'queue' && one.destination === queue) return;
-    declared?.delete(queue);
+    declared.delete(queue);
   }
 
   /**
    * Registers the login as the owner of the durable subscription, unless it has one. The log stores the owner before
-   * the subscription. See `ownerRecord`.
+   * the subscription.
    */
   #registerOwner(session: EdgeSession, durable: string, owner: string): void {
-    const { bindings } = this.#parts.state;
-    if (bindings.ownersOf(durable).length > 0) return;
+    const { declarations } = this.#parts.state;
+    if (declarations.ownersOf(durable).length > 0) return;
     // An earlier version, which stored no owners, made the subscription: it may belong to a user.
-    if (owner === '' && bindings.get(durable) !== undefined) return;
-    this.#storeRecord(session, ownerRecord(durable, owner), { topic: durable, selector: '', notFrom: owner });
+    if (owner === '' && declarations.get(durable) !== undefined) return;
+    this.#store(session, { kind: 'durable-owner', queue: durable, login: owner });
   }
 
   /** Stores the time after which an unused queue is deleted. A producer cannot doom the messages of others with it. */
   expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
-    const { bindings, queues } = this.#parts.state;
-    const exists = queues.has(queue) || bindings.keeps(queue) || bindings.keeps(expiryRecord(queue));
-    if ((onlyIfNew && exists) || isLockedFor(session.owner, bindings.get(queue))) return;
-    if (hasFeature(this.#parts.options, 'queueRecords'))
-      this.#storeRecord(session, expiryRecord(queue), expiryBinding(unusedMs));
+    const { declarations, queues } = this.#parts.state;
+    const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
+    if ((onlyIfNew && exists) || declarations.isLockedFor(session.owner, queue)) return;
+    if (hasFeature(this.#parts.options, 'queueRecords')) this.#store(session, { kind: 'expiry', queue, unusedMs });
   }
 
-  /** Has the master store a record, by a subscription that ends as soon as the master has answered. */
-  #storeRecord(session: EdgeSession, destination: string, binding: BindingOptions): void {
+  /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */
+  #store(session: EdgeSession, declaration: Declaration): void {
     const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
-    this.#parts.consumers.add(session, { destination, ...window, attributes: null, binding }, internalSubscription);
+    const request = { ...requestDeclaration(declaration), ...window, attributes: null };
+    this.#parts.consumers.add(session, request, internalSubscription);
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */
   endDurable(session: EdgeSession, name: string, token: number): void {
     const queue = durableQueueName(name);
-    this.#parts.unbindings.request(queue, this.#parts.state.bindings.get(queue), { session, token });
+    this.#parts.unbindings.request(queue, this.#parts.state.declarations.get(queue), { session, token });
   }
 
   /**
@@ -299,7 +298,7 @@ export class SessionSubscriptions {
   #browse(session: EdgeSession, request: SessionSubscribeRequest, queues: readonly string[]): LocalCopySubscription {
     const { token, subscription, destination } = request;
     const isAllowed = (queue: string): boolean =>
-      !isLockedFor(session.owner, this.#parts.state.bindings.get(queue)) &&
+      !this.#parts.state.declarations.isLockedFor(session.owner, queue) &&
       (queues.includes(queue) || this.#parts.options.mayRead(session.id, queue));
     const source = new BrowsedQueues(this.#parts, (state) => expandQueues(queues, state), isAllowed);
     return this.#parts.localCopies.add(session, token, request, source, (effects) => {

@@ -2,7 +2,7 @@ import { advisoryTopic, matchesAdvisories } from '../model/advisories.ts';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import { isRecord } from '../model/destinations/records.ts';
+import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
 import { isTemporaryTopic } from '../model/destinations/temporary.ts';
 import { jobQueue } from '../schedule/job.ts';
 import type { TopicInterest } from '../stream/messages.ts';
@@ -133,5 +133,5 @@ export class Advisories {
 /** Excludes advisories about advisories, which would never end, and destinations that clients do not know. */
 function isPublic(destination: string): boolean {
   if (matchesAdvisories(destination) || destination === jobQueue) return false;
-  return !isClientDestination(destination) && !isRecord(destination);
+  return !isClientDestination(destination) && !isAuxiliaryKey(destination);
 }

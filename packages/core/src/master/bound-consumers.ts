@@ -1,8 +1,8 @@
 import { splitComposite } from '../model/destinations/composite.ts';
 import { isTopicBacklog, isSharedSubscription } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
-import { isSameBinding } from '../state/bindings.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
+import type { Declaration } from '../model/declarations.ts';
+import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { AttachedConsumer, ConsumerRequest, NodeMessage } from '../stream/messages.ts';
 import type { Cancel } from '../time/timers.ts';
 import type { AttachedNode } from './attached-node.ts';
@@ -23,7 +23,6 @@ const graceMs = 500;
  */
 const otherNodeGraceMs = 10_000;
 
-type BoundRequest = ConsumerRequest & { readonly binding: BindingOptions };
 type Unbind = Extract<NodeMessage, { type: 'unbind' }>;
 
 /** A node's request that has not been answered. */
@@ -46,7 +45,7 @@ interface Pending {
 
 /**
  * Handles consumers of queues that are bound to topics or declared by their consumers. Each is accepted once the log
- * has its queue's binding.
+ * has the declaration that it requests.
  */
 export class BoundConsumers {
   readonly #context: MasterContext;
@@ -61,7 +60,7 @@ export class BoundConsumers {
 
   /** The consumer has to wait for a change of its queue, and must be added by `subscribe`. */
   mustHandle({ destination, binding }: ConsumerRequest): boolean {
-    if (binding !== null || this.#declared.isDeclared(destination, binding)) return true;
+    if (binding !== null || this.#declared.isDeclared(destination, null)) return true;
     return destination.startsWith('/queue/') && this.#context.changes.isInFlight(destination);
   }
 
@@ -103,13 +102,15 @@ export class BoundConsumers {
   }
 
   /** The queue is bound as the consumer requests, or the consumer only waits for its last settlements. */
-  isReady({ binding, destination, prefetchMessages }: AttachedConsumer): boolean {
+  isReady(consumer: AttachedConsumer): boolean {
+    const { destination, prefetchMessages } = consumer;
     if (prefetchMessages === 0) return true;
+    const wanted = requestedDeclaration(consumer);
     const declared = this.#declared;
-    if (declared.isDeclared(destination, binding)) return declared.decide(destination, binding, true) === 'take';
-    if (binding === null) return true;
-    const existing = this.#context.state.bindings.get(destination);
-    return existing !== undefined && isSameBinding(existing, binding);
+    if (declared.isDeclared(destination, wanted)) return declared.decide(destination, wanted, true) === 'take';
+    if (wanted === null) return true;
+    const existing = this.#context.state.declarations.get(destination);
+    return existing !== undefined && isSameDeclaration(existing, wanted);
   }
 
   get hasWork(): boolean {
@@ -163,13 +164,14 @@ export class BoundConsumers {
   }
 
   #isSubscribed(pending: Pending, consumerRequest: ConsumerRequest): boolean {
-    const { destination: queue, binding } = consumerRequest;
+    const queue = consumerRequest.destination;
     const { changes } = this.#context;
     const declared = this.#declared;
     if (changes.isInFlight(queue)) return false;
-    if (binding !== null && !declared.isDeclared(queue, binding))
-      return this.#isBound(pending, { ...consumerRequest, binding });
-    const answer = declared.isDeclared(queue, binding) ? declared.decide(queue, binding, pending.isReattached) : 'take';
+    const wanted = requestedDeclaration(consumerRequest);
+    const isDeclared = declared.isDeclared(queue, wanted);
+    if (wanted !== null && !isDeclared) return this.#isBound(pending, consumerRequest, wanted);
+    const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
     if (answer === 'evict') {
       declared.evict(queue);
       return false;
@@ -178,24 +180,25 @@ export class BoundConsumers {
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';
     if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
-    if (answer === 'bind') {
-      if (binding !== null) changes.bind(queue, binding);
+    if (answer === 'declare') {
+      if (wanted !== null) changes.declare(wanted);
       return false;
     }
     this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
     return true;
   }
 
-  /** Handles a consumer of a queue that is bound to a topic. */
-  #isBound(pending: Pending, consumerRequest: BoundRequest): boolean {
-    const { destination: queue, binding } = consumerRequest;
+  /** Handles a consumer of a queue that is bound to a topic, or one that only stores an owner or an expiry. */
+  #isBound(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
+    const queue = consumerRequest.destination;
     const { changes, options, dispatcher } = this.#context;
-    const existing = this.#context.state.bindings.get(queue);
-    const isSame = existing !== undefined && isSameBinding(existing, binding);
+    const existing = this.#context.state.declarations.get(queue);
+    const isSame = existing !== undefined && isSameDeclaration(existing, wanted);
     const canBeShared =
+      wanted.kind !== 'binding' ||
       !isTopicBacklog(queue) ||
       isSharedSubscription(queue) ||
-      options.policyOf(splitComposite(binding.topic)[0]!).sharesDurable;
+      options.policyOf(splitComposite(wanted.topic)[0]!).sharesDurable;
     const isShared = isSame && canBeShared;
     const { node } = pending.connection;
     const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
@@ -203,7 +206,7 @@ export class BoundConsumers {
     const refusal = isShared ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
     if (refusal === null && !isSame) {
-      changes.bind(queue, binding);
+      changes.declare(wanted);
       return false;
     }
     this.#answer(pending, consumerRequest, refusal);
@@ -218,11 +221,11 @@ export class BoundConsumers {
   #isUnbound({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
     const { changes } = this.#context;
     if (changes.isInFlight(queue)) return false;
-    const existing = this.#context.state.bindings.get(queue);
+    const existing = this.#context.state.declarations.get(queue);
     const refusal = existing === undefined ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
     if (existing !== undefined && refusal === null) {
-      changes.unbind(existing);
+      changes.remove(existing);
       return false;
     }
     connection.send({ type: 'unbound', number, refusal });

@@ -1,6 +1,6 @@
-import { isDeclared, isExclusive } from '../model/destinations/declared-queue.ts';
+import { isDeclaredByConsumer } from '../model/declarations.ts';
+import type { Declaration } from '../model/declarations.ts';
 import type { Refusal } from '../model/requests.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
 import { queueExists, queueLocked } from '../model/refusals.ts';
 import type { MasterContext } from './master-context.ts';
 
@@ -22,35 +22,34 @@ export class DeclaredQueues {
     this.#context = context;
   }
 
-  /** Returns whether `decide` decides about the queue's consumers, or about one with that binding. */
-  isDeclared(queue: string, request: BindingOptions | null): boolean {
-    const existing = this.#context.state.bindings.get(queue);
-    return (existing !== undefined && isDeclared(existing)) || (request !== null && isDeclared(request));
+  /** Returns whether `decide` decides about the queue's consumers, or about one that requests that declaration. */
+  isDeclared(queue: string, request: Declaration | null): boolean {
+    return isDeclaredByConsumer(this.#context.state.declarations.get(queue)) || isDeclaredByConsumer(request);
   }
 
   /**
-   * Decides about a consumer. `bind`: the queue must be declared first. `wait`: the owner is changing, or its node is
+   * Decides about a consumer. `declare`: the log must hold its request first. `wait`: the owner is changing, or its node is
    * detached and its client may be the one that reconnects here. `evict`: the lease of that node has expired, so the
    * owner must lose the queue first. A refusal may be outdated soon, while a consumer leaves. `isAgain`: the consumer's
    * node attached with it, and reports its owners afterwards.
    */
   decide(
     queue: string,
-    request: BindingOptions | null,
+    request: Declaration | null,
     isAgain: boolean,
-  ): 'take' | 'bind' | 'wait' | 'evict' | Refusal {
+  ): 'take' | 'declare' | 'wait' | 'evict' | Refusal {
     const { state, connections, leaseExpiry } = this.#context;
-    const { bindings, temporaryQueues: temporary } = state;
-    const existing = bindings.get(queue);
-    const wantsExclusive = request !== null && isExclusive(request);
-    if (isAgain && wantsExclusive && !temporary.hasOwner(request.notFrom)) return 'wait';
+    const { declarations, temporaryQueues: temporary } = state;
+    const existing = declarations.get(queue);
+    const wantsExclusive = request?.kind === 'exclusive';
+    if (isAgain && wantsExclusive && !temporary.hasOwner(request.owner)) return 'wait';
     if (existing === undefined) {
-      if (this.#isFree(queue)) return 'bind';
+      if (this.#isFree(queue)) return 'declare';
       return wantsExclusive ? queueExists(queue) : 'take';
     }
-    if (!isExclusive(existing)) return wantsExclusive ? queueExists(queue) : 'take';
-    if (wantsExclusive && existing.notFrom === request.notFrom) return 'take';
-    const node = temporary.nodeOf(existing.notFrom);
+    if (existing.kind !== 'exclusive') return wantsExclusive ? queueExists(queue) : 'take';
+    if (wantsExclusive && existing.owner === request.owner) return 'take';
+    const node = temporary.nodeOf(existing.owner);
     if (connections.isAttached(node)) return queueLocked(queue);
     return leaseExpiry.hasExpired(node) ? 'evict' : 'wait';
   }
@@ -58,32 +57,32 @@ export class DeclaredQueues {
   /** Deletes an exclusive queue with its messages. The owner's node closes the connection when it returns. */
   evict(queue: string): void {
     const { state, changes } = this.#context;
-    changes.unbind(state.bindings.get(queue)!);
+    changes.remove(state.declarations.get(queue)!);
   }
 
   /** True while an exclusive queue of one of the node's clients is being deleted. */
   isDeletingAt(node: string): boolean {
     const { state, changes } = this.#context;
-    for (const { queue, notFrom } of state.bindings.exclusive)
-      if (changes.isInFlight(queue) && state.temporaryQueues.nodeOf(notFrom) === node) return true;
+    for (const { queue, owner } of state.declarations.exclusive)
+      if (changes.isInFlight(queue) && state.temporaryQueues.nodeOf(owner) === node) return true;
     return false;
   }
 
   /** See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return this.#context.state.bindings.exclusive.size > 0;
+    return this.#context.state.declarations.exclusive.size > 0;
   }
 
   /** Deletes exclusive queues whose connections are gone. */
   flush(): void {
     const { state, changes } = this.#context;
-    const changeCount = state.temporaryQueues.endedOwners + state.bindings.exclusiveCount;
+    const changeCount = state.temporaryQueues.endedOwners + state.declarations.exclusiveCount;
     if (changeCount === this.#checkedChanges) return;
     let remaining = 0;
-    for (const binding of state.bindings.exclusive) {
-      if (state.temporaryQueues.hasOwner(binding.notFrom)) continue;
+    for (const exclusive of state.declarations.exclusive) {
+      if (state.temporaryQueues.hasOwner(exclusive.owner)) continue;
       if (++remaining > deletedAtOnceMax) break;
-      if (!changes.isInFlight(binding.queue)) changes.unbind(binding);
+      if (!changes.isInFlight(exclusive.queue)) changes.remove(exclusive);
     }
     if (remaining === 0) this.#checkedChanges = changeCount;
   }

@@ -1,7 +1,5 @@
-import { isAutoDelete, isExclusive } from '../model/destinations/declared-queue.ts';
-import { expiringQueue, expiryRecord, isCollectorRecord, isOwnerRecord } from '../model/destinations/records.ts';
+import type { Stored } from '../state/declarations.ts';
 import { endsWithConsumers, isRetainedQueue } from '../model/destinations/topic-route.ts';
-import type { Binding } from '../state/bindings.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 import type { Timekeeping } from './timekeeping.ts';
 import type { MasterContext } from './master-context.ts';
@@ -26,14 +24,14 @@ export class IdleBindingExpiry {
   readonly #context: MasterContext;
   readonly #timekeeping: Timekeeping;
   readonly #queueAdmin: QueueAdmin;
-  /** The last time at which this master saw a consumer, by the name of the queue's binding or expiry record. */
+  /** The last time at which this master saw a consumer, by the key of the queue's binding or expiry. */
   readonly #seen = new Map<string, number>();
-  /** Queues that end with their consumers and had none at the last check. */
+  /** Keys of the declarations that end with their consumers and had none at the last check. */
   #unused = new Set<string>();
   #isTimerSet = false;
   #corrected = 0;
-  /** Expiry records whose time was over at the last check. */
-  #due: Binding[] = [];
+  /** Expiries whose time was over at the last check. */
+  #due: Stored<'expiry'>[] = [];
 
   constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
     this.#timekeeping = timekeeping;
@@ -42,16 +40,16 @@ export class IdleBindingExpiry {
     this.#context = context;
   }
 
-  /** A consumer has left the queue. It may have come after the last check. */
-  recordUse(queue: string): void {
+  /** A consumer has left the queue, or has repeated the declaration of that key. It may have come after the last check. */
+  recordUse(name: string): void {
     const { state, now } = this.#context;
-    if (state.bindings.size === 0) return;
-    for (const name of [queue, expiryRecord(queue)])
-      if (state.bindings.get(name) !== undefined) this.#seen.set(name, now());
+    if (state.declarations.size === 0) return;
+    for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
+      if (stored !== undefined) this.#seen.set(stored.key, now());
   }
 
   /** When the queue would be deleted under that `deleteIdle`, if no consumer comes; Infinity: it is in use. */
-  deletionTimeMs({ queue, usedMs }: Binding, deleteIdleMs: number): number {
+  deletionTimeMs({ queue, usedMs }: Stored<'binding'>, deleteIdleMs: number): number {
     if (this.#context.attachments.isUsed(queue)) return Infinity;
     if (usedMs < this.#timekeeping.idleFromMs) return this.#context.now() + deleteIdleMs;
     return (this.#seen.get(queue) ?? usedMs + deleteIdleMs * loggedFraction) + deleteIdleMs;
@@ -59,7 +57,7 @@ export class IdleBindingExpiry {
 
   /** See `ReplicatedState.onRareChange`. */
   get hasWork(): boolean {
-    return !this.#isTimerSet && this.#context.state.bindings.size > 0;
+    return !this.#isTimerSet && this.#context.state.declarations.size > 0;
   }
 
   /** Starts the timer of the next check. */
@@ -70,34 +68,51 @@ export class IdleBindingExpiry {
       this.#isTimerSet = false;
       this.#context.turns.add(this);
       const nowMs = this.#context.now();
-      const { bindings } = this.#context.state;
+      const { declarations } = this.#context.state;
       this.#corrected = 0;
       const wasExpiring = this.#due.length > 0;
       this.#due = [];
-      for (const queue of this.#seen.keys()) if (bindings.get(queue) === undefined) this.#seen.delete(queue);
+      for (const key of this.#seen.keys()) if (declarations.get(key) === undefined) this.#seen.delete(key);
       const before = this.#unused;
       this.#unused = new Set();
-      for (const binding of [...bindings.all()]) {
-        if (isCollectorRecord(binding.queue)) continue;
-        if (expiringQueue(binding.queue) !== null) {
-          if (this.#isDue(binding)) this.#due.push(binding);
-        } else if (isOwnerRecord(binding.queue)) this.#removeOrphanedRecord(binding, before);
-        else if (endsWithConsumers(binding.queue) || isAutoDelete(binding)) this.#removeUnused(binding, before);
-        else if (!isExclusive(binding)) this.#checkIdleTime(binding, nowMs);
-      }
+      for (const stored of [...declarations.all()]) this.#check(stored, before, nowMs);
       if (!wasExpiring) this.#expireDue();
     });
   }
 
+  /** `before`: the keys that were unused at the last check. */
+  #check(stored: Stored, before: ReadonlySet<string>, nowMs: number): void {
+    switch (stored.kind) {
+      case 'binding':
+        return endsWithConsumers(stored.queue)
+          ? this.#removeUnused(stored, before)
+          : this.#checkIdleTime(stored, nowMs);
+      case 'exclusive':
+        if (stored.isAutoDelete) this.#removeUnused(stored, before);
+        return;
+      case 'auto-delete':
+        return this.#removeUnused(stored, before);
+      case 'expiry':
+        if (this.#isDue(stored)) this.#due.push(stored);
+        return;
+      case 'durable-owner':
+        // A master of an earlier version leaves the owner behind when it removes a durable subscription.
+        if (this.#context.state.declarations.get(stored.queue) === undefined) this.#removeUnused(stored, before);
+        return;
+      case 'collector':
+        return;
+    }
+  }
+
   /** The time begins anew with each master, and after the broker's time was set. */
-  #isDue(record: Binding): boolean {
+  #isDue(expiry: Stored<'expiry'>): boolean {
     const { state, changes, attachments, now } = this.#context;
-    if (state.bindings.get(record.queue) !== record || changes.isInFlight(record.queue)) return false;
-    const queue = expiringQueue(record.queue)!;
-    const seenMs = this.#seen.get(record.queue) ?? -Infinity;
+    const { key, queue, unusedMs } = expiry;
+    if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return false;
+    const seenMs = this.#seen.get(key) ?? -Infinity;
     if (!attachments.isUsed(queue) && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
-      return now() - seenMs >= Number(record.notFrom) && !changes.isInFlight(queue);
-    this.#seen.set(record.queue, now());
+      return now() - seenMs >= unusedMs && !changes.isInFlight(queue);
+    this.#seen.set(key, now());
     return false;
   }
 
@@ -105,8 +120,8 @@ export class IdleBindingExpiry {
   #expireDue(): void {
     const { timers } = this.#context;
     for (let i = 0; i < expiredAtOnceMax && this.#due.length > 0; i++) {
-      const record = this.#due.at(-1)!;
-      if (this.#isDue(record) && !this.#expire(expiringQueue(record.queue)!)) break;
+      const expiry = this.#due.at(-1)!;
+      if (this.#isDue(expiry) && !this.#expire(expiry.queue)) break;
       this.#due.pop();
     }
     if (this.#due.length > 0) timers.after(expiryPauseMs, () => this.#expireDue());
@@ -118,25 +133,18 @@ export class IdleBindingExpiry {
   }
 
   /**
-   * Removes an ownership record whose durable subscription is gone. A master of an earlier version leaves it behind.
-   */
-  #removeOrphanedRecord(record: Binding, before: ReadonlySet<string>): void {
-    if (this.#context.state.bindings.get(record.topic) === undefined) this.#removeUnused(record, before);
-  }
-
-  /**
    * The queue is removed at the second check without consumers. A consumer that reconnects at once therefore finds the
    * messages sent in the meantime.
    */
-  #removeUnused(binding: Binding, before: ReadonlySet<string>): void {
-    const { queue } = binding;
+  #removeUnused(stored: Stored, before: ReadonlySet<string>): void {
+    const { key } = stored;
     const { changes, attachments } = this.#context;
-    if (attachments.isUsed(queue) || changes.isInFlight(queue)) return;
-    if (before.has(queue)) changes.unbind(binding);
-    else this.#unused.add(queue);
+    if (attachments.isUsed(key) || changes.isInFlight(key)) return;
+    if (before.has(key)) changes.remove(stored);
+    else this.#unused.add(key);
   }
 
-  #checkIdleTime(binding: Binding, nowMs: number): void {
+  #checkIdleTime(binding: Stored<'binding'>, nowMs: number): void {
     const { queue, usedMs } = binding;
     const { options, changes, attachments } = this.#context;
     const { deleteIdleMs } = options.policyOf(queue);
@@ -144,16 +152,15 @@ export class IdleBindingExpiry {
     // Logged, so that the idle time does not restart with each master.
     if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
       this.#seen.delete(queue);
-      if (this.#corrected++ < correctedMax) changes.bind(queue, binding);
+      if (this.#corrected++ < correctedMax) changes.declare(binding);
       return;
     }
     if (attachments.isUsed(queue)) this.#seen.set(queue, nowMs);
     const seenMs = this.#seen.get(queue);
-    if (seenMs !== undefined && seenMs - usedMs >= deleteIdleMs * loggedFraction)
-      return void changes.bind(queue, binding);
+    if (seenMs !== undefined && seenMs - usedMs >= deleteIdleMs * loggedFraction) return void changes.declare(binding);
     // The last use that an earlier master logged may be that much too early.
     if (nowMs - (seenMs ?? usedMs + deleteIdleMs * loggedFraction) < deleteIdleMs) return;
     this.#seen.delete(queue);
-    changes.unbind(binding);
+    changes.remove(binding);
   }
 }

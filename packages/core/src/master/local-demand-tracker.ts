@@ -1,3 +1,4 @@
+import { isTopicSource } from '../model/declarations.ts';
 import { advisoryPrefix } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
@@ -26,7 +27,8 @@ export class LocalDemandTracker {
     this.#incoming = new IncomingLinkMessages(state);
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
-    for (const { topic } of state.bindings.all()) for (const part of splitComposite(topic)) this.#changed.add(part);
+    for (const one of state.declarations.all())
+      if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
     this.#recordChanges();
   }
@@ -50,7 +52,7 @@ export class LocalDemandTracker {
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
     if (destination.startsWith('/topic/')) {
-      const bound = [...this.#context.state.bindings.of(destination)].some(({ topic }) =>
+      const bound = [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
         splitComposite(topic).includes(destination),
       );
       const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
@@ -61,7 +63,7 @@ export class LocalDemandTracker {
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
     // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
-    if (this.#context.state.bindings.keeps(destination)) return null;
+    if (this.#context.state.declarations.keeps(destination)) return null;
     if (hasWildcard(destination)) {
       const count = this.#countSubscribers(destination);
       if (count === 0) this.#matchingQueues.delete(destination);

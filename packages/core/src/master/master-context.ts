@@ -1,6 +1,6 @@
 import { Advisories } from './advisories.ts';
 import { Attachments } from './attachments.ts';
-import { BindingChanges } from './binding-changes.ts';
+import { DeclarationChanges } from './declaration-changes.ts';
 import { ConsumerMarks } from './consumer-marks.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { EarlyPublications } from './early-publications.ts';
@@ -29,7 +29,7 @@ export interface MasterContext extends MasterPorts {
   readonly marks: ConsumerMarks;
   readonly attachments: Attachments;
   readonly leaseExpiry: LeaseExpiry;
-  readonly changes: BindingChanges;
+  readonly changes: DeclarationChanges;
   readonly collectors: TopicCollectors;
   readonly router: TopicRouter;
   readonly retention: TopicRetention;
@@ -53,7 +53,7 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const settlements = new MasterSettlements(ports, dispatcher, writer);
   const marks = new ConsumerMarks(ports);
   const attachments = new Attachments(ports, dispatcher, marks);
-  const changes = new BindingChanges(ports, settlements);
+  const changes = new DeclarationChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
   return {
     ...ports,

@@ -2,7 +2,6 @@ import type { LogPosition } from '@lockstep/kernel';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
-import { isLockedFor } from '../model/destinations/declared-queue.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isTopic, encodeEmptyRoute, encodeNotedRoute } from '../model/destinations/topic-route.ts';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
@@ -159,14 +158,14 @@ export class MasterLinkPort implements LinkPort {
   connect(remoteDemand: RemoteDemandSource): void {
     const { dispatcher, options } = this.#context;
     const { timers } = dispatcher;
-    const { queues, bindings } = this.#state;
+    const { queues, declarations } = this.#state;
     this.#remoteDemand = remoteDemand;
     this.#linkConsumers = new LinkConsumers(remoteDemand, {
       dispatcher,
       queues,
       filterOf: options.filterOf,
       timers,
-      isExclusive: (queue) => bindings.exclusive.size > 0 && isLockedFor('', bindings.get(queue)),
+      isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
     });
     dispatcher.changedQueues = this.#outdated;
     this.#searches.push(this.#search(() => true));

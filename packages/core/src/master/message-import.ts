@@ -1,14 +1,12 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
-import { ownerRecord } from '../model/destinations/records.ts';
-import { isSameBinding } from '../state/bindings.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
+import type { Binding, Declaration } from '../model/declarations.ts';
+import { isSameDeclaration } from '../model/declaration-encoding.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** A queue with its binding to topics. */
-export interface ImportedBinding extends BindingOptions {
-  readonly queue: string;
+export interface ImportedBinding extends Binding {
   /** See `Replica.durableOwnerOf`. */
   readonly owner: string | null;
 }
@@ -21,7 +19,7 @@ export interface ImportedBinding extends BindingOptions {
 export class MessageImport {
   readonly #context: MasterContext;
   readonly #writer = new ImportWriter();
-  readonly #bindings: (BindingOptions & { readonly queue: string })[] = [];
+  readonly #declarations: Declaration[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
@@ -64,14 +62,12 @@ export class MessageImport {
   }
 
   /** Takes effect just before the messages become visible. Returns false if the queue exists with another binding. */
-  bind({ owner, ...binding }: ImportedBinding): boolean {
-    const { queue } = binding;
-    const known = this.#context.state.bindings.get(queue);
-    if (known !== undefined) return isSameBinding(known, binding);
-    if (owner !== null) {
-      this.#bindings.push({ queue: ownerRecord(queue, owner), topic: queue, selector: '', notFrom: owner });
-    }
-    this.#bindings.push(binding);
+  bind({ queue, topic, selector, notFrom, owner }: ImportedBinding): boolean {
+    const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
+    const known = this.#context.state.declarations.get(queue);
+    if (known !== undefined) return isSameDeclaration(known, binding);
+    if (owner !== null) this.#declarations.push({ kind: 'durable-owner', queue, login: owner });
+    this.#declarations.push(binding);
     return true;
   }
 
@@ -86,9 +82,9 @@ export class MessageImport {
     if (this.isVoid || state.transactions.unstreamed.length !== this.#messages) return 'void';
     this.#command ??= this.#writer.end();
     if (this.#command.length > this.#commandBytesMax) return 'too-large';
-    for (let next = this.#bindings[0]; next !== undefined; next = this.#bindings[0]) {
-      if (!changes.bind(next.queue, next)) return 'later';
-      this.#bindings.shift();
+    for (let next = this.#declarations[0]; next !== undefined; next = this.#declarations[0]) {
+      if (!changes.declare(next)) return 'later';
+      this.#declarations.shift();
     }
     return proposer.propose([this.#command]) ?? 'later';
   }

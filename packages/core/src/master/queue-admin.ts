@@ -3,7 +3,6 @@ import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/c
 import type { HolderDetails } from '../model/status.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeSettleHead } from '../model/commands/encoder.ts';
-import { expiryRecord } from '../model/destinations/records.ts';
 import { withoutBroker } from '../model/destinations/remote-queue.ts';
 import { isOriginGone, isQueueGone } from '../state/dead-letter-origins.ts';
 import type { MessageReference } from '../model/effects.ts';
@@ -186,9 +185,10 @@ export class QueueAdmin {
    * binding to a topic is removed as well, which ends a durable subscription.
    */
   forget(queue: string): ProposedAdminWork | null {
-    const binding = this.#context.state.bindings.get(queue) ?? this.#context.state.bindings.get(expiryRecord(queue));
+    const { declarations } = this.#context.state;
+    const stored = declarations.get(queue) ?? declarations.expiryOf(queue);
     const hasConsumers = this.#context.dispatcher.countConsumers(queue).consumers > 0;
-    if (binding !== undefined && !hasConsumers && !this.#context.changes.unbind(binding)) return null;
+    if (stored !== undefined && !hasConsumers && !this.#context.changes.remove(stored)) return null;
     const out = new ByteWriter(0);
     writeForgetQueue(out, this.#context.names.bytesOf(queue));
     return this.#propose(queue, null, [out]);

@@ -1,24 +1,25 @@
-import { collectorRecord } from '../model/destinations/records.ts';
-import type { BindingChanges } from './binding-changes.ts';
+import type { Declaration } from '../model/declarations.ts';
+import { keyOf } from '../model/declaration-encoding.ts';
+import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
 
-/** Bindings that are changed before the master waits for the log. */
+/** Collectors that are changed before the master waits for the log. */
 const changedAtOnceMax = 1000;
 const levelCheckMs = 1000;
 
 /**
- * Makes the bindings in the log equal to the `topics` of the policies. A queue keeps its messages when it stops
+ * Makes the collectors in the log equal to the `topics` of the policies. A queue keeps its messages when it stops
  * collecting a topic.
  */
 export class TopicCollectors {
   readonly #ports: MasterPorts;
-  readonly #changes: BindingChanges;
+  readonly #changes: DeclarationChanges;
   #isOutdated = true;
-  /** The record of the last change. */
+  /** The key of the last change. */
   #lastChanged = '';
 
-  constructor(ports: MasterPorts, changes: BindingChanges) {
+  constructor(ports: MasterPorts, changes: DeclarationChanges) {
     this.#ports = ports;
     this.#changes = changes;
   }
@@ -41,23 +42,25 @@ export class TopicCollectors {
   update(): boolean {
     if (!this.#isOutdated) return true;
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
-    const wanted = new Map(this.#ports.options.collectors().map((one) => [collectorRecord(one), one]));
+    const wanted = new Map<string, Declaration>();
+    for (const { queue, topic, selector } of this.#ports.options.collectors()) {
+      const collector: Declaration = { kind: 'collector', queue, topic, selector };
+      wanted.set(keyOf(collector), collector);
+    }
     if (!hasFeature(this.#ports.options, 'queueRecords')) {
       if (wanted.size > 0) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
       this.#isOutdated = false;
       return true;
     }
-    const { bindings } = this.#ports.state;
-    const changes: (readonly [record: string, propose: () => boolean])[] = [];
-    for (const [record, { topic, selector }] of wanted) {
-      const bind = (): boolean => this.#changes.bind(record, { topic, selector, notFrom: '' });
-      if (bindings.get(record) === undefined) changes.push([record, bind]);
-    }
-    for (const stored of [...bindings.collectors.values()].flatMap((records) => [...records]))
-      if (!wanted.has(stored.queue)) changes.push([stored.queue, () => this.#changes.unbind(stored)]);
-    for (const [record, propose] of changes.slice(0, changedAtOnceMax)) {
+    const { declarations } = this.#ports.state;
+    const changes: (readonly [key: string, propose: () => boolean])[] = [];
+    for (const [key, collector] of wanted)
+      if (declarations.get(key) === undefined) changes.push([key, () => this.#changes.declare(collector)]);
+    for (const stored of [...declarations.collectors.values()].flatMap((ofQueue) => [...ofQueue]))
+      if (!wanted.has(stored.key)) changes.push([stored.key, () => this.#changes.remove(stored)]);
+    for (const [key, propose] of changes.slice(0, changedAtOnceMax)) {
       if (!propose()) break;
-      this.#lastChanged = record;
+      this.#lastChanged = key;
     }
     this.#isOutdated = changes.length > 0;
     return !this.#isOutdated;

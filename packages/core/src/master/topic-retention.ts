@@ -1,5 +1,5 @@
 import { retainedQueueName } from '../model/destinations/topic-route.ts';
-import type { BindingChanges } from './binding-changes.ts';
+import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { MasterPorts } from './master-ports.ts';
 
@@ -11,12 +11,12 @@ const removedAtOnceMax = 4000;
  */
 export class TopicRetention {
   readonly #ports: MasterPorts;
-  readonly #changes: BindingChanges;
+  readonly #changes: DeclarationChanges;
   readonly #settlements: MasterSettlements;
   /** Topics whose queue may have grown since the last turn. */
   readonly #grown = new Set<string>();
 
-  constructor(ports: MasterPorts, changes: BindingChanges, settlements: MasterSettlements) {
+  constructor(ports: MasterPorts, changes: DeclarationChanges, settlements: MasterSettlements) {
     this.#ports = ports;
     this.#changes = changes;
     this.#settlements = settlements;
@@ -32,13 +32,13 @@ export class TopicRetention {
   /** Applies the current policy when a message for the topic arrives. */
   applyPolicy(topic: string): void {
     const { retained } = this.#ports.options.policyOf(topic);
-    const bindings = this.#ports.state.bindings;
-    if (retained === 0 && bindings.size === 0) return;
+    const declarations = this.#ports.state.declarations;
+    if (retained === 0 && declarations.size === 0) return;
     const queue = retainedQueueName(topic);
-    const bound = bindings.get(queue);
+    const bound = declarations.get(queue);
     if (retained > 0 === (bound !== undefined) || this.#changes.isInFlight(queue)) return;
-    if (bound === undefined) this.#changes.bind(queue, { topic, selector: '', notFrom: '' });
-    else this.#changes.unbind(bound);
+    if (bound === undefined) this.#changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    else this.#changes.remove(bound);
   }
 
   get hasWork(): boolean {

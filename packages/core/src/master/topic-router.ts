@@ -4,7 +4,7 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
-import { receivingQueue } from '../model/destinations/records.ts';
+import type { TopicSource } from '../state/declarations.ts';
 import {
   isRetainedQueue,
   isTopic,
@@ -16,9 +16,8 @@ import {
 import type { Message } from '../model/effects.ts';
 import type { MessageFilter } from '../model/message-filter.ts';
 import { readMessage } from '../model/read-message.ts';
-import type { Binding } from '../state/bindings.ts';
 import type { NodeMessage } from '../stream/messages.ts';
-import type { BindingChanges } from './binding-changes.ts';
+import type { DeclarationChanges } from './declaration-changes.ts';
 import type { TopicCollectors } from './topic-collectors.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -39,14 +38,14 @@ export class TopicRouter {
   /** The comparisons that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(comparisonsPerTurn);
   readonly #ports: MasterPorts;
-  readonly #changes: BindingChanges;
+  readonly #changes: DeclarationChanges;
   readonly #collectors: TopicCollectors;
   readonly #reader: StreamedMessageReader;
-  readonly #filters = new WeakMap<Binding, MessageFilter>();
+  readonly #filters = new WeakMap<TopicSource, MessageFilter>();
   /** The full queues that miss the messages of the last routing, with their topics. */
   #missed: (readonly [topic: string, queue: string])[] = [];
 
-  constructor(ports: MasterPorts, changes: BindingChanges, collectors: TopicCollectors) {
+  constructor(ports: MasterPorts, changes: DeclarationChanges, collectors: TopicCollectors) {
     this.#ports = ports;
     this.#changes = changes;
     this.#collectors = collectors;
@@ -58,7 +57,7 @@ export class TopicRouter {
     return this.turnBudget.isSpent || this.isRouteUncertain(topic);
   }
 
-  /** See `BindingChanges.affectsTopic`. */
+  /** See `DeclarationChanges.affectsTopic`. */
   isRouteUncertain(topic: string): boolean {
     return !this.#collectors.update() || this.#changes.affectsTopic(topic);
   }
@@ -80,15 +79,15 @@ export class TopicRouter {
   }
 
   #route(topic: string, message: Message, sender: string): string | null {
-    const bound = this.#ports.state.bindings.of(topic);
+    const bound = this.#ports.state.declarations.matching(topic);
     if (bound.size === 0) return null;
     this.turnBudget.spend(bound.size);
     const selected: string[] = [];
     let rejected: string[] = [];
     let full: Set<string> | null = null;
-    for (const binding of bound) {
-      const queue = receivingQueue(binding.queue);
-      const selects = this.#selects(binding, message, sender);
+    for (const source of bound) {
+      const { queue } = source;
+      const selects = this.#selects(source, message, sender);
       // A full queue misses the message, unless its policy removes old ones.
       const isMissed = selects && !this.#ports.limits.hasCapacity(queue);
       if (isMissed) (full ??= new Set()).add(queue);
@@ -96,8 +95,8 @@ export class TopicRouter {
     }
     for (const queue of full ?? []) this.#missed.push([topic, queue]);
     if (selected.length === 0) return null;
-    if (rejected.length > 0 && this.#ports.state.bindings.collectors.size > 0) {
-      // A collecting queue can have several bindings, and one that selects the message suffices.
+    if (rejected.length > 0 && this.#ports.state.declarations.collectors.size > 0) {
+      // A collecting queue can have several sources, and one that selects the message suffices.
       const receiving = new Set(selected);
       rejected = rejected.filter((queue) => !receiving.has(queue));
     }
@@ -107,7 +106,7 @@ export class TopicRouter {
   /** Returns the parts of a transaction, with routes for topics; null: a later turn must decide. */
   routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
     if (this.#missed.length > 0) this.#missed = [];
-    if (this.#ports.state.bindings.size === 0 && !this.#changes.hasAny) return commands;
+    if (this.#ports.state.declarations.size === 0 && !this.#changes.hasAny) return commands;
     if (this.turnBudget.isSpent) return null;
     const routedParts: Uint8Array[] = [];
     for (const [i, command] of commands.entries()) {
@@ -131,14 +130,16 @@ export class TopicRouter {
     return out.view(0, out.length);
   }
 
-  #selects(binding: Binding, message: Message, sender: string): boolean {
-    if (binding.notFrom !== '' && binding.notFrom === sender) return false;
-    // `TopicRetention` removes old messages from these queues.
-    if (isRetainedQueue(binding.queue) && binding.queue === retainedQueueName(binding.topic))
-      return message.attributes?.persistence !== 'no';
-    if (binding.selector === '') return true;
-    let filter = this.#filters.get(binding);
-    if (filter === undefined) this.#filters.set(binding, (filter = this.#ports.options.filterOf(binding.selector)));
+  #selects(source: TopicSource, message: Message, sender: string): boolean {
+    if (source.kind === 'binding') {
+      if (source.notFrom !== '' && source.notFrom === sender) return false;
+      // `TopicRetention` removes old messages from these queues.
+      if (isRetainedQueue(source.queue) && source.queue === retainedQueueName(source.topic))
+        return message.attributes?.persistence !== 'no';
+    }
+    if (source.selector === '') return true;
+    let filter = this.#filters.get(source);
+    if (filter === undefined) this.#filters.set(source, (filter = this.#ports.options.filterOf(source.selector)));
     return filter.matches(message, false, 1);
   }
 }

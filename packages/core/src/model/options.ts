@@ -4,7 +4,7 @@ import type { Advisory } from './advisories.ts';
 import type { NewMessage } from './requests.ts';
 import { defaultPolicy } from './destination-policy.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
-import type { Collector } from './destinations/records.ts';
+import type { Collector } from './declarations.ts';
 import type { MessageFilter } from './message-filter.ts';
 import { noRecordPort } from './record-port.ts';
 import type { RecordPort } from './record-port.ts';

@@ -1,7 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 import type { MessageAttributes } from './attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
-import type { QueueDeclaration } from './destinations/declared-queue.ts';
+import type { QueueDeclaration } from './declarations.ts';
 
 /** How the messages of a subscription are settled. `auto`: the protocol side settles each message after writing it. */
 export type AckMode = 'auto' | 'client' | 'client-individual';

@@ -1,6 +1,6 @@
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import type { MessageChunk } from '../state/message-chunk.ts';
-import type { Binding } from '../state/bindings.ts';
+import type { Stored } from '../state/declarations.ts';
 import type { CapturedDuplicateIds, DuplicateLimits } from '../state/duplicate-ids.ts';
 import type { PendingCopy } from '../state/pending-copies.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
@@ -33,7 +33,7 @@ export interface CapturedState {
   readonly duplicateLimits: DuplicateLimits;
   readonly duplicateIds: CapturedDuplicateIds;
   /** In no particular order. */
-  readonly bindings: readonly Binding[];
+  readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;
   readonly settings: readonly SettingsRevision[];
   /** Null: copies are not enabled. */
@@ -70,14 +70,14 @@ export function captureState(state: ReplicatedState): CapturedState {
   const streams = [...state.streams.values()].map(copyOf);
   const { limits: duplicateLimits } = state.duplicateIds;
   const duplicateIds = state.duplicateIds.capture();
-  const bindings = [...state.bindings.all()];
+  const declarations = [...state.declarations.all()];
   const links = captureLinkState(state.links);
   return {
     applied,
     mastershipStart,
     duplicateLimits,
     duplicateIds,
-    bindings,
+    declarations,
     links,
     settings: state.settings.revisions,
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,

@@ -21,8 +21,8 @@ export const recordType = {
   duplicateIds: 11,
   /** Owners of temporary queues among the clients of the stream's node. */
   owners: 12,
-  /** Queues bound to topics, ordered by position. */
-  bindings: 20,
+  /** Declarations of queues, ordered by position. */
+  declarations: 20,
   /** The agreed state with other brokers: see `captureLinkState`. Absent for a broker without links. */
   links: 30,
   /** Present if copies are enabled, without content or with messages: see `PendingCopies`. */

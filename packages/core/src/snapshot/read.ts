@@ -1,5 +1,6 @@
 import { assert, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+import { readDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
 import { ByteReader } from '../model/commands/byte-reader.ts';
@@ -100,8 +101,8 @@ export class StateSnapshotReader {
       case recordType.duplicateIds:
         this.#duplicateIds(input);
         break;
-      case recordType.bindings:
-        this.#bindings(input);
+      case recordType.declarations:
+        this.#declarations(input);
         break;
       case recordType.links:
         while (input.at < input.end) this.#links.read(input);
@@ -210,12 +211,10 @@ export class StateSnapshotReader {
     this.#stream = stream;
   }
 
-  #bindings(input: ByteReader): void {
+  #declarations(input: ByteReader): void {
     while (input.at < input.end) {
       const [position, usedMs] = [input.number(), input.number()];
-      const [queue, topic] = [this.#names.read(input), this.#names.read(input)];
-      const [selector, notFrom] = [this.#names.read(input), this.#names.read(input)];
-      this.#state.bindings.set({ position, usedMs, queue, topic, selector, notFrom });
+      this.#state.declarations.set(readDeclaration(input, this.#names), position, usedMs);
     }
   }
 

@@ -1,4 +1,5 @@
 import { encodeText } from '@lockstep/kernel';
+import { writeDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { writeAttributes } from '../model/commands/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
@@ -55,11 +56,11 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
     yield* this.#duplicateIds(this.#capture.duplicateIds);
-    const bindings = [...this.#capture.bindings].sort((a, b) => a.position - b.position);
-    yield* this.#runs(recordType.bindings, bindings, ({ position, usedMs, queue, topic, selector, notFrom }) => {
-      this.#record.number(position);
-      this.#record.number(usedMs);
-      for (const text of [queue, topic, selector, notFrom]) this.#record.prefixed(encodeText(text));
+    const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
+    yield* this.#runs(recordType.declarations, declarations, (stored) => {
+      this.#record.number(stored.position);
+      this.#record.number(stored.usedMs);
+      writeDeclaration(this.#record, stored);
     });
     yield* this.#runs(recordType.links, this.#capture.links, (item) => writeLinkItem(this.#record, item));
     if (this.#capture.copies !== null) yield* this.#copies(this.#capture.copies);

@@ -9,7 +9,7 @@ import type { ReplicatedState } from './replicated-state.ts';
 
 /** Returns what another broker must keep of a dead letter, so that it can return; null: the queue's name suffices. */
 export function findHome(state: ReplicatedState, origin: string, message: Message): DeadLetterHome | null {
-  const isOwn = isTopicBacklog(origin) || state.bindings.keeps(origin);
+  const isOwn = isTopicBacklog(origin) || state.declarations.keeps(origin);
   const home = readRemoteQueue(origin) ?? (isOwn ? { broker: state.links.self.broker, queue: origin } : null);
   return home === null ? null : { ...home, topic: readFirstTopic(message) };
 }
@@ -23,14 +23,14 @@ export function originOf({ links }: ReplicatedState, home: DeadLetterHome): stri
 }
 
 /** The queue was a temporary one or a durable subscription that no longer exists, or the name is no queue's. */
-export function isQueueGone({ temporaryQueues, bindings }: ReplicatedState, queue: string): boolean {
+export function isQueueGone({ temporaryQueues, declarations }: ReplicatedState, queue: string): boolean {
   if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
-  return temporaryQueues.isGone(queue) || (isTopicBacklog(queue) && bindings.get(queue) === undefined);
+  return temporaryQueues.isGone(queue) || (isTopicBacklog(queue) && declarations.get(queue) === undefined);
 }
 
 /** The queue of a virtual topic belongs to the broker at which it is bound: links do not take its messages there. */
 export function isOriginGone(state: ReplicatedState, queue: string): boolean {
-  return isQueueGone(state, queue) || (isVirtualTopicQueue(queue) && state.bindings.get(queue) === undefined);
+  return isQueueGone(state, queue) || (isVirtualTopicQueue(queue) && state.declarations.get(queue) === undefined);
 }
 
 /** Describes a dead letter to an operator. */

@@ -75,8 +75,8 @@ export function addForward({ links, messages }: ReplicatedState, forward: Pendin
 }
 
 /** Returns the bound queues that receive a message with that route. */
-export function boundQueues({ bindings }: ReplicatedState, route: string): readonly string[] {
-  return selectRoutedQueues(route, bindings.queuesOf(readRouteTopic(route)));
+export function boundQueues({ declarations }: ReplicatedState, route: string): readonly string[] {
+  return selectRoutedQueues(route, declarations.queuesOf(readRouteTopic(route)));
 }
 
 /** The entry that stores a message also determines the brokers that receive it, independent of later masters. */

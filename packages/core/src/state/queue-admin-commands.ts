@@ -10,7 +10,6 @@ import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { countPresent } from './present-messages.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { receivingQueue } from '../model/destinations/records.ts';
 
 /** Applies an operator's command for a queue, whose type has been read. False: it is another command. */
 export function applyQueueCommand(
@@ -88,12 +87,12 @@ function moveFound(state: ReplicatedState, from: Queue, target: Queue): void {
 
 /** Gives the record at `position` to a message that waits for a copy of the one at `original`. */
 function takeCopy(state: ReplicatedState, position: LogPosition, original: number): void {
-  const { copies, messages, temporaryQueues, bindings } = state;
+  const { copies, messages, temporaryQueues, declarations } = state;
   const copy = copies.remove(original);
   if (copy === null) return;
   const { destination, size, place } = copy;
   // The queue may have been deleted with its messages meanwhile.
-  const isUnbound = isTopicBacklog(destination) && bindings.get(destination) === undefined;
+  const isUnbound = isTopicBacklog(destination) && declarations.get(destination) === undefined;
   if (isUnbound || !temporaryQueues.accepts(destination)) {
     state.accounts.leave(destination, 'deleted');
     return state.accounts.end(destination);
@@ -103,11 +102,11 @@ function takeCopy(state: ReplicatedState, position: LogPosition, original: numbe
 }
 
 /** Nobody knows whether a selector matched the message, so a queue with one does not count it. */
-function countLost({ accounts, bindings }: ReplicatedState, position: number, destination: string): void {
+function countLost({ accounts, declarations }: ReplicatedState, position: number, destination: string): void {
   const queuesOf = (topic: string): readonly string[] =>
-    [...bindings.of(topic)]
-      .filter((binding) => binding.position < position && binding.selector === '')
-      .map(({ queue }) => receivingQueue(queue));
+    [...declarations.matching(topic)]
+      .filter((source) => source.position < position && source.selector === '')
+      .map(({ queue }) => queue);
   for (const queue of new Set(isTopic(destination) ? queuesOf(destination) : splitComposite(destination))) {
     accounts.enter(queue);
     accounts.leave(queue, 'lost');

@@ -1,4 +1,4 @@
-import { Bindings } from './bindings.ts';
+import { Declarations } from './declarations.ts';
 import { DuplicateIds } from './duplicate-ids.ts';
 import { MessageStore } from './message-store.ts';
 import { PendingCopies } from './pending-copies.ts';
@@ -24,7 +24,7 @@ export interface MastershipStart {
  */
 export class ReplicatedState {
   /**
-   * Called when the state gets a new queue, a binding, a shared record or its only expiring message. Each may give a
+   * Called when the state gets a new queue, a declaration, a shared record or its only expiring message. Each may give a
    * part of the master work. Not part of the replicated state.
    */
   onRareChange: (() => void) | null = null;
@@ -36,7 +36,7 @@ export class ReplicatedState {
     onFirstDestroyed: (queue, reason) => this.onFirstDestroyed?.(queue, reason),
   });
   readonly messages: MessageStore = new MessageStore(this.accounts, () => this.onRareChange?.());
-  readonly bindings: Bindings = new Bindings(() => this.onRareChange?.());
+  readonly declarations: Declarations = new Declarations(() => this.onRareChange?.());
   readonly links: ReplicatedLinkState = new ReplicatedLinkState();
   readonly proposalStreams: ProposalStreams = new ProposalStreams();
   /** All queue objects, including empty ones. */
@@ -68,7 +68,7 @@ export class ReplicatedState {
   }
 
   #isKept(queue: string): boolean {
-    if (this.bindings.keeps(queue) || this.queues.get(queue)?.paused === true) return true;
+    if (this.declarations.keeps(queue) || this.queues.get(queue)?.paused === true) return true;
     return [...this.streams.values()].some(({ marks }) => marks.has(queue));
   }
 }

@@ -13,7 +13,7 @@ import { MessageCommands } from './message-commands.ts';
 import { applyQueueCommand } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { StreamCommands } from './stream-commands.ts';
-import { applyBind, applyUnbind } from './topic-commands.ts';
+import { applyBind, applyUnbind } from './declaration-commands.ts';
 import type { TransactionPart } from './proposal-stream-state.ts';
 
 const noParts: readonly TransactionPart[] = [];

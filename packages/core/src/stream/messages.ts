@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
-import type { BindingOptions } from '../model/destinations/records.ts';
+import type { DeclarationTexts } from '../model/declaration-encoding.ts';
 
 /**
  * The messages between a master and the nodes that serve clients: plain data, in order in each direction. The receiver
@@ -41,8 +41,11 @@ export interface ConsumerRequest {
   readonly window: number;
   /** Null: the default attributes, which is the usual case. */
   readonly attributes: ConsumerAttributes | null;
-  /** The topics to which its queue must be bound before it is served; null: none, which is the usual case. */
-  readonly binding: BindingOptions | null;
+  /**
+   * What the log must hold before the consumer is served (`requestDeclaration`); null: nothing, which is the usual
+   * case.
+   */
+  readonly binding: DeclarationTexts | null;
 }
 
 /**

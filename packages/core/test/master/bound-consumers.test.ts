@@ -17,7 +17,7 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
   const connection = new EdgeConnection(node);
   connection.lastAttachedNode = { isAttached: true, collectMessages() {} } as unknown as AttachedNode;
   const context = {
-    state: { bindings: new Map([[queue, { queue, ...binding, usedMs: 0 }]]) },
+    state: { declarations: new Map([[queue, { kind: 'binding', queue, ...binding, usedMs: 0 }]]) },
     options: { policyOf: () => defaultPolicy },
     changes: { isInFlight: () => false },
     dispatcher: { countConsumers: () => ({ consumers }), consumersOf: () => [{ receiver: { node: 'a' } }] },

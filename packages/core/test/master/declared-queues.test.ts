@@ -1,7 +1,7 @@
 import { assert, encodeText } from '@lockstep/kernel';
 import t from 'tap';
 import { commandType, commandVersion } from '../../src/model/commands/format.ts';
-import { declaredBinding } from '../../src/model/destinations/declared-queue.ts';
+import { requestDeclaration } from '../../src/model/declaration-encoding.ts';
 import type { MasterMessage } from '../../src/index.ts';
 import { MasterBench, attachedConsumer } from '../support/master-bench.ts';
 import type { TestNode } from '../support/master-bench.ts';
@@ -28,7 +28,7 @@ t.test('a SUBSCRIBE to an exclusive queue is refused only while the owner’s no
   const bench = new MasterBench({ wallMs: () => nowMs });
   const [a, b] = [bench.node('a'), bench.node('b')];
   reportOwner(a, 1, true);
-  const binding = declaredBinding({ isExclusive: true, isAutoDelete: false }, 'o');
+  const { binding } = requestDeclaration({ kind: 'exclusive', queue, owner: 'o', isAutoDelete: false });
   a.sendToMaster({ type: 'subscribe', ...attachedConsumer(1, queue), binding });
   t.same(answers(bench.rest(), 'a'), ['1 taken']);
   const pass = (): string[] => {
@@ -44,7 +44,7 @@ t.test('a SUBSCRIBE to an exclusive queue is refused only while the owner’s no
   t.same([pass(), pass()], [[], []], 'the client may be the owner, which has moved to another node');
   bench.mastership.expireLease('a', true);
   t.same(pass(), ['2 taken']);
-  t.equal(bench.state.bindings.size, 0);
+  t.equal(bench.state.declarations.size, 0);
 });
 
 t.test('a client of a node that was away gets its exclusive queue again when the node is back', async (t) => {
@@ -58,7 +58,7 @@ t.test('a client of a node that was away gets its exclusive queue again when the
       return answers(bench.rest(), 'b');
     };
     reportOwner(a, 1, true);
-    const binding = declaredBinding({ isExclusive: true, isAutoDelete: false }, 'o');
+    const { binding } = requestDeclaration({ kind: 'exclusive', queue, owner: 'o', isAutoDelete: false });
     const consumer = { ...attachedConsumer(1, queue), binding };
     a.sendToMaster({ type: 'subscribe', ...consumer });
     t.same(answers(bench.rest(), 'a'), ['1 taken']);

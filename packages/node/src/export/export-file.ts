@@ -69,7 +69,7 @@ function textOrBase64(name: 'headers' | 'body', bytes: Uint8Array): Record<strin
 }
 
 /** A queue that receives messages from topics. */
-export interface ExportedBinding extends Omit<Binding, 'position' | 'usedMs'> {
+export interface ExportedBinding extends Binding {
   /** See `Replica.durableOwnerOf`. */
   readonly owner: string | null;
 }

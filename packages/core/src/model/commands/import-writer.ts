@@ -3,12 +3,11 @@ import { ByteWriter } from './byte-writer.ts';
 import { writeEnqueue, writeImportEnd, writeMastershipStart } from './encoder.ts';
 import type { ImportedHistory } from './encoder.ts';
 import { commandType } from './format.ts';
-import { writeBind } from './topics.ts';
-import { ownerRecord } from '../destinations/records.ts';
+import type { Binding, Declaration } from '../declarations.ts';
+import { writeBind } from './declarations.ts';
 import { encodeNotedRoute, encodeSingleQueueRoute } from '../destinations/topic-route.ts';
 import type { Message } from '../effects.ts';
 import type { NewMessage } from '../requests.ts';
-import type { Binding } from '../../state/bindings.ts';
 
 const scratchBytesKept = 4 * 1024 * 1024;
 
@@ -44,17 +43,21 @@ export class ImportWriter {
   }
 
   /** Binds a queue to topics, between `begin` and the first message. The binding takes effect at once. */
-  binding({ queue, ...options }: Omit<Binding, 'position' | 'usedMs'>, wallMs: number): Uint8Array {
-    this.#out.clear();
-    writeBind(this.#out, queue, options, wallMs);
-    return this.#written();
+  binding(binding: Binding, wallMs: number): Uint8Array {
+    return this.#declare({ ...binding, kind: 'binding' }, wallMs);
   }
 
   /**
    * Assigns the durable subscription of that queue to a login (`Replica.durableOwnerOf`). Call it before its `binding`.
    */
   owner(queue: string, login: string, wallMs: number): Uint8Array {
-    return this.binding({ queue: ownerRecord(queue, login), topic: queue, selector: '', notFrom: login }, wallMs);
+    return this.#declare({ kind: 'durable-owner', queue, login }, wallMs);
+  }
+
+  #declare(declaration: Declaration, wallMs: number): Uint8Array {
+    this.#out.clear();
+    writeBind(this.#out, declaration, wallMs);
+    return this.#written();
   }
 
   message(message: ImportedMessage): Uint8Array {

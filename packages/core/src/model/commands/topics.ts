@@ -1,6 +1,4 @@
 import { encodeText } from '@lockstep/kernel';
-import type { Binding } from '../../state/bindings.ts';
-import type { BindingOptions } from '../destinations/records.ts';
 import type { Publication } from '../../stream/messages.ts';
 import { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
@@ -45,28 +43,4 @@ export function readPublicationHead(
   if (command[1] !== commandType.relayed) return { epoch, number, stored: position, record: command };
   const stored = input.number();
   return { epoch, number, stored, record: command.subarray(input.at) };
-}
-
-/**
- * Binds a queue to topics. If the queue has a different binding, that queue is deleted with its messages first. If it
- * has the same one, only the time of its last use changes.
- */
-export function writeBind(
-  out: ByteWriter,
-  queue: string,
-  { topic, selector, notFrom }: BindingOptions,
-  usedMs: number,
-): void {
-  out.byte(commandVersion);
-  out.byte(commandType.bind);
-  out.number(usedMs);
-  for (const text of [queue, topic, selector, notFrom]) out.prefixed(encodeText(text));
-}
-
-/** Deletes a binding with its queue and messages. */
-export function writeUnbind(out: ByteWriter, { queue, position }: Pick<Binding, 'queue' | 'position'>): void {
-  out.byte(commandVersion);
-  out.byte(commandType.unbind);
-  out.number(position);
-  out.prefixed(encodeText(queue));
 }

@@ -1,18 +1,17 @@
 import type { LogPosition } from '@lockstep/kernel';
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
-import { BindingChanges } from '../../src/master/binding-changes.ts';
+import { DeclarationChanges } from '../../src/master/declaration-changes.ts';
 import { Proposer } from '../../src/master/proposer.ts';
 
 t.test('changes are forgotten at the end of the turn in which they are applied', async (t) => {
-  const state = { applied: 0, bindings: new Map(), queues: new Map() };
+  const state = { applied: 0, declarations: new Map(), queues: new Map() };
   let position = 0;
   const proposer = new Proposer({ propose: () => ++position as LogPosition }, 0, { recordProposed() {} } as never);
   const settlements = { propose: () => null };
   const ports = { state, proposer, now: () => 0, turns: new TurnList(false) };
-  const changes = new BindingChanges(ports as never, settlements as never);
-  const options = { topic: '/auto-delete/', selector: '', notFrom: '' };
-  for (const queue of ['/queue/a', '/queue/b', '/queue/a']) changes.bind(queue, options);
+  const changes = new DeclarationChanges(ports as never, settlements as never);
+  for (const queue of ['/queue/a', '/queue/b', '/queue/a']) changes.declare({ kind: 'auto-delete', queue });
   state.applied = 2;
   changes.flush();
   t.same([changes.hasAny, changes.isInFlight('/queue/a')], [true, true]);

@@ -1,0 +1,123 @@
+// The log, snapshots and the requests of nodes hold every declaration in the form of a binding: a key and three texts.
+// Only this file knows how the kinds map to that form. A new kind needs a feature level, because earlier versions
+// would read it as the binding of a queue.
+
+import { decodeText, encodeText } from '@lockstep/kernel';
+import type { Declaration } from './declarations.ts';
+
+/** The texts of an encoded declaration. They have these meanings only for a binding. */
+export interface DeclarationTexts {
+  readonly topic: string;
+  readonly selector: string;
+  readonly notFrom: string;
+}
+
+export interface EncodedDeclaration extends DeclarationTexts {
+  /** Identifies the declaration. It is the queue's name if the declaration defines the queue. */
+  readonly key: string;
+}
+
+// Keys with these prefixes are no queue's name.
+const ownerPrefix = '/owner/';
+const collectorPrefix = '/collector/';
+const expiryPrefix = '/expiry/';
+
+// These names take the place of the topic. No client can send to them.
+const exclusive = '/exclusive/';
+const exclusiveAutoDelete = '/exclusive-auto-delete/';
+const autoDelete = '/auto-delete/';
+
+export function encodeDeclaration(declaration: Declaration): EncodedDeclaration {
+  const { queue } = declaration;
+  switch (declaration.kind) {
+    case 'binding':
+      return { key: queue, topic: declaration.topic, selector: declaration.selector, notFrom: declaration.notFrom };
+    case 'exclusive': {
+      const topic = declaration.isAutoDelete ? exclusiveAutoDelete : exclusive;
+      return { key: queue, topic, selector: '', notFrom: declaration.owner };
+    }
+    case 'auto-delete':
+      return { key: queue, topic: autoDelete, selector: '', notFrom: '' };
+    case 'collector': {
+      // No queue or topic has a line feed in its name.
+      const { topic, selector } = declaration;
+      return { key: `${collectorPrefix}${queue}\n${topic}\n${selector}`, topic, selector, notFrom: '' };
+    }
+    case 'expiry':
+      return { key: expiryKey(queue), topic: expiryPrefix, selector: '', notFrom: String(declaration.unusedMs) };
+    case 'durable-owner': {
+      // JSON can hold half a surrogate pair, for which `encodeURIComponent` throws.
+      const login = decodeText(encodeText(declaration.login));
+      return { key: ownerPrefix + encodeURIComponent(login) + queue, topic: queue, selector: '', notFrom: login };
+    }
+  }
+}
+
+/** Never fails, and loses nothing: texts that no other kind produces are a binding. */
+export function decodeDeclaration(key: string, texts: DeclarationTexts): Declaration {
+  const { topic, selector, notFrom } = texts;
+  const other = decodeOtherKind(key, texts);
+  if (other !== null && isSameEncoding(encodeDeclaration(other), { key, topic, selector, notFrom })) return other;
+  return { kind: 'binding', queue: key, topic, selector, notFrom };
+}
+
+function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationTexts): Declaration | null {
+  if (key.startsWith(ownerPrefix)) return { kind: 'durable-owner', queue: topic, login: notFrom };
+  if (key.startsWith(collectorPrefix))
+    return { kind: 'collector', queue: key.slice(collectorPrefix.length, key.indexOf('\n')), topic, selector };
+  if (key.startsWith(expiryPrefix))
+    return { kind: 'expiry', queue: key.slice(expiryPrefix.length), unusedMs: Number(notFrom) };
+  if (topic === exclusive || topic === exclusiveAutoDelete)
+    return { kind: 'exclusive', queue: key, owner: notFrom, isAutoDelete: topic === exclusiveAutoDelete };
+  return topic === autoDelete ? { kind: 'auto-delete', queue: key } : null;
+}
+
+export function isSameDeclaration(one: Declaration, other: Declaration): boolean {
+  return isSameEncoding(encodeDeclaration(one), encodeDeclaration(other));
+}
+
+function isSameEncoding(one: EncodedDeclaration, other: EncodedDeclaration): boolean {
+  return (
+    one.key === other.key &&
+    one.topic === other.topic &&
+    one.selector === other.selector &&
+    one.notFrom === other.notFrom
+  );
+}
+
+export function keyOf(declaration: Declaration): string {
+  return encodeDeclaration(declaration).key;
+}
+
+export function expiryKey(queue: string): string {
+  return expiryPrefix + queue;
+}
+
+/** True for the key of a declaration that does not define its queue. Such a key is no destination. */
+export function isAuxiliaryKey(name: string): boolean {
+  return name.startsWith(ownerPrefix) || name.startsWith(collectorPrefix) || name.startsWith(expiryPrefix);
+}
+
+/** The fields of a `ConsumerRequest` with which a node asks the master to store a declaration. */
+export interface DeclaringRequest {
+  readonly destination: string;
+  readonly binding: DeclarationTexts | null;
+}
+
+export function requestDeclaration(declaration: Declaration): DeclaringRequest {
+  const { key, topic, selector, notFrom } = encodeDeclaration(declaration);
+  return { destination: key, binding: { topic, selector, notFrom } };
+}
+
+/** Null: the request declares nothing. */
+export function requestedDeclaration({ destination, binding }: DeclaringRequest): Declaration | null {
+  return binding === null ? null : decodeDeclaration(destination, binding);
+}
+
+/**
+ * Returns the name under which the links' list of ended topics holds a removed declaration. Snapshots contain that
+ * list, so it has a name for every kind. Links ignore those that are no topics.
+ */
+export function endedTopicOf(declaration: Declaration): string {
+  return encodeDeclaration(declaration).topic;
+}

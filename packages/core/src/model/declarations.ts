@@ -1,0 +1,74 @@
+/** A queue that a client has bound to topics, or that retains their last messages. */
+export interface Binding {
+  readonly queue: string;
+  /** A topic, a pattern of topics, or a composite of both. */
+  readonly topic: string;
+  /** A valid selector that messages must match to enter the queue; empty: all do. */
+  readonly selector: string;
+  /** Client-id whose messages are excluded; empty: none. */
+  readonly notFrom: string;
+}
+
+/** A queue that receives the messages of a topic because a policy says so. */
+export interface Collector {
+  readonly queue: string;
+  /** One name or pattern. */
+  readonly topic: string;
+  /** A valid selector; empty: all messages. */
+  readonly selector: string;
+}
+
+/** What the SUBSCRIBE frames of RabbitMQ's clients say about their queue. */
+export interface QueueDeclaration {
+  /** The queue belongs to the connection and is deleted with it. */
+  readonly isExclusive: boolean;
+  /** The queue is deleted when its last consumer is gone. */
+  readonly isAutoDelete: boolean;
+}
+
+/** The fields of each kind of declaration, besides its queue. */
+interface FieldsByKind {
+  readonly binding: Binding;
+  /** `owner` identifies the connection, as in the names of its temporary queues. */
+  readonly exclusive: { readonly owner: string; readonly isAutoDelete: boolean };
+  readonly 'auto-delete': unknown;
+  readonly collector: Collector;
+  /** `x-expires`: the queue is deleted after this time without consumers. */
+  readonly expiry: { readonly unusedMs: number };
+  /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
+  readonly 'durable-owner': { readonly login: string };
+}
+
+export type DeclarationKind = keyof FieldsByKind;
+
+/** A lasting statement about a queue, which all nodes know. */
+export type Declaration<Kind extends DeclarationKind = DeclarationKind> = {
+  [K in Kind]: { readonly kind: K; readonly queue: string } & FieldsByKind[K];
+}[Kind];
+
+/**
+ * True if the declaration says what kind of queue it is. A queue has at most one such declaration, and is deleted with
+ * it. Removing another declaration deletes no message.
+ */
+export function definesQueue({ kind }: Declaration): boolean {
+  return kind === 'binding' || kind === 'exclusive' || kind === 'auto-delete';
+}
+
+/** True if the declaration puts the messages of topics into its queue. */
+export function isTopicSource<T extends Declaration>(one: T): one is T & Declaration<'binding' | 'collector'> {
+  return one.kind === 'binding' || one.kind === 'collector';
+}
+
+/** True for an exclusive or auto-delete queue. */
+export function isDeclaredByConsumer(declaration: Declaration | null | undefined): boolean {
+  return declaration?.kind === 'exclusive' || declaration?.kind === 'auto-delete';
+}
+
+/** `owner`: the connection that declares the queue. */
+export function consumerDeclaration(
+  queue: string,
+  { isExclusive, isAutoDelete }: QueueDeclaration,
+  owner: string,
+): Declaration<'exclusive' | 'auto-delete'> {
+  return isExclusive ? { kind: 'exclusive', queue, owner, isAutoDelete } : { kind: 'auto-delete', queue };
+}

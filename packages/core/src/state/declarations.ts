@@ -1,0 +1,162 @@
+import { endedTopicOf, expiryKey, keyOf } from '../model/declaration-encoding.ts';
+import { isTopicSource } from '../model/declarations.ts';
+import type { Declaration, DeclarationKind } from '../model/declarations.ts';
+import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
+import { DestinationIndex } from '../model/destinations/destination-index.ts';
+
+/** A declaration in the replicated state. */
+export type Stored<Kind extends DeclarationKind = DeclarationKind> = Declaration<Kind> & {
+  /** See `EncodedDeclaration.key`. */
+  readonly key: string;
+  /** Log position of the command that created the declaration. */
+  readonly position: number;
+  /** Last time at which the queue is known to have had a consumer, in milliseconds since the epoch. */
+  readonly usedMs: number;
+};
+
+export type TopicSource = Stored<'binding' | 'collector'>;
+
+/** The declarations of queues, as a part of the replicated state. */
+export class Declarations {
+  readonly #byKey = new Map<string, Stored>();
+  readonly #sources = new DestinationIndex<TopicSource>();
+  /** The declarations that are no topic sources, by `endedTopicOf`. */
+  readonly #byEndedTopic = new Map<string, Set<Stored>>();
+  readonly #exclusive = new Set<Stored<'exclusive'>>();
+  readonly #collectors = new Map<string, Set<Stored<'collector'>>>();
+  readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
+  #exclusiveCount = 0;
+  #setCount = 0;
+  readonly #onSet: () => void;
+
+  constructor(onSet: () => void) {
+    this.#onSet = onSet;
+  }
+
+  get size(): number {
+    return this.#byKey.size;
+  }
+
+  /** In no particular order. */
+  all(): Iterable<Stored> {
+    return this.#byKey.values();
+  }
+
+  /** For the name of a queue, returns the declaration that defines it (`definesQueue`). */
+  get(key: string): Stored | undefined {
+    return this.#byKey.get(key);
+  }
+
+  bindingOf(queue: string): Stored<'binding'> | undefined {
+    const found = this.#byKey.get(queue);
+    return found?.kind === 'binding' ? found : undefined;
+  }
+
+  exclusiveOf(queue: string): Stored<'exclusive'> | undefined {
+    const found = this.#byKey.get(queue);
+    return found?.kind === 'exclusive' ? found : undefined;
+  }
+
+  expiryOf(queue: string): Stored<'expiry'> | undefined {
+    const found = this.#byKey.get(expiryKey(queue));
+    return found?.kind === 'expiry' ? found : undefined;
+  }
+
+  /** The claims to a durable subscription's queue, the owner's first. */
+  ownersOf(queue: string): readonly Stored<'durable-owner'>[] {
+    return [...(this.#durableOwners.get(queue) ?? [])].toSorted((one, other) => one.position - other.position);
+  }
+
+  /** In no particular order. */
+  get exclusive(): ReadonlySet<Stored<'exclusive'>> {
+    return this.#exclusive;
+  }
+
+  /** By the queue that they fill. */
+  get collectors(): ReadonlyMap<string, ReadonlySet<Stored<'collector'>>> {
+    return this.#collectors;
+  }
+
+  /** Number of exclusive queues since this process began. Not part of the replicated state. */
+  get exclusiveCount(): number {
+    return this.#exclusiveCount;
+  }
+
+  /** Number of declarations that were set since this process began. Not part of the replicated state. */
+  get setCount(): number {
+    return this.#setCount;
+  }
+
+  /** True if the queue belongs to a connection other than `owner` (empty: a connection without queues of its own). */
+  isLockedFor(owner: string, queue: string): boolean {
+    const found = this.exclusiveOf(queue);
+    return found !== undefined && found.owner !== owner;
+  }
+
+  /** A declaration keeps the queue in existence, also while it is empty. */
+  keeps(queue: string): boolean {
+    return this.#byKey.has(queue) || this.#collectors.has(queue);
+  }
+
+  /** The topics whose messages the queue receives, as one destination; null: none. */
+  topicOf(queue: string): string | null {
+    const topic = this.bindingOf(queue)?.topic ?? null;
+    const collectors = this.#collectors.get(queue);
+    if (collectors === undefined) return topic;
+    const topics = new Set([...(topic === null ? [] : [topic]), ...Array.from(collectors, (one) => one.topic)]);
+    return joinComposite([...topics].toSorted());
+  }
+
+  /** The queues that receive the topic's messages, each once. */
+  queuesOf(topic: string): readonly string[] {
+    const queues = Array.from(this.matching(topic), ({ queue }) => queue);
+    return this.#collectors.size === 0 ? queues : [...new Set(queues)];
+  }
+
+  /** The bindings and collectors that match the topic. Valid until a declaration changes. */
+  matching(topic: string): ReadonlySet<TopicSource> {
+    return this.#sources.find(topic);
+  }
+
+  /** True if no declaration has this name as its `endedTopicOf`, or matches it. */
+  hasEnded(topic: string): boolean {
+    return this.matching(topic).size === 0 && !this.#byEndedTopic.has(topic);
+  }
+
+  /** Replaces a declaration with the same key. */
+  set(declaration: Declaration, position: number, usedMs: number): void {
+    const stored: Stored = { ...declaration, key: keyOf(declaration), position, usedMs };
+    this.delete(stored.key);
+    this.#byKey.set(stored.key, stored);
+    if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
+    else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
+    if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
+    if (stored.kind === 'durable-owner') addTo(this.#durableOwners, stored.queue, stored);
+    if (stored.kind === 'exclusive') {
+      this.#exclusive.add(stored);
+      this.#exclusiveCount++;
+    }
+    this.#setCount++;
+    this.#onSet();
+  }
+
+  delete(key: string): void {
+    const stored = this.#byKey.get(key);
+    if (stored === undefined) return;
+    this.#byKey.delete(key);
+    if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
+    else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
+    if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);
+    if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
+    if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
+  }
+}
+
+function addTo<T>(index: Map<string, Set<T>>, name: string, value: T): void {
+  index.set(name, (index.get(name) ?? new Set<T>()).add(value));
+}
+
+function deleteFrom<T>(index: Map<string, Set<T>>, name: string, value: T): void {
+  const values = index.get(name);
+  if (values?.delete(value) === true && values.size === 0) index.delete(name);
+}
