@@ -53,4 +53,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
     seed: 814563,
     found: 'a retroactive subscriber missed a message that its node had sent and the log had not stored',
   },
+  { seed: 820391, found: 'a transaction sent its reply although its ACK was for a second delivery, and had no effect' },
 ];

@@ -51,7 +51,7 @@ export type {
   MessageSearch,
   QueueAdmin,
 } from './master/queue-admin.ts';
-export { refusalCodeOf, refusalNumbers } from './model/refusals.ts';
+export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusals.ts';
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';

@@ -115,6 +115,25 @@ export class DeliveredIds {
   }
 }
 
+/** Limit for the ids in `VoidDeliveries`. */
+const VOID_IDS_MAX = 10_000;
+
+/**
+ * Remembers the latest messages of which the client has a delivery that it can no longer settle: the message went back
+ * to its queue, or was delivered again.
+ */
+export class VoidDeliveries {
+  readonly #ids = new Set<string>();
+
+  add(messageId: string): void {
+    if (this.#ids.add(messageId).size > VOID_IDS_MAX) this.#ids.delete(this.#ids.values().next().value!);
+  }
+
+  has(messageId: string): boolean {
+    return this.#ids.has(messageId);
+  }
+}
+
 /** Limit for remembered ids, in UTF-16 units, including the overhead per id. */
 const UNITS_MAX = 64 * 1024;
 const UNITS_PER_ID = 32;

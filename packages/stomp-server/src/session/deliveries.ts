@@ -1,4 +1,4 @@
-import { EndedSubscriptionIds, DeliveredIds } from './delivered-ids.ts';
+import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
@@ -23,6 +23,7 @@ export class Deliveries {
   /** The unacknowledged messages. The subscriptions maintain it. */
   readonly byAckId: Map<string, UnacknowledgedMessage> = new Map();
   readonly #deliveredIds = new DeliveredIds();
+  readonly #voidDeliveries = new VoidDeliveries();
   readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have messages in the writer. */
@@ -107,6 +108,8 @@ export class Deliveries {
     this.#endedIds.add(subscription.id);
     this.#byNumber.delete(subscription.number);
     this.#lastSettled = null;
+    if (subscription.source !== 'copies')
+      for (const { messageId } of subscription.all()) this.#voidDeliveries.add(messageId);
     subscription.close();
   }
 
@@ -125,7 +128,11 @@ export class Deliveries {
     if (subscription.mode === 'auto') {
       if (subscription.unsubmittedTags.push(delivery.tag) === 1) this.#withWritten.push(subscription);
       subscription.unsentMessages++;
-    } else ackId = subscription.hold(messageId, delivery.tag, ++this.#order).ackId;
+    } else {
+      const held = subscription.hold(messageId, delivery.tag, ++this.#order);
+      if (held.repeated) this.#voidDeliveries.add(messageId);
+      ackId = held.ackId;
+    }
     if (ackId === null || subscription.source !== 'queues') this.hasUnrepeatable = true;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const destination = this.#temporary.toClientName(delivery.message.destination);
@@ -157,9 +164,10 @@ export class Deliveries {
   /**
    * The message that an ACK or NACK names: by `id` in 1.2, by `message-id` and `subscription` in 1.1, and by
    * `message-id` in 1.0. Other headers are ignored, since stompit sends all three. Some 1.1 clients omit
-   * `subscription`. Returns `settled` if the message was delivered to this session but is no longer unacknowledged.
+   * `subscription`. Returns `settled` if the client has settled the message, and `void` if the frame has no effect
+   * because the broker has taken the message back.
    */
-  find(frame: Frame): UnacknowledgedMessage | 'settled' | FrameError {
+  find(frame: Frame): UnacknowledgedMessage | 'settled' | 'void' | FrameError {
     const { command } = frame;
     const { version } = this.#writer;
     const name = version === '1.2' ? 'id' : 'message-id';
@@ -179,7 +187,9 @@ export class Deliveries {
       return held;
     }
     const messageId = version === '1.2' ? id.replace(/\.\d{1,16}$/, '') : id;
-    if (this.#deliveredIds.has(messageId) || this.#isFromEarlierConnection(messageId)) return 'settled';
+    if (this.#deliveredIds.has(messageId)) return this.#voidDeliveries.has(messageId) ? 'void' : 'settled';
+    // An id with `v` belongs to a topic message, which no queue delivers again.
+    if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
     return {
       message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
       hint: 'No message of this broker has that id.',

@@ -40,7 +40,7 @@ export class SettleHandler {
       return false;
     const { deliveries } = this.#context;
     const held = deliveries.find(frame);
-    return held !== 'settled' && !('message' in held) && !deliveries.hasUnacknowledgedInTransaction;
+    return typeof held !== 'string' && !('message' in held) && !deliveries.hasUnacknowledgedInTransaction;
   }
 
   #settle(frame: Frame, action: SettlementAction): FrameError | null {
@@ -53,13 +53,15 @@ export class SettleHandler {
       transaction = found;
     }
     const held = this.#context.deliveries.find(frame);
-    if (held === 'settled') {
+    if (typeof held === 'string') {
+      if (held === 'void') transaction?.addVoidSettlement();
       if (transaction !== null) return this.#context.writeReceipt(frame);
       this.submitAcks();
       return this.#context.writeReceiptInOrder(frame);
     }
     if ('message' in held) return held;
     if (held.transaction !== null) {
+      if (held.repeated && held.transaction !== transactionId) transaction?.addVoidSettlement();
       if (held.transaction === transactionId || held.repeated) return this.#context.writeReceipt(frame);
       const where = `transaction ${quoteForError(held.transaction)}`;
       return { message: `${command}: message ${held.messageId} is already settled in ${where}, which is open` };

@@ -1,4 +1,4 @@
-import { splitComposite } from '@lockstep/core';
+import { notUnacknowledged, splitComposite } from '@lockstep/core';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../codec/index.ts';
@@ -37,6 +37,7 @@ export class TransactionHandler {
       const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
       return { message, hint: 'The transaction had no effect.' };
     }
+    if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}` };
     const denied = this.#findForbidden(transaction);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {

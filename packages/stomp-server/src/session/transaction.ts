@@ -27,6 +27,7 @@ export class Transaction {
    * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
    */
   invalidatedBy: string | null = null;
+  #hasVoidSettlement = false;
   readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
 
   constructor(id: string, generation: number) {
@@ -44,6 +45,16 @@ export class Transaction {
 
   addSettled(action: SettlementAction, held: readonly UnacknowledgedMessage[]): void {
     this.#settled.push({ action, held });
+  }
+
+  /** Adds an ACK or NACK of a delivery that the broker has taken back. */
+  addVoidSettlement(): void {
+    this.#hasVoidSettlement = true;
+  }
+
+  /** True if its messages would be sent although an ACK has no effect. Another delivery would send them again. */
+  get wouldRepeatSends(): boolean {
+    return this.#hasVoidSettlement && this.sends.length > 0;
   }
 
   get isEmpty(): boolean {

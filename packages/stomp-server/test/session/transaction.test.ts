@@ -122,6 +122,45 @@ t.test('a COMMIT fails if the subscription of an acknowledged message has ended'
   t.same(aborted.asked(), ['unsubscribe 1']);
 });
 
+t.test('a COMMIT sends nothing if one of its ACKs is for a delivery that the broker has taken back', async () => {
+  const refusal = /^COMMIT: the transaction acknowledges a message that this session no longer holds/;
+  const reply = (bench: SessionBench, id: string, transaction = 't'): SessionBench =>
+    bench.client('SEND', { destination: '/queue/b', transaction }).client('ACK', { id, transaction });
+  const cases: Record<string, (bench: SessionBench) => string> = {
+    'it was delivered again, and settled': (bench) => {
+      bench.deliver({ position: 11 });
+      bench.client('ACK', { id: '11' });
+      return '11';
+    },
+    'it was delivered again, and is settled in an open transaction': (bench) => {
+      bench.deliver({ position: 11 });
+      reply(bench.client('BEGIN', { transaction: 'u' }), '11', 'u');
+      return '11';
+    },
+    'its subscription has ended': (bench) => {
+      bench.client('UNSUBSCRIBE', { id: 's' });
+      return '11';
+    },
+    'it came over an earlier connection': () => '5',
+  };
+  for (const [name, prepare] of Object.entries(cases)) {
+    const bench = begun();
+    bench.appliedPosition = 13;
+    const id = prepare(bench);
+    bench.answer();
+    bench.written();
+    t.same(reply(bench, id).client('COMMIT', inT).asked(), ['endSession clean'], name);
+    t.match(errorOf(bench.written()), refusal, name);
+  }
+  const covered = begun('client').client('ACK', { id: '13' });
+  covered.answer();
+  t.match(reply(covered, '11').client('COMMIT', inT).asked(), [/^commit/], 'a cumulative ACK has settled the message');
+  const withoutSends = begun().client('UNSUBSCRIBE', { id: 's' });
+  withoutSends.answer();
+  withoutSends.client('ACK', { id: '11', ...inT }).client('COMMIT', { receipt: 'r', ...inT });
+  t.same(withoutSends.written(), ['RECEIPT\nreceipt-id:r']);
+});
+
 t.test('an unknown, duplicate or missing transaction id is answered with an ERROR', async () => {
   for (const [command, headers] of [
     ['SEND', { destination: '/queue/a', transaction: 'u' }],
