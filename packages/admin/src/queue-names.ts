@@ -1,7 +1,7 @@
-import { hasWildcard, isComposite, isVirtualTopicQueue } from '@lockstep/core';
+import { hasWildcard, isComposite } from '@lockstep/core';
 
+import { bareNameBytesMax, isVirtualTopicQueue } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
-import { DESTINATION_BYTES_MAX } from '@lockstep/stomp-server';
 
 const prefix = '/queue/';
 
@@ -29,7 +29,7 @@ export function parseQueueName(text: string): string | null {
 export function parseTargetQueue(text: string): string | null {
   const queue = parseQueueName(text);
   if (queue?.startsWith(prefix) !== true || isComposite(queue) || hasWildcard(queue)) return null;
-  return Buffer.byteLength(queue) <= prefix.length + DESTINATION_BYTES_MAX ? queue : null;
+  return Buffer.byteLength(queue) <= prefix.length + bareNameBytesMax ? queue : null;
 }
 
 /** Returns the canonical name of a topic, with or without `/topic/`, or null. */

@@ -1,5 +1,4 @@
 import {
-  advisoryPrefix,
   defaultBrokerOptions,
   defaultPolicy,
   DestinationPattern,
@@ -9,6 +8,7 @@ import {
   Selector,
 } from '@lockstep/core';
 import type { z } from 'zod';
+import { isAdvisoryTopic } from '@lockstep/kernel';
 
 import {
   durationKey,
@@ -69,7 +69,7 @@ const topicAllowed =
 
 const topic = valueKey(textKey(topicAllowed), topicAllowed, '', (given) => {
   const name = String(given);
-  const isTopic = /^\/topic\/[^,\p{Cc}]{1,255}$/u.test(name) && !name.startsWith(advisoryPrefix);
+  const isTopic = /^\/topic\/[^,\p{Cc}]{1,255}$/u.test(name) && !isAdvisoryTopic(name);
   return isTopic && !hasInnerMultiLevelWildcard(name) ? name : undefined;
 });
 

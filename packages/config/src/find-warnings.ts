@@ -1,5 +1,6 @@
-import { DestinationIndex, DestinationPattern, virtualTopicOf } from '@lockstep/core';
+import { DestinationIndex, DestinationPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
+import { virtualTopicOf } from '@lockstep/kernel';
 import { isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { formatProblem } from './config-error.ts';

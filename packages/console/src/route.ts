@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
+import { bareName, prefixOf } from '@lockstep/kernel';
 
 /**
  * The current page. It is in the URL after `#`, so that the console works under any path and the node serves a single
@@ -57,6 +58,5 @@ export function setQuery(changes: Readonly<Record<string, string>>): void {
 
 /** The page of `/queue/orders`, `/dsub/audit` or `/topic/prices`. */
 export function destinationHref(destination: string): string {
-  const [, kind = '', ...name] = destination.split('/');
-  return `#/${kind}/${encodeURIComponent(name.join('/'))}`;
+  return `#${prefixOf(destination)}${encodeURIComponent(bareName(destination))}`;
 }

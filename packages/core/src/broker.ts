@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { Edge } from './edge/edge.ts';
 import { ExpiredCounts } from './master/expired-counts.ts';
@@ -9,7 +9,6 @@ import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
-import { isRetainedQueue, isTopicBacklog } from './model/destinations/topic-route.ts';
 import type { BrokerEffect } from './model/effects.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { BrokerOptions } from './model/options.ts';

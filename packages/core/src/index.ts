@@ -38,10 +38,8 @@ export type {
   SubscriptionOptions,
 } from './model/requests.ts';
 export { Broker } from './broker.ts';
-export { jobCommandTopic, jobQueue } from './schedule/job.ts';
 export { isCron } from './schedule/cron.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
-export { advisoryPrefix } from './model/advisories.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
 export type { JobRemoval } from './master/job-removal.ts';
 export type {
@@ -76,9 +74,8 @@ export type { ImportedMessage } from './model/commands/import-writer.ts';
 export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';
-export { isTopic } from './model/destinations/topic-route.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy, isDefaultDeadLetterQueue } from './model/destination-policy.ts';
+export { defaultPolicy } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,
@@ -86,23 +83,7 @@ export {
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
 export { DestinationIndex } from './model/destinations/destination-index.ts';
-export {
-  endsWithConsumers,
-  isTopicBacklog,
-  isSharedSubscription,
-  topicOfRetained,
-  isVirtualTopicQueue,
-  virtualTopicOf,
-} from './model/destinations/topic-route.ts';
-export { joinComposite, isComposite, splitComposite } from './model/destinations/composite.ts';
-export {
-  temporaryDestinationDemand,
-  isTemporary,
-  isTemporaryQueue,
-  isTemporaryTopic,
-  temporaryName,
-  temporaryOwnerOf,
-} from './model/destinations/temporary.ts';
+export { joinComposite, isComposite, isOneTopic, splitComposite } from './model/destinations/composite.ts';
 export type { FilterKey, MessageFilter } from './model/message-filter.ts';
 export type { RecordPort } from './model/record-port.ts';
 export type {

@@ -1,8 +1,8 @@
+import { endsWithConsumers, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { Broker } from './broker.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
-import { endsWithConsumers, isRetainedQueue, isTopicBacklog } from './model/destinations/topic-route.ts';
 import type { Queue } from './state/queue.ts';
 import type { QueueMessages } from './state/queue-messages.ts';
 

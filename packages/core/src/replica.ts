@@ -1,3 +1,4 @@
+import { jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
@@ -5,7 +6,6 @@ import type { Binding, Collector } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
-import { jobQueue } from './schedule/job.ts';
 import { hashChunks } from './snapshot/digest.ts';
 import { StateSnapshotReader } from './snapshot/read.ts';
 import { StateSnapshot } from './snapshot/write.ts';

@@ -1,3 +1,4 @@
+import { jobQueue } from '@lockstep/kernel';
 import type { Mastership } from './master/mastership.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
 import { definesQueue } from './model/declarations.ts';
@@ -12,7 +13,6 @@ import type {
   QueueStatus,
   QueueCounters,
 } from './model/status.ts';
-import { jobQueue } from './schedule/job.ts';
 import type { DeadLetter } from './model/effects.ts';
 import { describeDeadLetter } from './state/dead-letter-origins.ts';
 import { describeBoundCopy } from './state/live-messages.ts';

@@ -1,6 +1,7 @@
+import { temporaryName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
-import { Broker, countLeft, countLostCommand, discardCommand, temporaryName } from '../src/index.ts';
+import { Broker, countLeft, countLostCommand, discardCommand } from '../src/index.ts';
 import type { BrokerOptions, QueueAccount } from '../src/index.ts';
 import { linkCommand } from '../src/model/commands/links.ts';
 import { idleAccountsMax } from '../src/state/queue-accounts.ts';

@@ -1,6 +1,7 @@
+import { temporaryName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
-import { Broker, temporaryName } from '../src/index.ts';
+import { Broker } from '../src/index.ts';
 import { commandType } from '../src/model/commands/format.ts';
 import { expireLease, openStream, StateBench, streamed } from './support/stream-commands.ts';
 import {

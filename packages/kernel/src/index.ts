@@ -1,7 +1,7 @@
 /**
- * The ports to the outside world, branded ids, and `assert`. Imports nothing and knows neither messages nor terms. All
- * other packages access time, randomness, files and sockets through these interfaces, so that whole clusters can run in
- * one process on simulated ports.
+ * The ports to the outside world, branded ids, the names of destinations, and `assert`. Imports nothing and knows
+ * neither messages nor terms. All other packages access time, randomness, files and sockets through these interfaces,
+ * so that whole clusters can run in one process on simulated ports.
  */
 export { alignedDelay } from './aligned-delay.ts';
 export { assert, AssertionError } from './assert.ts';
@@ -12,6 +12,80 @@ export { ResumedConnection } from './resumed-connection.ts';
 export type { Brand, BrokerId, LogPosition, NodeId, SessionId } from './ids.ts';
 export { silentLogger } from './logger.ts';
 export type { Logger, LogFields } from './logger.ts';
+export {
+  bareName,
+  bareNameBytesMax,
+  destinationName,
+  durableQueueName,
+  endsWithConsumers,
+  hasBareName,
+  hasPrefix,
+  homeBrokerOf,
+  isDurableQueue,
+  isNamedDestination,
+  isNamedQueue,
+  isNamedTopic,
+  isOfKind,
+  isOwnTemporary,
+  isRetainedQueue,
+  isSharedSubscription,
+  isTemporary,
+  isTemporaryQueue,
+  isTemporaryTopic,
+  isTopic,
+  isTopicBacklog,
+  isWellFormedName,
+  kindOf,
+  prefixOf,
+  queueNamed,
+  replaceTemporaryNames,
+  retainedQueueName,
+  temporaryName,
+  temporaryOwnerOf,
+  topicNamed,
+  topicOfRetained,
+  withDefaultKind,
+} from './names/destination-name.ts';
+export type { DestinationKind } from './names/destination-name.ts';
+export {
+  activeMqDeadLetterPrefix,
+  declaredQueueAddress,
+  escapeWildcards,
+  exchangeAddress,
+  fromActiveMqName,
+  fromRabbitAddress,
+  isRabbitReplyTo,
+  parseReplyQueueAddress,
+  replyQueueAddress,
+  resemblesDeadLetterQueue,
+  resolveAlias,
+  toActiveMqName,
+  toRabbitAddress,
+} from './names/foreign-names.ts';
+export {
+  advisoryTopicName,
+  allConsumerAdvisories,
+  allQueues,
+  allTopics,
+  allVirtualTopics,
+  consumerPrefix,
+  individualDeadLetterPrefix,
+  individualDeadLetterQueue,
+  isAdvisoryTopic,
+  isConsumerQueue,
+  isDefaultDeadLetterQueue,
+  isVirtualTopicQueue,
+  jobCommandTopic,
+  jobQueue,
+  matchesAdvisories,
+  reservedTopicPrefixes,
+  sharedDeadLetterQueue,
+  temporaryDestinationDemand,
+  topicOfConsumerAdvisory,
+  virtualTopicOf,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+} from './names/reserved-names.ts';
 export { formatAddress, isLoopback, NetworkError } from './network.ts';
 export type {
   Address,

@@ -1,5 +1,6 @@
 import { defaultPolicy, DestinationPattern } from '@lockstep/core';
 import type { Collector, DestinationPolicy } from '@lockstep/core';
+import { individualDeadLetterQueue } from '@lockstep/kernel';
 
 /** The configured policy for all destinations that match a pattern. */
 export interface DestinationRule {
@@ -96,8 +97,11 @@ function parsePattern({ match }: DestinationRule): DestinationPattern {
 }
 
 function createPolicy(rule: DestinationRule, destination: string): DestinationPolicy {
-  const name = destination.replace(/^\/[a-z-]+\//, '');
-  const deadLetterQueues = { shared: rule.deadLetterQueue, individual: `/queue/DLQ.${name}`, none: null };
+  const deadLetterQueues = {
+    shared: rule.deadLetterQueue,
+    individual: individualDeadLetterQueue(destination),
+    none: null,
+  };
   return {
     maxDeliveries: orUnlimited(rule.maxDeliveries),
     countsLostConnections: rule.countLostConnections,

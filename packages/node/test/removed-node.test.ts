@@ -1,5 +1,4 @@
-import { temporaryName } from '@lockstep/core';
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, temporaryName } from '@lockstep/kernel';
 import t from 'tap';
 
 import { HostBench } from './host-bench.ts';

@@ -1,12 +1,12 @@
+import { splitComposite } from '@lockstep/core';
 import {
   endsWithConsumers,
   isSharedSubscription,
   isTemporary,
-  splitComposite,
   temporaryOwnerOf,
   topicOfRetained,
   virtualTopicOf,
-} from '@lockstep/core';
+} from '@lockstep/kernel';
 import type { Action, Denial } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';

@@ -1,6 +1,7 @@
+import { isVirtualTopicQueue } from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
-import { DestinationIndex, DestinationPattern, hasWildcard, isVirtualTopicQueue } from '@lockstep/core';
+import { DestinationIndex, DestinationPattern, hasWildcard } from '@lockstep/core';
 
 import { levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';
 

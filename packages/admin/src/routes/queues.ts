@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { describePolicy, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
-import { isTopicBacklog } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
+import { isTopicBacklog } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
 

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueStatus } from '@lockstep/admin/types';
+import { bareName, isDurableQueue, isNamedDestination } from '@lockstep/kernel';
 
 import { changeText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
@@ -32,7 +33,7 @@ export const growthColumn: Column<QueueStatus> = {
 
 /** Shortens `/queue/orders` to `orders`. */
 export function shortName(destination: string): string {
-  return destination.replace(/^\/(?:queue|topic|dsub)\//, '');
+  return isNamedDestination(destination) || isDurableQueue(destination) ? bareName(destination) : destination;
 }
 
 export function QueueName({ queue: { name, paused } }: CellProps): JSX.Element {

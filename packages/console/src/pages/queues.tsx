@@ -77,7 +77,7 @@ export function Queues(): JSX.Element {
     <QueuePages
       title="Queues"
       one="queue"
-      kind="queue/"
+      kind="queue"
       columns={columns}
       none="There are no queues yet. The first message or subscription creates one."
     >

@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { SubscriptionView } from '@lockstep/admin/types';
+import { isNamedTopic } from '@lockstep/kernel';
 
 import { useResource } from '../api/polled-resource.ts';
 import { bytesText } from '../format.ts';
@@ -54,7 +55,7 @@ const topicColumns: readonly Column<SubscriptionView>[] = [
 /** Shows the subscribers of a destination on all nodes. */
 export function Subscribers({ destination }: { readonly destination: string }): JSX.Element {
   const resource = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
-  const isTopic = destination.startsWith('/topic/');
+  const isTopic = isNamedTopic(destination);
   return (
     <section>
       <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>

@@ -54,7 +54,7 @@ export function Subscriptions(): JSX.Element {
     <QueuePages
       title="Durable subscriptions"
       one="subscription"
-      kind="/dsub/"
+      kind="dsub"
       columns={columns}
       none="There are no durable subscriptions."
     />

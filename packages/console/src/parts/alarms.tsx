@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { Alarm } from '@lockstep/admin/types';
+import { hasPrefix } from '@lockstep/kernel';
 
 import { timeText } from '../format.ts';
 import { destinationHref } from '../route.ts';
@@ -41,7 +42,7 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
       <Sentence text={remedy} />{' '}
       <small>
         node {node}, since {timeText(sinceMs)}
-        {about !== null && about.startsWith('/') && (
+        {about !== null && hasPrefix(about) && (
           <>
             {' · '}
             <a href={destinationHref(about)}>{about}</a>

@@ -1,3 +1,4 @@
+import { isNamedTopic } from '@lockstep/kernel';
 import { ask } from '../api/ask.ts';
 import { openDialog } from './dialog.tsx';
 import { Field, fieldText } from './field.tsx';
@@ -16,7 +17,7 @@ export function parseHeaderLines(text: string): Readonly<Record<string, string>>
 
 /** Sends one message to a queue or a topic. */
 export function publish(destination: string): void {
-  const kind = destination.startsWith('/topic/') ? 'topics' : 'queues';
+  const kind = isNamedTopic(destination) ? 'topics' : 'queues';
   openDialog({
     title: `Send a message to ${destination}`,
     action: 'Send',

@@ -1,4 +1,4 @@
-import { virtualTopicOf } from '@lockstep/core';
+import { virtualTopicOf } from '@lockstep/kernel';
 import { ANONYMOUS_GROUP } from '@lockstep/security';
 
 import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';

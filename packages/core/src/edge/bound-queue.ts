@@ -1,15 +1,10 @@
+import { durableQueueName, virtualTopicOf } from '@lockstep/kernel';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
-import { virtualTopicOf } from '../model/destinations/topic-route.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'>;
-
-/** Returns the name of the queue that stores a durable subscription's messages. */
-export function durableQueueName(name: string): string {
-  return `/dsub/${name}`;
-}
 
 /** Returns the queue behind a subscription that is bound to a topic or declared by the session; null: there is none. */
 export function boundQueueOf(

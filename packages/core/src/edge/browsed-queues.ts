@@ -1,8 +1,7 @@
-import { compareNames, sortInSteps } from '@lockstep/kernel';
+import { compareNames, isRetainedQueue, sortInSteps } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { Message, MessageReference } from '../model/effects.ts';
 import { priorityMax } from '../model/attributes.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';

@@ -1,8 +1,8 @@
+import { jobQueue } from '@lockstep/kernel';
 import type { BrokerEffect } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
 import { predecessorRefused } from '../model/refusals.ts';
 import type { Request } from '../model/requests.ts';
-import { jobQueue } from '../schedule/job.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { EdgeSession } from './edge-session.ts';
 import type { ProposalStream } from './proposal-stream.ts';

@@ -1,5 +1,5 @@
+import { isTopic } from '@lockstep/kernel';
 import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { DestinationSendStatus } from '../model/status.ts';
 import type { EdgeContext } from './edge-context.ts';
 

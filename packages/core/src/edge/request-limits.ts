@@ -1,9 +1,8 @@
+import { hasBareName, isDurableQueue, isNamedDestination, isTemporary, isTopic } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { EdgeContext } from './edge-context.ts';
 import { messageCommandBytesMax } from './proposal-stream.ts';
 import type { Sent } from './send-routing.ts';
@@ -59,8 +58,8 @@ export class RequestLimits {
 /** Accepts `/queue/NAME`, `/topic/NAME`, temporary queues and `/dsub/NAME`, up to the maximum length. */
 export function isDestination(name: string, names: DestinationNames): boolean {
   if (name.length > destinationBytesMax) return false;
-  const kind = name.startsWith('/queue/') || isTopic(name) || isTemporaryQueue(name) || name.startsWith('/dsub/');
-  if (!kind || name.length <= name.indexOf('/', 1) + 1) return false;
+  const isKnown = isNamedDestination(name) || isTemporary(name) || isDurableQueue(name);
+  if (!isKnown || !hasBareName(name)) return false;
   // A UTF-16 code unit takes at most three bytes in UTF-8.
   return name.length * 3 <= destinationBytesMax || names.bytesOf(name).length <= destinationBytesMax;
 }
@@ -68,5 +67,5 @@ export function isDestination(name: string, names: DestinationNames): boolean {
 /** Accepts a queue, a topic, or a composite of them. */
 function isSendable(name: string, names: DestinationNames): boolean {
   if (isComposite(name)) return splitComposite(name).every((part) => isSendable(part, names));
-  return isDestination(name, names) && !name.startsWith('/dsub/');
+  return isDestination(name, names) && !isDurableQueue(name);
 }

@@ -1,7 +1,7 @@
+import { isTopic, jobCommandTopic } from '@lockstep/kernel';
 import type { NewMessage } from '../model/requests.ts';
-import { isJob, jobCommandTopic } from '../schedule/job.ts';
+import { isJob } from '../schedule/job.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
 export interface Sent {

@@ -1,3 +1,4 @@
+import { durableQueueName, isTopic } from '@lockstep/kernel';
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { consumerDeclaration } from '../model/declarations.ts';
@@ -6,10 +7,9 @@ import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
-import { boundQueueOf, durableQueueName } from './bound-queue.ts';
+import { boundQueueOf } from './bound-queue.ts';
 import { BrowsedQueues, findRetainedQueues, RetainedReplay } from './browsed-queues.ts';
 import { isDestination } from './request-limits.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { MultiQueueSubscription, PendingSettlements, QueueSubscription } from './queue-subscription.ts';
 import type { EdgeParts } from './edge-parts.ts';

@@ -1,6 +1,6 @@
+import { isAdvisoryTopic, matchesAdvisories } from '@lockstep/kernel';
 import type { BrokerEffect, Message } from '../model/effects.ts';
 import type { SubscriptionDetails, TopicStatus } from '../model/status.ts';
-import { advisoryPrefix, matchesAdvisories } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
@@ -79,7 +79,7 @@ export class TopicFanOut {
    */
   publish(message: Message, ownNumber: number, from: SessionKey): void {
     this.#round++;
-    const isAdvisory = message.destination.startsWith(advisoryPrefix);
+    const isAdvisory = isAdvisoryTopic(message.destination);
     for (const consumer of this.#index.find(message.destination)) {
       if (ownNumber <= consumer.after || (isAdvisory && !splitComposite(consumer.destination).some(matchesAdvisories)))
         continue;
@@ -145,8 +145,7 @@ export class TopicFanOut {
 
   /** Returns the subscriptions to other topics than advisories. */
   subscribers(): readonly TopicSubscription[] {
-    const isAdvisory = (topic: string): boolean => topic.startsWith(advisoryPrefix);
-    return [...this.#topics].flatMap(([topic, consumers]) => (isAdvisory(topic) ? [] : [...consumers]));
+    return [...this.#topics].flatMap(([topic, consumers]) => (isAdvisoryTopic(topic) ? [] : [...consumers]));
   }
 
   /** Ends all subscriptions. */

@@ -1,10 +1,10 @@
+import { isAdvisoryTopic, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import { advisoryPrefix } from '../model/advisories.ts';
 import { commandType, isTakeOver } from '../model/commands/format.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { readPublicationHead } from '../model/commands/topics.ts';
 import { copyMessage } from '../model/copy-bytes.ts';
-import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecentSet } from '../model/recent-set.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
@@ -36,7 +36,7 @@ export class TopicMessages {
   /** Handles a message that the master has forwarded. `owned`: its bytes are already a copy. */
   publish(published: Publication, owned: boolean): void {
     // Advisories are sent once, and may overtake the other messages of the master's series.
-    const isNew = published.destination.startsWith(advisoryPrefix) || this.#isNew(published);
+    const isNew = isAdvisoryTopic(published.destination) || this.#isNew(published);
     if (isNew && this.#topics.has(published.destination)) this.#deliverOnce(published, owned);
   }
 

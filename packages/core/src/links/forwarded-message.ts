@@ -1,5 +1,5 @@
+import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
-import { isDefaultDeadLetterQueue } from '../model/destination-policy.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { RemoteQueue } from '../model/destinations/remote-queue.ts';
 import type { DeadLetter } from '../model/effects.ts';

@@ -1,10 +1,9 @@
-import { advisoryTopic, matchesAdvisories } from '../model/advisories.ts';
+import { isTemporaryTopic, jobQueue, matchesAdvisories } from '@lockstep/kernel';
+import { advisoryTopic } from '../model/advisories.ts';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
-import { isTemporaryTopic } from '../model/destinations/temporary.ts';
-import { jobQueue } from '../schedule/job.ts';
 import type { TopicInterest } from '../stream/messages.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { TopicDispatcher } from './topic-dispatcher.ts';

@@ -1,5 +1,5 @@
+import { isNamedQueue, isSharedSubscription, isTopicBacklog } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopicBacklog, isSharedSubscription } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
@@ -61,7 +61,7 @@ export class BoundConsumers {
   /** The consumer has to wait for a change of its queue, and must be added by `subscribe`. */
   mustHandle({ destination, binding }: ConsumerRequest): boolean {
     if (binding !== null || this.#declared.isDeclared(destination, null)) return true;
-    return destination.startsWith('/queue/') && this.#context.changes.isInFlight(destination);
+    return isNamedQueue(destination) && this.#context.changes.isInFlight(destination);
   }
 
   subscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumerRequest: ConsumerRequest): void {

@@ -1,5 +1,5 @@
+import { endsWithConsumers, isRetainedQueue } from '@lockstep/kernel';
 import type { Stored } from '../state/declarations.ts';
-import { endsWithConsumers, isRetainedQueue } from '../model/destinations/topic-route.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 import type { Timekeeping } from './timekeeping.ts';
 import type { MasterContext } from './master-context.ts';

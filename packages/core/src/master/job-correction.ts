@@ -1,3 +1,4 @@
+import { jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { MessageAttributes, MessageSchedule } from '../model/attributes.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
@@ -6,7 +7,6 @@ import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts
 import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
 import { Cron } from '../schedule/cron.ts';
-import { jobQueue } from '../schedule/job.ts';
 import { repeatForever, firstRun } from '../schedule/turns.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { MasterContext } from './master-context.ts';

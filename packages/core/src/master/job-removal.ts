@@ -1,7 +1,7 @@
+import { jobQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeSettleHead, writeSettlementGroup } from '../model/commands/encoder.ts';
 import { outcomeCode } from '../model/commands/format.ts';
-import { jobQueue } from '../schedule/job.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { MasterContext } from './master-context.ts';
 

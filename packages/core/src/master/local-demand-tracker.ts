@@ -1,5 +1,5 @@
+import { isAdvisoryTopic, isNamedDestination, isNamedTopic } from '@lockstep/kernel';
 import { isTopicSource } from '../model/declarations.ts';
-import { advisoryPrefix } from '../model/advisories.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
@@ -51,7 +51,7 @@ export class LocalDemandTracker {
 
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
-    if (destination.startsWith('/topic/')) {
+    if (isNamedTopic(destination)) {
       const bound = [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
         splitComposite(topic).includes(destination),
       );
@@ -137,8 +137,7 @@ export class LocalDemandTracker {
 
 /** Excludes advisories, which describe this broker alone, and queues that store messages for one subscriber. */
 function isShared(destination: string): boolean {
-  if (destination.startsWith(advisoryPrefix)) return false;
-  return destination.startsWith('/queue/') || destination.startsWith('/topic/');
+  return isNamedDestination(destination) && !isAdvisoryTopic(destination);
 }
 
 /**

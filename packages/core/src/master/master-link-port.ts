@@ -1,11 +1,10 @@
-import { assert } from '@lockstep/kernel';
+import { assert, isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
-import { isTopic, encodeEmptyRoute, encodeNotedRoute } from '../model/destinations/topic-route.ts';
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
+import { encodeEmptyRoute, encodeNotedRoute } from '../model/destinations/topic-route.ts';
 import { LinkConsumers } from './dispatch/link-consumers.ts';
 import type { ForwardedQueueMessage } from './dispatch/link-consumers.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
@@ -230,7 +229,7 @@ export class MasterLinkPort implements LinkPort {
   #withOrigin(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
     if (!home) return message;
-    const isKept = destination.startsWith('/queue/') && hasFeature(this.#context.options, 'deadLetterHomes');
+    const isKept = isNamedQueue(destination) && hasFeature(this.#context.options, 'deadLetterHomes');
     const originalDestination = isKept ? originOf(this.#state, home) : null;
     if (!deadLetter || originalDestination === null) return { ...message, home: null };
     return { ...message, deadLetter: { reason: deadLetter.reason, originalDestination } };
@@ -371,7 +370,7 @@ export class MasterLinkPort implements LinkPort {
     for (const queue of this.#outdated) {
       if (steps++ === demandUpdatesPerTurn) break;
       this.#outdated.delete(queue);
-      if (queue.startsWith('/queue/')) this.#linkConsumers?.updateDemand(queue);
+      if (isNamedQueue(queue)) this.#linkConsumers?.updateDemand(queue);
     }
   }
 

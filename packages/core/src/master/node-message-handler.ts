@@ -1,6 +1,6 @@
+import { isTopic } from '@lockstep/kernel';
 import { writeOpenStream } from '../model/commands/stream-encoder.ts';
 import { isClientDestination } from '../model/destinations/client-id.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { ConsumerKey, NodeMessage } from '../stream/messages.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { BoundConsumers } from './bound-consumers.ts';

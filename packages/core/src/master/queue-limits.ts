@@ -1,7 +1,7 @@
+import { isTopic } from '@lockstep/kernel';
 import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Refusal } from '../model/requests.ts';

@@ -1,3 +1,4 @@
+import { isTopic, jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { persistentAttributes, withTimestamp } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
@@ -5,14 +6,13 @@ import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { inspectCommand } from '../model/commands/inspect.ts';
 import { writeJobRun, writeJobPostponement } from '../model/commands/schedule.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopic, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { ConsumerNode } from './dispatch/consumer.ts';
 import type { DispatchConsumer } from './dispatch/queue-dispatch.ts';
 import type { Message } from '../model/effects.ts';
 import { readMessage } from '../model/read-message.ts';
 import { RecordCache } from './record-cache.ts';
 import { Cron } from '../schedule/cron.ts';
-import { jobQueue } from '../schedule/job.ts';
 import { firstRun, nextRun } from '../schedule/turns.ts';
 import type { MasterContext } from './master-context.ts';
 

@@ -1,7 +1,7 @@
+import { jobQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../model/commands/encoder.ts';
 import { priorityMax } from '../model/attributes.ts';
-import { jobQueue } from '../schedule/job.ts';
 import type { Queue } from '../state/queue.ts';
 import { waitsByOldTime } from './job-correction.ts';
 import type { JobCorrection, CorrectionSteps, HeldMessage, TimeStep } from './job-correction.ts';

@@ -1,4 +1,4 @@
-import { matchesAdvisories } from '../model/advisories.ts';
+import { matchesAdvisories } from '@lockstep/kernel';
 import { DestinationIndex } from '../model/destinations/destination-index.ts';
 import type { Publication, TopicInterest } from '../stream/messages.ts';
 import type { EarlyPublications } from './early-publications.ts';

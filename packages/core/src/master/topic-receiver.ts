@@ -1,10 +1,10 @@
+import { isTopic, jobCommandTopic } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { writePublished } from '../model/commands/topics.ts';
-import { isTopic, encodeEmptyRoute } from '../model/destinations/topic-route.ts';
+import { encodeEmptyRoute } from '../model/destinations/topic-route.ts';
 import type { Refusal } from '../model/requests.ts';
 import { toTopicDelivery } from '../stream/to-topic-delivery.ts';
-import { jobCommandTopic } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../state/duplicate-ids.ts';
 import type { StoredDuplicateId } from '../state/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../stream/messages.ts';

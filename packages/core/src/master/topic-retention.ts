@@ -1,4 +1,4 @@
-import { retainedQueueName } from '../model/destinations/topic-route.ts';
+import { retainedQueueName } from '@lockstep/kernel';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterSettlements } from './master-settlements.ts';
 import type { MasterPorts } from './master-ports.ts';

@@ -1,18 +1,11 @@
-import { TurnBudget } from '@lockstep/kernel';
+import { isRetainedQueue, isTopic, retainedQueueName, TurnBudget } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
 import type { TopicSource } from '../state/declarations.ts';
-import {
-  isRetainedQueue,
-  isTopic,
-  retainedQueueName,
-  encodeTopicRoute,
-  encodeEmptyRoute,
-  readRouteTopic,
-} from '../model/destinations/topic-route.ts';
+import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Message } from '../model/effects.ts';
 import type { MessageFilter } from '../model/message-filter.ts';
 import { readMessage } from '../model/read-message.ts';

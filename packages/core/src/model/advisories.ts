@@ -1,3 +1,5 @@
+import { advisoryTopicName } from '@lockstep/kernel';
+
 /** The kinds of ActiveMQ's advisories, which form the third part of an advisory topic's name. */
 export type AdvisoryKind =
   | 'Consumer'
@@ -36,10 +38,6 @@ export interface Advisory extends AdvisoryEvent {
   readonly master: string;
 }
 
-export const advisoryPrefix = '/topic/ActiveMQ.Advisory.';
-/** Subscriptions with a wildcard in the first level do not match advisory topics. */
-const systemPrefix = '/topic/ActiveMQ.';
-
 /** Kinds with one topic per destination. */
 const kindsWithDestination: ReadonlySet<AdvisoryKind> = new Set([
   'Consumer',
@@ -50,25 +48,7 @@ const kindsWithDestination: ReadonlySet<AdvisoryKind> = new Set([
   'FULL',
 ]);
 
-/** ActiveMQ's names for the kinds of destinations. */
-const kindNames: readonly (readonly [prefix: string, name: string])[] = [
-  ['/queue/', 'Queue.'],
-  ['/topic/', 'Topic.'],
-  ['/temp-topic/', 'TempTopic.'],
-  ['/remote-temp-topic/', 'TempTopic.'],
-  ['/temp-queue/', 'TempQueue.'],
-  ['/remote-temp-queue/', 'TempQueue.'],
-  ['/dsub/', 'Topic.'],
-];
-
 /** Returns the topic of an advisory. */
 export function advisoryTopic({ kind, destination }: Pick<AdvisoryEvent, 'kind' | 'destination'>): string {
-  if (destination === null || !kindsWithDestination.has(kind)) return advisoryPrefix + kind;
-  const [prefix, name] = kindNames.find(([one]) => destination.startsWith(one)) ?? ['/', ''];
-  return `${advisoryPrefix}${kind}.${name}${destination.slice(prefix.length)}`;
-}
-
-/** True if a subscription to that destination may receive advisories; other subscriptions never do. */
-export function matchesAdvisories(destination: string): boolean {
-  return destination.startsWith(systemPrefix);
+  return advisoryTopicName(kind, kindsWithDestination.has(kind) ? destination : null);
 }

@@ -1,3 +1,5 @@
+import { sharedDeadLetterQueue } from '@lockstep/kernel';
+
 /**
  * The configured policy of a destination. Decisions for all replicas use the master's policy, and the log stores their
  * outcome. Settings for a single client (slow subscribers) use the policy of its node.
@@ -47,7 +49,7 @@ export interface DestinationPolicy {
 export const defaultPolicy: DestinationPolicy = {
   maxDeliveries: 6,
   countsLostConnections: true,
-  deadLetterQueue: '/queue/ActiveMQ.DLQ',
+  deadLetterQueue: sharedDeadLetterQueue,
   redeliveryDelayMs: 0,
   redeliveryBackoff: 1,
   redeliveryDelayMaxMs: 3_600_000,
@@ -61,8 +63,3 @@ export const defaultPolicy: DestinationPolicy = {
   whenSlow: 'disconnect',
   sharesDurable: false,
 };
-
-/** Whether the queue is the default dead letter queue or one that belongs to a single queue. */
-export function isDefaultDeadLetterQueue(queue: string): boolean {
-  return queue === defaultPolicy.deadLetterQueue || queue.startsWith('/queue/DLQ.');
-}

@@ -1,4 +1,12 @@
-import { assert, decodeText } from '@lockstep/kernel';
+import {
+  assert,
+  decodeText,
+  isNamedQueue,
+  isNamedTopic,
+  isTopicBacklog,
+  queueNamed,
+  topicNamed,
+} from '@lockstep/kernel';
 import { isRenumbered } from '../links/forwarded-message.ts';
 import type { MessageAttributes } from './attributes.ts';
 import { readAttributes } from './commands/attributes.ts';
@@ -10,12 +18,13 @@ import { innerType, jobOf } from './commands/streamed.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import { withoutBroker } from './destinations/remote-queue.ts';
-import { isTopicBacklog, readNotedTopic, readRouteTopic, withoutRoute } from './destinations/topic-route.ts';
+import { readNotedTopic, readRouteTopic, withoutRoute } from './destinations/topic-route.ts';
 
 const input = new ByteReader();
 const noHeaders = new Uint8Array(0);
-const letterQ = 'q'.charCodeAt(0);
-const letterT = 't'.charCodeAt(0);
+/** The first letters of the kinds, which follow the slash at the start of a name. */
+const queueInitial = queueNamed('').charCodeAt(1);
+const topicInitial = topicNamed('').charCodeAt(1);
 const noteEnd = '!'.charCodeAt(0);
 
 /** A stored message with views of its record. */
@@ -52,13 +61,13 @@ class StoredMessage implements Message {
     this.#routeFrom = routeFrom;
     this.#routeTo = input.at;
     // Consumers of a topic's backlog expect the topic as the destination.
-    const isBacklog = destination.charCodeAt(1) !== letterQ && isTopicBacklog(destination);
+    const isBacklog = destination.charCodeAt(1) !== queueInitial && isTopicBacklog(destination);
     const origin = deadLetter === null ? '' : withoutBroker(deadLetter.originalDestination);
     const isOfTopic = isBacklog || (deadLetter !== null && isTopicBacklog(origin));
     // The last and the second letter distinguish notes and topics from queues cheaply.
     const noted = record[this.#routeTo - 1] === noteEnd ? readNotedTopic(this.route) : null;
-    const hasTopic = noted !== null || record[routeFrom + 1] === letterT;
-    const isFromTopic = !isOfTopic && hasTopic && destination.startsWith('/queue/');
+    const hasTopic = noted !== null || record[routeFrom + 1] === topicInitial;
+    const isFromTopic = !isOfTopic && hasTopic && isNamedQueue(destination);
     const topic = isOfTopic || isFromTopic ? (noted ?? readRouteTopic(this.route)) : '';
     this.topic = isFromTopic ? topic : null;
     this.destination = isBacklog ? topic : destination;
@@ -135,7 +144,7 @@ export function readOriginInQueue(message: Message): MessageOrigin {
 /** The topic to which a stored message was first sent; null: it was sent to a queue. */
 export function readFirstTopic(message: Message): string | null {
   const { route } = message as StoredMessage;
-  return readNotedTopic(route) ?? (route.startsWith('/topic/') ? readRouteTopic(route) : null);
+  return readNotedTopic(route) ?? (isNamedTopic(route) ? readRouteTopic(route) : null);
 }
 
 /**

@@ -1,15 +1,9 @@
+import { isTopic, jobQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopic } from '../model/destinations/topic-route.ts';
 import { noTraits } from '../state/message-traits.ts';
 import type { MessageStore } from '../state/message-store.ts';
-
-/** The queue that contains jobs until they are due. No client can use its name. */
-export const jobQueue = '/scheduled/jobs';
-
-/** Messages to this topic, whose name is ActiveMQ's, may delete jobs: see `BrokerOptions.jobsEndedBy`. */
-export const jobCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
 
 /**
  * True if the message is a job: it is not delivered itself, but sent again whenever it is due. A message that is only

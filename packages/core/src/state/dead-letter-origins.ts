@@ -1,7 +1,7 @@
+import { isNamedQueue, isTemporaryQueue, isTopic, isTopicBacklog, isVirtualTopicQueue } from '@lockstep/kernel';
 import type { DeadLetterHome } from '../links/forwarded-message.ts';
+import { isOneTopic } from '../model/destinations/composite.ts';
 import { readRemoteQueue, remoteQueueName } from '../model/destinations/remote-queue.ts';
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import { isTopic, isTopicBacklog, isVirtualTopicQueue } from '../model/destinations/topic-route.ts';
 import type { DeadLetter, Message } from '../model/effects.ts';
 import type { DescribedDeadLetter } from '../model/status.ts';
 import { readFirstTopic } from '../model/read-message.ts';
@@ -17,14 +17,14 @@ export function findHome(state: ReplicatedState, origin: string, message: Messag
 /** Returns the original destination under which this broker stores a received dead letter; null: `home` is invalid. */
 export function originOf({ links }: ReplicatedState, home: DeadLetterHome): string | null {
   const name = remoteQueueName(home);
-  const isValidTopic = home.topic === null || /^\/topic\/[^,]+$/.test(home.topic);
+  const isValidTopic = home.topic === null || isOneTopic(home.topic);
   if (!isValidTopic || readRemoteQueue(name)?.queue !== home.queue) return null;
   return home.broker === links.self.broker ? home.queue : name;
 }
 
 /** The queue was a temporary one or a durable subscription that no longer exists, or the name is no queue's. */
 export function isQueueGone({ temporaryQueues, declarations }: ReplicatedState, queue: string): boolean {
-  if (!queue.startsWith('/queue/') && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
+  if (!isNamedQueue(queue) && !isTemporaryQueue(queue) && !isTopicBacklog(queue)) return true;
   return temporaryQueues.isGone(queue) || (isTopicBacklog(queue) && declarations.get(queue) === undefined);
 }
 

@@ -1,7 +1,7 @@
+import { isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
-import { selectRoutedQueues, isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { selectRoutedQueues, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { PendingForward } from './pending-forwards.ts';
 import { nonPersistentFlag, sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';

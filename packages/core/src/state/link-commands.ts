@@ -1,3 +1,4 @@
+import { isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority } from '../model/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
@@ -6,7 +7,7 @@ import { readHistory, readReceivedMessageHead } from '../model/commands/link-hea
 import { readLinkEntry, readSeriesNote } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
-import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import type { ReleasedMessages } from '../links/bound-series.ts';
 import type { DeliveryHistory, ForwardingTarget } from '../links/forwarded-message.ts';

@@ -1,3 +1,4 @@
+import { isTopicBacklog, jobQueue } from '@lockstep/kernel';
 import { BoundSeries } from '../links/bound-series.ts';
 import { renumberedFrom } from '../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
@@ -6,8 +7,6 @@ import type { RefusedNumber } from '../links/received-series.ts';
 import { compareSeries, isRemovalSeries } from '../links/series-id.ts';
 import type { SeriesId } from '../links/series-id.ts';
 import type { LinkEntry, SeriesNote } from '../model/commands/links.ts';
-import { isTopicBacklog } from '../model/destinations/topic-route.ts';
-import { jobQueue } from '../schedule/job.ts';
 import type { LiveMessage } from './live-messages.ts';
 import { returnedFlag } from './message-chunk.ts';
 import type { BoundCopy } from './replicated-link-state.ts';

@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { defaultPriority } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
@@ -7,7 +7,7 @@ import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { readContentSize } from '../model/commands/streamed-message-reader.ts';
-import { isTopic, readRouteTopic } from '../model/destinations/topic-route.ts';
+import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';

@@ -1,6 +1,6 @@
+import { jobQueue } from '@lockstep/kernel';
 import { countLeft } from '../model/queue-account.ts';
 import type { Imbalance } from '../model/queue-account.ts';
-import { jobQueue } from '../schedule/job.ts';
 import { emptyAccount } from './queue-accounts.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 

@@ -1,6 +1,6 @@
+import { isRetainedQueue } from '@lockstep/kernel';
 import { countLeft, destroyingReasons } from '../model/queue-account.ts';
 import type { LeaveReason, QueueAccount } from '../model/queue-account.ts';
-import { isRetainedQueue } from '../model/destinations/topic-route.ts';
 
 /** Accounts that are kept besides one for each queue with messages. Part of the format: all replicas must agree. */
 export const idleAccountsMax = 20_000;

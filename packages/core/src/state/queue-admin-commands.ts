@@ -1,9 +1,9 @@
+import { isTopic, isTopicBacklog } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType } from '../model/commands/format.ts';
 import { readRuns } from '../model/commands/settlements-reader.ts';
-import { isTopic, isTopicBacklog } from '../model/destinations/topic-route.ts';
 import { lostConnectionUnit, sharedFlag, withDeliveries } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { Queue } from './queue.ts';

@@ -1,4 +1,4 @@
-import { isTemporaryQueue } from '../model/destinations/temporary.ts';
+import { isTemporaryQueue } from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';

@@ -1,5 +1,5 @@
+import { homeBrokerOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import { temporaryDestinationDemand, homeBrokerOf, isTemporary } from '../model/destinations/temporary.ts';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
 import { TransferHistory } from '../links/transfer-history.ts';

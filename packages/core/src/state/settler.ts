@@ -1,3 +1,4 @@
+import { jobQueue } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { outcomeCode } from '../model/commands/format.ts';
@@ -11,7 +12,6 @@ import { noTraits } from './message-traits.ts';
 import type { MessageStore } from './message-store.ts';
 import type { PendingCopies } from './pending-copies.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
-import { jobQueue } from '../schedule/job.ts';
 
 /** Carries out settlements. Those of missing messages are ignored, because the messages were settled meanwhile. */
 export class Settler implements SettlementSink {

@@ -1,6 +1,5 @@
-import { decodeText } from '@lockstep/kernel';
+import { decodeText, isTemporaryQueue, temporaryOwnerOf } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
-import { isTemporaryQueue, temporaryOwnerOf } from '../model/destinations/temporary.ts';
 import { isTopicNote } from '../model/destinations/topic-route.ts';
 import type { Queue } from './queue.ts';
 import type { MessageStore } from './message-store.ts';

@@ -1,5 +1,6 @@
 import t from 'tap';
-import { endlessRepeat, jobCommandTopic, jobQueue } from '../../src/index.ts';
+import { jobCommandTopic, jobQueue } from '@lockstep/kernel';
+import { endlessRepeat } from '../../src/index.ts';
 import type { BrokerOptions, MessageSchedule } from '../../src/index.ts';
 import { Bench, deliveries, send, session, subscribe } from '../support/test-bench.ts';
 

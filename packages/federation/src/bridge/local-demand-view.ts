@@ -1,4 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { isNamedDestination } from '@lockstep/kernel';
 
 import type { DemandAnnouncement, BrokerDemand } from '../demand/demand-route.ts';
 
@@ -75,7 +76,7 @@ export class LocalDemandView {
       known.wants.set(broker, want);
       return;
     }
-    const pattern = /^\/(queue|topic)\//.test(destination) ? DestinationPattern.parse(destination) : undefined;
+    const pattern = isNamedDestination(destination) ? DestinationPattern.parse(destination) : undefined;
     if (pattern !== undefined) this.#wanted.set(destination, { pattern, wants: new Map([[broker, want]]) });
   }
 }

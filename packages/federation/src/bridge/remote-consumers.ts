@@ -1,5 +1,5 @@
 import { parseSelector, Selector } from '@lockstep/core';
-import { decodeText } from '@lockstep/kernel';
+import { decodeText, fromActiveMqName, topicOfConsumerAdvisory } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BrokerDemand } from '../demand/demand-route.ts';
@@ -34,10 +34,7 @@ interface ConsumerId {
 /** Further consumers are ignored, so that a remote broker can't exhaust this one's memory. */
 const consumersMax = 100_000;
 
-/** Prefix of the advisory topic, which ends with the name of the subscribed topic. */
-const topicAdvisories = '/topic/ActiveMQ.Advisory.Consumer.Topic.';
-
-const prefixes: Readonly<Record<string, string>> = { ActiveMQQueue: '/queue/', ActiveMQTopic: '/topic/' };
+const kinds: Readonly<Record<string, 'queue' | 'topic'>> = { ActiveMQQueue: 'queue', ActiveMQTopic: 'topic' };
 
 /** The consumers at an ActiveMQ, as its advisories report them. */
 export class RemoteConsumers {
@@ -58,8 +55,8 @@ export class RemoteConsumers {
    */
   handleAdvisory(advisory: string, body: Uint8Array): readonly string[] {
     const { ConsumerInfo: added, RemoveInfo: removed, RemoveSubscriptionInfo: deleted } = readAdvisory(body);
-    if (typeof deleted?.subscriptionName === 'string' && advisory.startsWith(topicAdvisories)) {
-      const topic = `/topic/${advisory.slice(topicAdvisories.length)}`;
+    const topic = topicOfConsumerAdvisory(advisory);
+    if (typeof deleted?.subscriptionName === 'string' && topic !== null) {
       return this.#durables.delete(topic, deleted.subscriptionName) ? [topic] : [];
     }
     const id = consumerKey(added?.consumerId ?? removed?.objectId);
@@ -69,12 +66,13 @@ export class RemoteConsumers {
       if (before !== undefined) this.#remove(id, before);
       return before?.destinations ?? [];
     }
-    const prefix = prefixes[added?.destination?.['@class'] ?? ''];
+    const kind = kinds[added?.destination?.['@class'] ?? ''];
     const name = added?.destination?.string;
     // A browser takes no messages.
-    if (prefix === undefined || typeof name !== 'string' || added?.browser === true) return [];
+    if (kind === undefined || typeof name !== 'string' || added?.browser === true) return [];
     if (before !== undefined || this.#consumers.size >= consumersMax) return [];
-    const destinations = name.split(',').map((part) => destinationOf(part, prefix));
+    // Each part of a composite destination may name its own kind.
+    const destinations = name.split(',').map((part) => fromActiveMqName(part, kind));
     const selector = selectorOf(added?.selector);
     const consumer = { destinations, selector };
     const subscription = added?.subscriptionName;
@@ -120,12 +118,6 @@ function readAdvisory(body: Uint8Array): Advisory {
 
 function consumerKey(id: ConsumerId | undefined): string | null {
   return id === undefined || id === null ? null : `${id.connectionId} ${id.sessionId} ${id.value}`;
-}
-
-/** Each part of a composite destination may name its own type. */
-function destinationOf(part: string, prefix: string): string {
-  const [, kind, name] = /^(queue|topic):\/\/(.+)$/s.exec(part) ?? [];
-  return kind === undefined ? `${prefix}${part}` : `/${kind}/${name}`;
 }
 
 /** A selector that this broker can't parse counts as none: this broker sends everything, and ActiveMQ filters. */

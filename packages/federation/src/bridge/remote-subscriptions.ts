@@ -1,4 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { toActiveMqName } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
 import { RefusedDestinations } from '../link/refused-destinations.ts';
@@ -277,9 +278,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #selectorFor(name: string, { selector }: WantedSubscription): string | null {
     const full = hasWildcard(name) ? [...this.#options.memory.full.keys()].filter((queue) => covers(name, queue)) : [];
     if (full.length === 0) return selector;
-    const terms = full.map(
-      (queue) => `JMSDestination <> 'queue://${queue.slice('/queue/'.length).replaceAll("'", "''")}'`,
-    );
+    const terms = full.map((queue) => `JMSDestination <> '${toActiveMqName(queue).replaceAll("'", "''")}'`);
     return [...(selector === null ? [] : [`(${selector})`]), ...terms].join(' AND ');
   }
 

@@ -1,4 +1,5 @@
-import { DestinationPattern, hasWildcard, isTemporary } from '@lockstep/core';
+import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { isTemporary } from '@lockstep/kernel';
 
 export interface LinkFilterOptions {
   /**

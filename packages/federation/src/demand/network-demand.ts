@@ -1,6 +1,5 @@
-import { temporaryDestinationDemand } from '@lockstep/core';
 import type { DemandStamp, LocalDemand } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, isNamedTopic, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
@@ -38,7 +37,7 @@ export interface DemandChange {
 const endedMax = 1000;
 
 export const isTopicDemand = (destination: string): boolean =>
-  destination.startsWith('/topic/') || destination === temporaryDestinationDemand;
+  isNamedTopic(destination) || destination === temporaryDestinationDemand;
 
 /**
  * The demand of all brokers in the network, as their neighbours announce it. It is held in the master's memory only.

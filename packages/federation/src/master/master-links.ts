@@ -1,6 +1,5 @@
-import { temporaryDestinationDemand, isTemporary } from '@lockstep/core';
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';

@@ -1,5 +1,5 @@
 import type { SubscriptionDetails } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
+import { isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
 import { askNodes } from '../ask-nodes.ts';
@@ -272,7 +272,7 @@ export class ClientService {
   *#topics(): RowSource<TopicView> {
     const topics = new Map<string, TopicView>();
     for (const { destination: name, ...waiting } of this.#ports.subscriptions()) {
-      if (name.startsWith('/topic/')) addTopic(topics, { name, consumers: 1, ...waiting });
+      if (isNamedTopic(name)) addTopic(topics, { name, consumers: 1, ...waiting });
       yield rowCost;
     }
     yield* withCost(topics.values(), rowCost);

@@ -1,5 +1,6 @@
-import { endlessRepeat, inspectCommand, jobQueue, readMessage } from '@lockstep/core';
+import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
 import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
+import { jobQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
 

@@ -1,5 +1,6 @@
 import { countLeft, destroyingReasons, readMessage } from '@lockstep/core';
 import type { BrowsedMessage, Mastership, QueueAccount, QueueStatus, Replica, StatusReader } from '@lockstep/core';
+import { isNamedQueue } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 import type { MemberQuestions } from '@lockstep/raft-log';
@@ -236,7 +237,7 @@ function* accountsOf(status: Pick<StatusReader, 'accountNames' | 'accountOf'>): 
 
 function* namesOf(names: Iterable<string>, prefixes: readonly string[] = ['']): RowSource<QueueRow> {
   for (const name of names) {
-    if (!name.startsWith('/queue/') || prefixes.some((prefix) => name.startsWith(prefix))) yield { name };
+    if (!isNamedQueue(name) || prefixes.some((prefix) => name.startsWith(prefix))) yield { name };
     yield 2 + prefixes.length / 16;
   }
 }

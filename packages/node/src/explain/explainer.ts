@@ -1,5 +1,6 @@
-import { DestinationPattern, jobQueue, policyDestinationOf, topicOfRetained } from '@lockstep/core';
+import { DestinationPattern, policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
+import { isNamedTopic, jobQueue, topicOfRetained } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
@@ -288,7 +289,7 @@ export class Explainer {
     const heldUpBy = broker.edge.isAccepting ? null : broker.edge.blockedReason;
     const { waitsForApply } = broker.edge;
     const progress = { applied: broker.replica.applied, waitsForApply, standsStill: isStalled() };
-    const pattern = destination.startsWith('/topic/') ? DestinationPattern.parse(destination) : undefined;
+    const pattern = isNamedTopic(destination) ? DestinationPattern.parse(destination) : undefined;
     const drops = this.#ports.topicDrops().filter(({ topic }) => topic === destination || pattern?.covers(topic));
     const ofClients = { clients: clients(), total: all.length, subscriptions, drops };
     return { node, ...progress, waiting: waiting(), heldUpBy, ...ofClients };

@@ -1,3 +1,5 @@
+import { isOfKind, isTopic, isWellFormedName, resolveAlias, withDefaultKind } from '@lockstep/kernel';
+
 /** The subject of a question. */
 export type Subject =
   | { readonly kind: 'queue'; readonly name: string }
@@ -9,12 +11,6 @@ export const subjectForms = '/queue/NAME, /topic/NAME, NAME (which is /queue/NAM
 
 const nameLengthMax = 1024;
 
-/** Prefixes that other brokers use, with their equivalents here. */
-const aliases: readonly (readonly [written: string, meant: string])[] = [
-  ['/amq/queue/', '/queue/'],
-  ['/exchange/amq.topic/', '/topic/'],
-];
-
 /** Parses a subject as an operator writes it. Null if it is invalid. */
 export function parseSubject(text: string): Subject | null {
   const position = /^\d{1,16}$/.test(text) ? Number(text) : NaN;
@@ -25,11 +21,8 @@ export function parseSubject(text: string): Subject | null {
 
 /** Parses a destination as an operator writes it. Null if it is invalid. */
 export function parseDestination(text: string): Exclude<Subject, { kind: 'message' }> | null {
-  const alias = aliases.find(([prefix]) => text.startsWith(prefix));
-  const name = alias === undefined ? text : alias[1] + text.slice(alias[0].length);
-  const canonical = name.startsWith('/') ? name : `/queue/${name}`;
+  const name = withDefaultKind('queue', resolveAlias(text));
   // oxlint-disable-next-line no-control-regex -- it rejects control characters
-  if (!/^\/[a-z-]+\/[^\u0000-\u001f\u007f]+$/.test(canonical) || canonical.length > nameLengthMax) return null;
-  const kind = /^\/(?:remote-)?(?:temp-)?topic\//.test(canonical) ? 'topic' : 'queue';
-  return { kind, name: canonical };
+  if (!isWellFormedName(name) || /[\u0000-\u001f\u007f]/.test(name) || name.length > nameLengthMax) return null;
+  return { kind: isTopic(name) || isOfKind('temp-topic', name) ? 'topic' : 'queue', name };
 }

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 
-import { inspectCommand, isTopicBacklog, jobQueue, readMessage, splitComposite } from '@lockstep/core';
+import { inspectCommand, readMessage, splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
+import { bareName, isTopicBacklog, jobQueue, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
@@ -73,7 +74,8 @@ function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessa
  */
 function importableTopic(published: string, bound: string): string {
   if (isSingleTopic(published) && (published === bound || topicMatcher(bound)(published))) return published;
-  return splitComposite(bound)[0]!.replaceAll(/(?<=^\/topic\/|\.)[*>](?=\.|$)/g, 'unknown');
+  const pattern = splitComposite(bound)[0]!;
+  return prefixOf(pattern) + bareName(pattern).replaceAll(/(?<=^|\.)[*>](?=\.|$)/g, 'unknown');
 }
 
 /** Returns the topic of a dead letter, or of a message in the queue of a virtual topic. */

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import {
   DestinationPattern,
   hasWildcard,
-  isTopicBacklog,
+  isOneTopic,
   parseSelector,
   Selector,
   splitComposite,
@@ -12,7 +12,14 @@ import {
   priorityMax,
 } from '@lockstep/core';
 import type { Binding, ImportedMessage, MessageAttributes, MessageSchedule } from '@lockstep/core';
-import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
+import {
+  decodeTextStrictly,
+  encodeText,
+  hasBareName,
+  isNamedDestination,
+  isNamedQueue,
+  isTopicBacklog,
+} from '@lockstep/kernel';
 
 import { messageBytesMax } from '../node-limits.ts';
 
@@ -38,12 +45,13 @@ import { messageBytesMax } from '../node-limits.ts';
 const exportVersion = 1;
 const deliveriesMax = 0xffff;
 const queueBytesMax = 1024;
-const queueName = /^\/(?:queue|dsub|retained)\/./;
-/** One topic only: a comma would separate several. */
-const topicName = /^\/topic\/[^,]+$/;
+
+function isExportedQueue(name: string): boolean {
+  return (isNamedQueue(name) || isTopicBacklog(name)) && hasBareName(name);
+}
 
 export function isSingleTopic(name: unknown): name is string {
-  return typeof name === 'string' && topicName.test(name) && !hasWildcard(name);
+  return typeof name === 'string' && isOneTopic(name) && !hasWildcard(name);
 }
 
 /** Returns a test of whether a binding to these topics or patterns receives the messages of a topic. */
@@ -142,8 +150,8 @@ function parseDeadLetter(value: unknown): ImportedMessage['deadLetter'] | undefi
 
 /** Returns the binding, or a description of the problem. */
 function parseBinding({ queue, topic, selector, notFrom, owner = null }: Fields): ExportedBinding | string {
-  if (typeof queue !== 'string' || !queueName.test(queue)) return '`queue` must be /queue/NAME or /dsub/NAME';
-  if (typeof topic !== 'string' || !topic.split(',').every((one) => topicName.test(one))) {
+  if (typeof queue !== 'string' || !isExportedQueue(queue)) return '`queue` must be /queue/NAME or /dsub/NAME';
+  if (typeof topic !== 'string' || !topic.split(',').every(isOneTopic)) {
     return '`topic` must be /topic/NAME';
   }
   const isWhole = typeof selector === 'string' && typeof notFrom === 'string';
@@ -157,14 +165,16 @@ function parseBinding({ queue, topic, selector, notFrom, owner = null }: Fields)
 
 /** Checks where a message was sent. Only a scheduled message, which is sent again, may have several destinations. */
 function findDestinationProblem(sentTo: string, isScheduled: boolean): string | null {
-  if (!/^\/(?:queue|topic)\//.test(sentTo)) return null;
+  if (!isNamedDestination(sentTo)) return null;
   const parts = splitComposite(sentTo);
   // Queues of virtual topics, and those that came over a link, can have wildcards in their names.
-  if (parts.some(hasWildcard) && (isScheduled || !sentTo.startsWith('/queue/'))) {
+  if (parts.some(hasWildcard) && (isScheduled || !isNamedQueue(sentTo))) {
     return '`topic` and the destination of a scheduled message cannot have wildcards';
   }
   if (parts.length > 1 && !isScheduled) return '`queue` must be one queue';
-  return parts.every((part) => /^\/(?:queue|topic)\/./.test(part)) ? null : '`queue` must be a list of /queue/NAME';
+  return parts.every((part) => isNamedDestination(part) && hasBareName(part))
+    ? null
+    : '`queue` must be a list of /queue/NAME';
 }
 
 /** Returns the message, or a description of the problem. `soleTopics`: of durable subscriptions to a single topic. */
@@ -172,9 +182,9 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   const { queue, topic = null, timestamp, deliveries = 0, envelope } = fields;
   // A scheduled message may be sent to a topic.
   const isScheduled = typeof fields['attributes'] === 'object' && Object.hasOwn(fields['attributes'] ?? {}, 'schedule');
-  const isQueue = typeof queue === 'string' && (queueName.test(queue) || (isScheduled && topicName.test(queue)));
+  const isQueue = typeof queue === 'string' && (isExportedQueue(queue) || (isScheduled && isOneTopic(queue)));
   if (!isQueue) return '`queue` must be /queue/NAME';
-  const isOfTopic = typeof topic === 'string' && topicName.test(topic);
+  const isOfTopic = typeof topic === 'string' && isOneTopic(topic);
   if (isOfTopic !== isTopicBacklog(queue)) {
     return '`topic` must be /topic/NAME if and only if the queue keeps messages of a topic';
   }

@@ -2,6 +2,7 @@ import type { ForwardedMessage } from '@lockstep/core';
 import type { Bridge, BridgeAction, RemoteEvent, LinkMessage } from '@lockstep/federation';
 import { toClientError } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
+import { allConsumerAdvisories } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { WakeTimer } from '../wake-timer.ts';
@@ -109,7 +110,7 @@ export class BridgeConnection implements LinkTransport {
   #subscribeToAdvisories(): void {
     this.#first.write('SUBSCRIBE', [
       ['id', 'advisories'],
-      ['destination', '/topic/ActiveMQ.Advisory.Consumer.>'],
+      ['destination', allConsumerAdvisories],
       ['ack', 'auto'],
       ['transformation', 'jms-advisory-json'],
     ]);

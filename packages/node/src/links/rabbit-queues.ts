@@ -1,3 +1,15 @@
+import {
+  bareName,
+  declaredQueueAddress,
+  fromRabbitAddress,
+  isNamedQueue,
+  isRabbitReplyTo,
+  parseReplyQueueAddress,
+  queueNamed,
+  replyQueueAddress,
+  toRabbitAddress,
+} from '@lockstep/kernel';
+
 /**
  * RabbitMQ ends a connection that uses `/queue/N` if that queue was declared with other arguments, for example a time
  * to live, as a quorum queue, or for one connection.
@@ -9,14 +21,9 @@ const namedPattern = /(?:queue|exchange|topic) '.*' in (?:vhost|exchange)/;
 /** How long new connections rely on a queue's existence. */
 const predeclaredMs = 60_000;
 
-const replyQueuePrefix = '/reply-queue/';
-const queueOrTopic = /^(\/(?:queue|topic)\/)(.+)$/s;
-/** The forms that RabbitMQ accepts in `reply-to`, apart from its temporary queues. */
-const validReplyTo = /^(?:[^/]+|\/(?:queue|topic|amq\/queue)\/[^/]+|\/exchange\/[^/]+(?:\/[^/]*)?|\/reply-queue\/.+)$/s;
-
 /** The pattern of the queues here that stand for the reply queues of that link's RabbitMQ. */
 export function replyQueuesOf(link: string): string {
-  return `/queue/reply-queue.${link}.>`;
+  return queueNamed(`reply-queue.${link}.>`);
 }
 
 /** Translates between this broker's destinations and those of one link's RabbitMQ. It outlives connections. */
@@ -34,18 +41,18 @@ export class RabbitQueues {
    * only queues known to exist are addressed this way.
    */
   addressOf(destination: string, nowMs: number): string {
-    const address = this.#escape(destination);
-    const name = address.slice('/queue/'.length).replaceAll('%2F', '/');
-    return address.startsWith('/queue/') && this.#isPredeclared(name, nowMs) ? `/amq${address}` : address;
+    const address = this.#toAddress(destination);
+    const isKnown = isNamedQueue(address) && this.#isPredeclared(bareName(fromRabbitAddress(address)), nowMs);
+    return isKnown ? declaredQueueAddress(destination) : address;
   }
 
   /** A `reply-to` as RabbitMQ must get it; null: it accepts no such value. */
   remoteReplyTo(replyTo: string): string | null {
-    const address = this.#escape(replyTo);
-    const name = address.slice(replyQueuePrefix.length);
+    const address = this.#toAddress(replyTo);
+    const name = parseReplyQueueAddress(address);
     // AMQP clients expect the bare name.
-    if (address.startsWith(replyQueuePrefix) && !name.includes('/')) return name;
-    return validReplyTo.test(address) ? address : null;
+    if (name !== null && !name.includes('/')) return name;
+    return isRabbitReplyTo(address) ? address : null;
   }
 
   /**
@@ -55,10 +62,9 @@ export class RabbitQueues {
    */
   localReplyTo(replyTo: string, listed: readonly string[]): string {
     if (listed.includes(replyTo)) return replyTo;
-    if (!replyTo.startsWith(replyQueuePrefix))
-      return queueOrTopic.test(replyTo) ? replyTo.replaceAll('%2F', '/') : replyTo;
-    const name = replyTo.slice(replyQueuePrefix.length);
-    if (listed.includes(`/queue/${name}`)) return `/queue/${name}`;
+    const name = parseReplyQueueAddress(replyTo);
+    if (name === null) return fromRabbitAddress(replyTo);
+    if (listed.includes(queueNamed(name))) return queueNamed(name);
     // These characters would make the name a list, a pattern or one with options.
     const escaped = name.replaceAll(/[%,*>#? ]/g, (found) => `%${found.codePointAt(0)!.toString(16).toUpperCase()}`);
     return `${this.#replyPrefix}${escaped}`;
@@ -80,13 +86,9 @@ export class RabbitQueues {
     return nowMs - (this.#predeclared.get(name) ?? -Infinity) < predeclaredMs;
   }
 
-  /** A slash ends a name at RabbitMQ, and `%2F` stands for one within it. */
-  #escape(destination: string): string {
-    if (destination.startsWith(this.#replyPrefix)) {
-      const name = destination.slice(this.#replyPrefix.length);
-      return replyQueuePrefix + name.replaceAll(/%[23][\dA-F]/g, decodeURIComponent);
-    }
-    const [, prefix, name] = queueOrTopic.exec(destination) ?? [];
-    return name === undefined ? destination : `${prefix}${name.replaceAll('/', '%2F')}`;
+  #toAddress(destination: string): string {
+    if (!destination.startsWith(this.#replyPrefix)) return toRabbitAddress(destination);
+    const name = destination.slice(this.#replyPrefix.length);
+    return replyQueueAddress(name.replaceAll(/%[23][\dA-F]/g, decodeURIComponent));
   }
 }

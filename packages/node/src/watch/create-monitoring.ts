@@ -1,5 +1,5 @@
-import { isDefaultDeadLetterQueue } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
+import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
 import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import type { Clock } from '@lockstep/kernel';
 

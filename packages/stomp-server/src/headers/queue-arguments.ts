@@ -1,5 +1,6 @@
 import { defaultPolicy, splitComposite } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
+import { isNamedDestination, queueNamed } from '@lockstep/kernel';
 import { quoteForError, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeaderSource } from './header-rule.ts';
@@ -68,7 +69,7 @@ function overflow(value: string, others: Arguments): Demand | null {
 /** Without an exchange, the routing key names a queue. An exchange stands for the queue that the operator chose. */
 function deadLetters(_value: string, others: Arguments): Demand {
   const [exchange, key] = [others('x-dead-letter-exchange'), others('x-dead-letter-routing-key')];
-  const queue = `/queue/${key ?? exchange}`;
+  const queue = queueNamed(key ?? exchange ?? '');
   return {
     isMetBy: ({ deadLetterQueue: to }) =>
       to === queue || (exchange !== undefined && to !== null && to !== defaultPolicy.deadLetterQueue),
@@ -141,7 +142,7 @@ export function refuseQueueArguments(
     const unmet = demands.filter(({ isMetBy }) => !isMetBy(policyOf(part)));
     if (unmet.length === 0) continue;
     const message = `${command}: queue argument ${unmet[0]!.argument} differs from the policy of ${quoteForError(part)}`;
-    if (!/^\/(?:queue|topic)\//.test(part)) return { message, hint: 'Leave the argument out for this destination.' };
+    if (!isNamedDestination(part)) return { message, hint: 'Leave the argument out for this destination.' };
     const words = [part, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
     return { message, hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}` };
   }

@@ -1,38 +1,39 @@
+import { hasInnerMultiLevelWildcard, hasWildcard, joinComposite } from '@lockstep/core';
 import {
-  advisoryPrefix,
-  hasInnerMultiLevelWildcard,
-  hasWildcard,
-  isTemporaryTopic,
-  joinComposite,
-} from '@lockstep/core';
+  bareName,
+  bareNameBytesMax,
+  destinationName,
+  hasPrefix,
+  isAdvisoryTopic,
+  isDurableQueue,
+  isNamedTopic,
+  isOwnTemporary,
+  isTemporary,
+  kindOf,
+  resolveAlias,
+  withDefaultKind,
+} from '@lockstep/kernel';
+import type { DestinationKind } from '@lockstep/kernel';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
-import { isOwnTemporary } from './temporary-destinations.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
 import type { FrameError } from './frame-error.ts';
 import type { TemporaryDestinations } from './temporary-destinations.ts';
-
-/** Limit for the part of a canonical name after `/queue/` or `/topic/`, bytes. */
-export const DESTINATION_BYTES_MAX = 255;
 
 const FORMS =
   'Destinations are /queue/NAME, /topic/NAME, /temp-queue/NAME and /temp-topic/NAME; a bare NAME is /queue/NAME.';
 const WILDCARDS =
   '* matches one level. > (or #, as in RabbitMQ) matches any number of levels, also none, at the end or anywhere in the name of a topic.';
 
-/** The accepted prefixes with their canonical form. `/amq/queue/`, `/reply-queue/` and `/exchange/` come from RabbitMQ. */
-const PREFIXES: readonly (readonly [written: string, canonical: string])[] = [
-  ['/queue/', '/queue/'],
-  ['/topic/', '/topic/'],
-  ['/amq/queue/', '/queue/'],
-  ['/reply-queue/', '/queue/'],
-  ['/exchange/amq.topic/', '/topic/'],
-  // Temporary destinations named by the client are resolved to other names later.
-  ['/temp-queue/', '/temp-queue/'],
-  ['/temp-topic/', '/temp-topic/'],
-  ['/remote-temp-queue/', '/remote-temp-queue/'],
-  ['/remote-temp-topic/', '/remote-temp-topic/'],
-  ['/dsub/', '/dsub/'],
-];
+/** The kinds that clients can name. The others are the broker's own. */
+const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
+  'queue',
+  'topic',
+  'temp-queue',
+  'temp-topic',
+  'remote-temp-queue',
+  'remote-temp-topic',
+  'dsub',
+]);
 
 /**
  * Resolves a destination written by a client to its canonical name (`/queue/N`, `/topic/N`, or the name of a temporary
@@ -48,14 +49,13 @@ export function resolveDestination(
   if (written.includes(','))
     return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
   // Clients write `destination: /queue/a`. STOMP 1.1 and 1.2 count the blank as part of the value.
-  const text = convertExchange(withoutOptions(written.trim()));
-  const known = PREFIXES.find(([prefix]) => text.startsWith(prefix));
-  if (known === undefined && text.startsWith('/')) {
+  const text = resolveAlias(withoutOptions(written.trim()));
+  const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
+  if (kind === null || !CLIENT_KINDS.has(kind)) {
     return { message: `${command}: no such kind of destination: ${quoteForError(written)}`, hint: FORMS };
   }
-  const name = known === undefined ? text : text.slice(known[0].length);
-  const canonical =
-    (known?.[1] ?? `/${unprefixed}/`) + (command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
+  const name = bareName(text);
+  const canonical = destinationName(kind, command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
   const fault =
     checkName(command, written, name) ??
     checkWildcards(command, written, canonical) ??
@@ -64,34 +64,21 @@ export function resolveDestination(
   return fault ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
 }
 
-/**
- * Maps RabbitMQ's exchanges to topics, because their messages go to all subscribers: each key of `amq.direct` becomes a
- * topic, and `amq.fanout` is one topic for all keys. Spring's user destinations often have the form
- * `/exchange/amq.direct/KEY`.
- */
-function convertExchange(text: string): string {
-  const [, exchange, key = ''] = /^\/exchange\/amq\.(direct|fanout)(?:\/(.*))?$/s.exec(text) ?? [];
-  if (exchange === undefined) return text;
-  if (exchange === 'fanout' || key === '') return `/topic/amq.${exchange}`;
-  // A direct exchange has no wildcards. Levels that already have the escaped form get one more `_`, to stay distinct.
-  return `/topic/amq.direct.${key.replace(/(?<=^|\.)_*[*#>](?=\.|$)/g, '_$&')}`;
-}
-
 function checkName(command: string, written: string, name: string): FrameError | null {
   if (name === '') return { message: `${command}: destination without a name: ${quoteForError(written)}`, hint: FORMS };
   // oxlint-disable-next-line no-control-regex -- the expression must match control characters
   if (/[\u0000-\u001f\u007f]/.test(name)) {
     return { message: `${command}: control character in destination ${quoteForError(written)}`, hint: FORMS };
   }
-  if (Buffer.byteLength(name) > DESTINATION_BYTES_MAX) {
-    const message = `${command}: destination longer than ${DESTINATION_BYTES_MAX} bytes: ${quoteForError(written)}`;
+  if (Buffer.byteLength(name) > bareNameBytesMax) {
+    const message = `${command}: destination longer than ${bareNameBytesMax} bytes: ${quoteForError(written)}`;
     return { message };
   }
   return null;
 }
 
 function checkWildcards(command: string, written: string, canonical: string): FrameError | null {
-  const levels = canonical.slice(canonical.indexOf('/', 1) + 1).split('.');
+  const levels = bareName(canonical).split('.');
   if (command === 'SEND') {
     if (!levels.includes('*') && !levels.includes('>') && !levels.includes('#')) return null;
     return {
@@ -99,35 +86,27 @@ function checkWildcards(command: string, written: string, canonical: string): Fr
       hint: 'SEND needs an exact name.',
     };
   }
-  if (hasInnerMultiLevelWildcard(canonical) && !canonical.startsWith('/topic/')) {
+  if (hasInnerMultiLevelWildcard(canonical) && !isNamedTopic(canonical)) {
     return { message: `${command}: more levels behind the rest: ${quoteForError(written)}`, hint: WILDCARDS };
   }
-  if (hasWildcard(canonical) && /^\/(?:remote-)?temp-/.test(canonical)) {
+  if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isTemporary(canonical))) {
     return { message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}` };
   }
-  if (!hasWildcard(canonical) || !canonical.startsWith('/dsub/')) return null;
+  if (!hasWildcard(canonical) || !isDurableQueue(canonical)) return null;
   return { message: `SUBSCRIBE: a wildcard in the queue of a durable subscription: ${quoteForError(written)}` };
 }
 
 /** Refuses names with a special meaning to which clients can't send. */
 function checkMeaning(command: string, canonical: string): FrameError | null {
-  if (command === 'SEND' && canonical.startsWith('/dsub/')) {
+  if (command === 'SEND' && isDurableQueue(canonical)) {
     const hint = 'It receives messages only through its topic: send to the topic.';
     return { message: `SEND: to the queue of a durable subscription: ${quoteForError(canonical)}`, hint };
   }
-  if (command === 'SEND' && canonical.startsWith(advisoryPrefix)) {
+  if (command === 'SEND' && isAdvisoryTopic(canonical)) {
     const hint = 'Only the broker sends advisories. Clients can subscribe to them.';
     return { message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint };
   }
   return null;
-}
-
-export function isTopicSubscription(destination: string): boolean {
-  return isNamedTopic(destination) || isTemporaryTopic(destination);
-}
-
-export function isNamedTopic(destination: string): boolean {
-  return destination.startsWith('/topic/');
 }
 
 /** Each part costs almost as much as a frame of its own. */
@@ -153,14 +132,13 @@ export function resolveDestinations(
     return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
   }
   const parts = new Set<string>();
-  let kind = unprefixed === 'topic' ? '/topic/' : '';
+  let kind: DestinationKind | null = unprefixed === 'topic' ? 'topic' : null;
   for (const text of texts) {
     const part = text.trim();
-    const resolved = resolveDestination(command, part.startsWith('/') ? part : kind + part, temporary);
+    const resolved = resolveDestination(command, kind === null ? part : withDefaultKind(kind, part), temporary);
     if (typeof resolved !== 'string') return resolved;
     // The canonical name of a temporary destination does not show its type, but the client's name does.
-    const named = isOwnTemporary(part) ? part : resolved;
-    if (kind === '') kind = named.slice(0, named.indexOf('/', 1) + 1);
+    kind ??= kindOf(isOwnTemporary(part) ? part : resolved);
     parts.add(resolved);
   }
   return [...parts];

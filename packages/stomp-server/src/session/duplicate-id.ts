@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
+import { isTopic } from '@lockstep/kernel';
 
 import { HeaderSearch } from '../codec/index.ts';
-import { isTopicSubscription } from './destination.ts';
 import type { Effect, Message } from '@lockstep/core';
 import type { StompVersion } from '../codec/index.ts';
 import type { SendHeaders } from '../headers/send-headers.ts';
@@ -29,7 +29,7 @@ export function copyOfHeader(
   const id = shownDuplicateId(message, version);
   if (id === '') return null;
   // Plain subscribers and browsers all get the same message, and none gets a redelivery.
-  const hasOwnCopy = isBrowser || (message.queue === undefined && isTopicSubscription(message.destination));
+  const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
   const receiver = hasOwnCopy ? `-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : '';
   // Queues that have received the same SEND share its message id.
   return `${messageId}${receiver}-${checksum(message.queue ?? message.destination)}-${checksum(id)}`;

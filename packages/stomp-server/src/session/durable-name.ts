@@ -1,3 +1,4 @@
+import { bareName } from '@lockstep/kernel';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
 import type { DurableHeaders } from '../headers/subscribe-headers.ts';
@@ -6,7 +7,7 @@ import type { FrameError } from './frame-error.ts';
 /** Replaces the client-id if there is none. No escaped client-id equals it. */
 const NO_CLIENT = '_';
 /**
- * Replace the client-id for named queues. A queue with the second prefix is deleted with its last consumer. See core's
+ * Replace the client-id for named queues. A queue with the second prefix is deleted with its last consumer. See kernel's
  * `isSharedSubscription`.
  */
 const NAMED_QUEUE = '~';
@@ -43,17 +44,12 @@ export function toDurableName(
     // Without `durable`, an exclusive queue must not outlive its connection.
     const isKept = isDurableRequested || (isDeletedWhenUnused === false && asked.isExclusiveQueue !== true);
     const kind = isKept ? NAMED_QUEUE : AUTO_DELETE_QUEUE;
-    return joinName(kind, `${queueName}.${nameOfTopic(topic)}`);
+    return joinName(kind, `${queueName}.${bareName(topic)}`);
   }
   if (!isDurableRequested) return null;
   const id = source.header('id');
   if (id === undefined) return missingHeader(command, 'id', '1.2');
-  return durableName(clientId, `${id}.${nameOfTopic(topic)}`);
-}
-
-/** The part after `/topic/`. */
-function nameOfTopic(topic: string): string {
-  return topic.slice(topic.indexOf('/', 1) + 1);
+  return durableName(clientId, `${id}.${bareName(topic)}`);
 }
 
 /** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */

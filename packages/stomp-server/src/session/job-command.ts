@@ -1,4 +1,4 @@
-import { jobCommandTopic } from '@lockstep/core';
+import { jobCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { jobHeaders } from '../headers/job-headers.ts';

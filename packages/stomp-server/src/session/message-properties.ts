@@ -1,5 +1,5 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, toActiveMqName } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
@@ -141,12 +141,6 @@ function isPersistent({ message }: Delivery): boolean {
 
 function expiresAtMs({ message }: Delivery): number {
   return message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
-}
-
-/** Converts `/queue/N` into the form of ActiveMQ's selectors: `queue://N`. */
-function toActiveMqName(destination: string): string {
-  const [written, temporary = '', kind] = /^\/(?:remote-)?(temp-)?(queue|topic)\//.exec(destination) ?? [];
-  return written === undefined ? destination : `${temporary}${kind}://${destination.slice(written.length)}`;
 }
 
 /** Compiles a selector for stored messages. The selector must be valid: a SUBSCRIBE with an invalid one is refused. */

@@ -1,4 +1,5 @@
 import { defaultPriority, noAttributes, withTimestamp } from '@lockstep/core';
+import { bareName, hasBareName, isNamedDestination, isTemporary, resemblesDeadLetterQueue } from '@lockstep/kernel';
 import { escapeText, HeaderSearch, stripHeaders } from '../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from './attributes.ts';
 import { envelopeOf, hasCountedBody, versionOf } from './message-frame.ts';
@@ -21,7 +22,11 @@ const expiration = new HeaderSearch('expiration');
 const savedReplyToHeader = 'lockstep-reply-to';
 /** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
 const savedExpiryHeader = 'lockstep-expires';
-const temporary = /^\/remote-temp-(?:queue|topic)\/[A-Za-z0-9._-]+$/;
+
+/** ActiveMQ's temporary destinations have the same prefixes, and colons in their names. */
+function isLockstepTemporary(name: string): boolean {
+  return isTemporary(name) && /^[\w.-]+$/.test(bareName(name));
+}
 
 /**
  * RabbitMQ applies these headers of a SEND to its own users and queues: it refuses values that don't match, and
@@ -135,13 +140,13 @@ function rabbitExpiryOf(frame: Frame, nowMs: number): number {
  * sign as well.
  */
 function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> | null {
-  const originalDestination = frame.header('original-destination');
-  if (originalDestination === undefined || !/^\/(?:queue|topic)\/./.test(originalDestination)) return null;
+  const originalDestination = frame.header('original-destination') ?? '';
+  if (!isNamedDestination(originalDestination) || !hasBareName(originalDestination)) return null;
   const reason = frame.header('dead-letter-reason');
   if (reason !== undefined) return { reason, originalDestination };
   const cause = frame.header('dlqDeliveryFailureCause');
-  const isDead = cause ?? frame.header('originalExpiration') ?? /\bDLQ\b/.exec(frame.header('destination') ?? '');
-  if (isDead === null) return null;
+  const hasMark = (cause ?? frame.header('originalExpiration')) !== undefined;
+  if (!hasMark && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
   return { reason: cause?.includes('Message Expired') === true ? 'expired' : 'rejected', originalDestination };
 }
 
@@ -191,7 +196,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   let block = message.headerBlock;
   const written = replyTo.valueIn(block, version);
   if (written !== null) {
-    const translated = temporary.test(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
+    const translated = isLockstepTemporary(written) ? null : rabbitReplyTo === null ? written : rabbitReplyTo(written);
     if (translated !== written) {
       headers.push(translated === null ? [savedReplyToHeader, written] : ['reply-to', translated]);
       block = removeAll(replyTo, block, version);

@@ -1,4 +1,5 @@
-import { jobCommandTopic, splitComposite } from '@lockstep/core';
+import { splitComposite } from '@lockstep/core';
+import { hasPrefix, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
@@ -8,7 +9,6 @@ import { resolveDestinations, toSendDestination, resolveDestination } from './de
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from './job-command.ts';
 import { envelopeOfSend } from './message-frame.ts';
-import { isOwnTemporary } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
@@ -182,7 +182,7 @@ export class SendHandler {
 
 /** The routing type, which applies only to a destination without a prefix. */
 function routingOf(frame: Frame, written: string): string | undefined {
-  return written[0] === '/' ? undefined : frame.header('destination-type');
+  return hasPrefix(written) ? undefined : frame.header('destination-type');
 }
 
 function forgedSender(sender: string, user: string | null): FrameError {

@@ -1,4 +1,5 @@
-import { hasWildcard, isVirtualTopicQueue, splitComposite } from '@lockstep/core';
+import { hasWildcard, splitComposite } from '@lockstep/core';
+import { isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 import { fullAccess, explainDenial } from '../access.ts';
 import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
 import { Deliveries } from './deliveries.ts';
@@ -110,7 +111,8 @@ export class SessionContext {
     const unusedMs = readQueueExpiry(frame);
     if (unusedMs === null) return;
     for (const queue of splitComposite(destination)) {
-      if (!/^\/(?:queue|dsub)\//.test(queue) || (hasWildcard(queue) && !isVirtualTopicQueue(queue))) continue;
+      if (!isNamedQueue(queue) && !isDurableQueue(queue)) continue;
+      if (hasWildcard(queue) && !isVirtualTopicQueue(queue)) continue;
       this.broker.submit({
         type: 'expireQueue',
         session: this.id,

@@ -1,4 +1,5 @@
-import { isTopic, splitComposite } from '@lockstep/core';
+import { splitComposite } from '@lockstep/core';
+import { durableQueueName, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
@@ -62,7 +63,7 @@ export class SubscribeHandler {
     const fault = this.#addSubscription(request, frame.header('receipt'));
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
     if (fault !== null || options?.browser === true || destination.includes('/dsub/')) return fault;
-    this.#context.declareExpiry(frame, options?.durableName ? `/dsub/${options.durableName}` : destination);
+    this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
     return null;
   }
 
@@ -71,7 +72,7 @@ export class SubscribeHandler {
    * subscriptions, too, with the same id.
    */
   awaitReplies(id: string, destination: string): FrameError | null {
-    if (!id.startsWith('/temp-queue/') || this.#context.deliveries.findById(id) !== undefined) return null;
+    if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
     const request = { prefetchMessages: PREFETCH_MESSAGES_DEFAULT, attributes: null, options: null };
     const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
     if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
@@ -129,7 +130,7 @@ export class SubscribeHandler {
     if (fault !== null || name === null) return fault;
     const change = broker.durableChange({ ...request, token: 0 }, clientId ?? '');
     if (change === 'new') return null;
-    return this.#context.findForbidden('SUBSCRIBE', change === 'none' ? 'share' : 'end', `/dsub/${name}`);
+    return this.#context.findForbidden('SUBSCRIBE', change === 'none' ? 'share' : 'end', durableQueueName(name));
   }
 
   unsubscribe(frame: Frame): FrameError | null {
@@ -144,7 +145,7 @@ export class SubscribeHandler {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);
       const ended = known ?? durableName;
-      const fault = this.#context.findForbidden('UNSUBSCRIBE', 'end', `/dsub/${ended}`);
+      const fault = this.#context.findForbidden('UNSUBSCRIBE', 'end', durableQueueName(ended));
       return fault ?? this.#endDurable(ended, subscription, frame.header('receipt'));
     }
     if (durableName !== null) return durableName;
@@ -182,7 +183,7 @@ export class SubscribeHandler {
   #topicOf(written: string | undefined): string | undefined {
     if (written === undefined) return undefined;
     const resolved = resolveDestination('SUBSCRIBE', written, this.#context.temporary);
-    return typeof resolved === 'string' && resolved.startsWith('/topic/') ? resolved : undefined;
+    return typeof resolved === 'string' && isNamedTopic(resolved) ? resolved : undefined;
   }
 
   /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */
@@ -191,7 +192,7 @@ export class SubscribeHandler {
     for (const [subscription, name] of this.#durableNames)
       if (name === durableName) this.#endSubscription(subscription, undefined);
     this.submitUnsubscribes('all');
-    const token = this.#context.unanswered.add('UNSUBSCRIBE', `/dsub/${durableName}`, receipt, 0);
+    const token = this.#context.unanswered.add('UNSUBSCRIBE', durableQueueName(durableName), receipt, 0);
     this.#context.broker.submit({ type: 'endDurable', session: this.#context.id, token, durableName });
     return null;
   }

@@ -3,23 +3,22 @@ import {
   noConsumerAttributes,
   parseSelector,
   Selector,
-  isVirtualTopicQueue,
   splitComposite,
   hasWildcard,
-  advisoryPrefix,
   hasInnerMultiLevelWildcard,
-  isTemporaryTopic,
 } from '@lockstep/core';
+import {
+  isAdvisoryTopic,
+  isNamedQueue,
+  isNamedTopic,
+  isTemporaryTopic,
+  isTopic,
+  isVirtualTopicQueue,
+} from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
-import {
-  withConsumerOptions,
-  resolveDestinations,
-  toSendDestination,
-  isNamedTopic,
-  isTopicSubscription,
-} from './destination.ts';
+import { withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
 import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
@@ -66,12 +65,7 @@ export function readSubscribe(
   const destination = toSendDestination(parts);
   const attributes = toConsumerAttributes(asked);
   if (attributes !== null && 'message' in attributes) return attributes;
-  const durableName = toDurableName(
-    source,
-    asked,
-    clientId,
-    isTopicSubscription(destination) ? destination : undefined,
-  );
+  const durableName = toDurableName(source, asked, clientId, isTopic(destination) ? destination : undefined);
   if (durableName !== null && typeof durableName !== 'string') return durableName;
   const declares = toQueueDeclaration(asked, destination);
   if (declares !== null && 'message' in declares) return declares;
@@ -127,8 +121,7 @@ function toQueueDeclaration(asked: DeclarationHeaders, destination: string): Que
   if (asked.queueType === 'stream') return refuseStream();
   const isExclusive = asked.isExclusiveQueue;
   const isAutoDelete = asked.isDeletedWhenUnused === true;
-  if (!(isExclusive || isAutoDelete) || !splitComposite(destination).some((part) => part.startsWith('/queue/')))
-    return null;
+  if (!(isExclusive || isAutoDelete) || !splitComposite(destination).some(isNamedQueue)) return null;
   if (splitComposite(destination).length === 1 && !hasWildcard(destination) && !isVirtualTopicQueue(destination)) {
     return { isExclusive, isAutoDelete };
   }
@@ -158,7 +151,7 @@ function toSubscriptionOptions(
   destination: string,
 ): SubscriptionOptions | null | FrameError {
   const parts = splitComposite(destination);
-  const topic = parts.find(isTopicSubscription);
+  const topic = parts.find(isTopic);
   const retroactive = isRetroactive && parts.some(isNamedTopic);
   const isLimited = pendingMessagesMax > 0 && topic !== undefined && durableName === null;
   if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;
@@ -168,7 +161,7 @@ function toSubscriptionOptions(
       hint: 'Only queues can be browsed.',
     };
   }
-  const queue = parts.find((part) => !isTopicSubscription(part));
+  const queue = parts.find((part) => !isTopic(part));
   if (noLocal && queue !== undefined) {
     const message = `SUBSCRIBE: no-local:true, but ${quoteForError(queue)} is a queue`;
     return { message, hint: 'no-local applies to topics only.' };
@@ -186,7 +179,7 @@ function refuseDurable(durableName: string | null, destination: string): FrameEr
       hint: 'A temporary topic is deleted with its connection. Use /topic/NAME for durable subscriptions.',
     };
   }
-  if (!splitComposite(destination).every((part) => part.startsWith('/topic/'))) {
+  if (!splitComposite(destination).every(isNamedTopic)) {
     const message = `SUBSCRIBE: a durable subscription, but ${quoteForError(destination)} is no topic`;
     return {
       message,
@@ -197,7 +190,7 @@ function refuseDurable(durableName: string | null, destination: string): FrameEr
     const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
     return { message, hint: 'Put the wildcard for several levels at the end, and select messages with a selector.' };
   }
-  if (!destination.startsWith(advisoryPrefix)) return null;
+  if (!isAdvisoryTopic(destination)) return null;
   return {
     message: `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}`,
     hint: 'Advisories are not stored.',

@@ -1,16 +1,8 @@
-import { isTemporaryQueue, isTemporaryTopic, temporaryName } from '@lockstep/core';
+import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName } from '@lockstep/kernel';
 import { quoteForError } from './frame-error.ts';
 import type { FrameError } from './frame-error.ts';
 
-const QUEUE = '/temp-queue/';
-const TOPIC = '/temp-topic/';
-
 type Command = 'SEND' | 'SUBSCRIBE';
-
-/** Whether the client refers to one of its own temporary destinations. */
-export function isOwnTemporary(written: string): boolean {
-  return written.startsWith(QUEUE) || written.startsWith(TOPIC);
-}
 
 /**
  * Maps the client's names of its temporary destinations to canonical names, by which all clients know them. Canonical
@@ -54,7 +46,7 @@ export class TemporaryDestinations {
         hint: 'Use one for all requests, and identify replies by correlation-id. Temporary destinations are deleted with their connection.',
       };
     }
-    const kind = written.startsWith(QUEUE) ? 'queue' : 'topic';
+    const kind = isOfKind('temp-queue', written) ? 'queue' : 'topic';
     if (kind === 'queue') this.ensureRegistered(command, written);
     const canonical = temporaryName(kind, ++this.#count, this.#owner);
     this.#canonical.set(written, canonical);
@@ -71,7 +63,7 @@ export class TemporaryDestinations {
 
   /** Why the client may not subscribe to a canonical name; null if it may. */
   refuseSubscribe(canonical: string): FrameError | null {
-    if (!isTemporaryQueue(canonical) && !isTemporaryTopic(canonical)) return null;
+    if (!isTemporary(canonical)) return null;
     if (this.#written.has(canonical)) return null;
     return {
       message: `SUBSCRIBE: ${quoteForError(canonical)} is not a temporary destination of this connection`,
@@ -89,7 +81,7 @@ export class TemporaryDestinations {
 
   /** Like `toClientName`, for each canonical name in an error message. The message may have shortened them. */
   toClientText(text: string): string {
-    return text.replace(/\/remote-temp-(?:queue|topic)\/\d+\.[^\s:,]*/g, (name) => {
+    return replaceTemporaryNames(text, (name) => {
       const start = name.replace(/\.{3}$/, '');
       const whole = start === name ? name : [...this.#written.keys()].find((one) => one.startsWith(start));
       return quoteForError(this.#written.get(whole ?? name) ?? name);

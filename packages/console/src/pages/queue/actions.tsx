@@ -1,4 +1,5 @@
 import type { QueueAdminResult, QueueAdminView } from '@lockstep/admin/types';
+import { isDurableQueue } from '@lockstep/kernel';
 
 import { ask } from '../../api/ask.ts';
 import type { Method } from '../../api/ask.ts';
@@ -105,7 +106,7 @@ export async function resumeQueue({ name }: QueueAdminView): Promise<void> {
 }
 
 export function confirmDelete({ name, depth, consumers }: QueueAdminView): void {
-  const isSubscription = name.startsWith('/dsub/');
+  const isSubscription = isDurableQueue(name);
   const lost =
     depth === 0 ? 'It is empty.' : `${countText(depth, 'message')} will be deleted with it. This cannot be undone.`;
   const held =

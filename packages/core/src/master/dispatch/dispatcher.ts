@@ -1,6 +1,5 @@
-import { TurnBudget } from '@lockstep/kernel';
+import { isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
-import { isTemporaryQueue } from '../../model/destinations/temporary.ts';
 import type { Advisories } from '../advisories.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';

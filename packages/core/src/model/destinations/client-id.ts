@@ -1,7 +1,7 @@
+import { bareName, destinationName, isOfKind } from '@lockstep/kernel';
 import { noConsumerAttributes } from '../consumer-attributes.ts';
 import type { ConsumerAttributes } from '../consumer-attributes.ts';
 
-const prefix = '/client/';
 /** No header can contain this character, and so no client-id can. */
 const guestMark = '\u0000';
 
@@ -10,15 +10,15 @@ const guestMark = '\u0000';
  * although others have one. It does not prevent a user from using the same client-id.
  */
 export function clientDestination(clientId: string, isGuest: boolean = false): string {
-  return prefix + (isGuest ? guestMark : '') + clientId;
+  return destinationName('client', (isGuest ? guestMark : '') + clientId);
 }
 
 export function isClientDestination(destination: string): boolean {
-  return destination.startsWith(prefix);
+  return isOfKind('client', destination);
 }
 
 export function parseClientDestination(destination: string): string {
-  const clientId = destination.slice(prefix.length);
+  const clientId = bareName(destination);
   return clientId.startsWith(guestMark) ? clientId.slice(guestMark.length) : clientId;
 }
 

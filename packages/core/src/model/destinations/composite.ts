@@ -1,3 +1,5 @@
+import { hasBareName, isNamedTopic } from '@lockstep/kernel';
+
 /** Separates the names of a composite destination; no name contains it. */
 const separator = ',';
 
@@ -14,4 +16,9 @@ export function splitComposite(destination: string): readonly string[] {
 /** Joins at least one destination into a composite without duplicates. */
 export function joinComposite(destinations: Iterable<string>): string {
   return [...new Set(destinations)].join(separator);
+}
+
+/** True for `/topic/NAME`, which may have wildcards, and not for a composite. */
+export function isOneTopic(name: string): boolean {
+  return isNamedTopic(name) && hasBareName(name) && !isComposite(name);
 }

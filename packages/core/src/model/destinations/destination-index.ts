@@ -1,3 +1,4 @@
+import { bareName, prefixOf } from '@lockstep/kernel';
 import { DestinationPattern, hasInnerMultiLevelWildcard, hasWildcard } from './destination-pattern.ts';
 
 /** Limits of the cache: names, and values in all results together. */
@@ -117,8 +118,7 @@ export class DestinationIndex<T> {
 
 /** Splits a destination into its kind and levels: `/topic/`, `a`, `b`. */
 function levelsOf(destination: string): readonly string[] {
-  const kindEnd = destination.indexOf('/', 1) + 1;
-  return [destination.slice(0, kindEnd), ...destination.slice(kindEnd).split('.')];
+  return [prefixOf(destination), ...bareName(destination).split('.')];
 }
 
 function collect<T>(level: Level<T>, levels: readonly string[], at: number, found: Set<T>): void {

@@ -1,3 +1,5 @@
+import { bareName, isWellFormedName, prefixOf } from '@lockstep/kernel';
+
 /**
  * A pattern of destinations: `/queue/orders.>`, `/topic/*.prices`, or `>` for all. `*` matches one level and `>` any
  * number of levels, including none (`orders.>` matches `orders`, as in ActiveMQ).
@@ -80,8 +82,7 @@ export class DestinationPattern {
 }
 
 function splitKind(destination: string): { readonly kind: string; readonly levels: readonly string[] } | null {
-  const match = /^(\/[a-z-]+\/)(.+)$/s.exec(destination);
-  return match === null ? null : { kind: match[1]!, levels: match[2]!.split('.') };
+  return isWellFormedName(destination) ? { kind: prefixOf(destination), levels: levelsIn(destination) } : null;
 }
 
 function coversLevel(ours: string, theirs: string): boolean {
@@ -100,6 +101,5 @@ export function hasWildcard(destination: string): boolean {
 }
 
 function levelsIn(destination: string): readonly string[] {
-  const kindEnd = destination.startsWith('/') ? destination.indexOf('/', 1) + 1 : 0;
-  return destination.slice(kindEnd).split('.');
+  return bareName(destination).split('.');
 }

@@ -1,8 +1,10 @@
+import { durableQueueName, hasBareName, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
+
 // A dead letter from a queue that belongs to another broker names both as its original destination. The name is that of
 // a durable subscription that no client can create, so `retry` leaves the dead letter where it is.
 
-const remotePrefix = '/dsub/@';
-const remoteName = /^\/dsub\/@([^ ,]+) (\/(?:queue|dsub)\/[^,]+)$/;
+const remotePrefix = durableQueueName('@');
+const brokerAndQueue = /^([^ ,]+) ([^,]+)$/;
 
 /** A durable subscription, or another queue that exists only at one broker. */
 export interface RemoteQueue {
@@ -16,8 +18,10 @@ export function remoteQueueName({ broker, queue }: RemoteQueue): string {
 
 /** Null: it is no result of `remoteQueueName`. */
 export function readRemoteQueue(name: string): RemoteQueue | null {
-  const match = name.startsWith(remotePrefix) ? remoteName.exec(name) : null;
-  return match === null ? null : { broker: match[1]!, queue: match[2]! };
+  const match = name.startsWith(remotePrefix) ? brokerAndQueue.exec(name.slice(remotePrefix.length)) : null;
+  if (match === null) return null;
+  const [broker, queue] = [match[1]!, match[2]!];
+  return (isNamedQueue(queue) || isDurableQueue(queue)) && hasBareName(queue) ? { broker, queue } : null;
 }
 
 /** Returns the name of the queue at its own broker. */

@@ -1,59 +1,7 @@
+import { bareName, temporaryName, topicNamed } from '@lockstep/kernel';
 import { joinComposite, splitComposite } from './composite.ts';
-import { isTemporaryTopic } from './temporary.ts';
 
 const exclusionMark = '!';
-
-export function isTopic(destination: string): boolean {
-  return destination.startsWith('/topic/') || isTemporaryTopic(destination);
-}
-
-/** `/queue/Consumer.NAME.VirtualTopic.X` receives the messages sent to `/topic/VirtualTopic.X`. */
-const virtualTopicQueue = /^\/queue\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
-
-/** True for the queue of a virtual topic. A name with wildcards is still one queue, bound to all matching topics. */
-export function isVirtualTopicQueue(queue: string): boolean {
-  return virtualTopicQueue.test(queue);
-}
-
-/** Returns the topic bound to this queue; null: the queue belongs to no virtual topic. */
-export function virtualTopicOf(queue: string): string | null {
-  const topic = virtualTopicQueue.exec(queue)?.[1];
-  return topic === undefined ? null : `/topic/${topic}`;
-}
-
-const retainedPrefix = '/retained/';
-
-/** True if the queue stores messages for a topic's subscribers, who never see its name. */
-export function isTopicBacklog(queue: string): boolean {
-  return queue.startsWith('/dsub/') || isRetainedQueue(queue);
-}
-
-/**
- * True if the durable subscription belongs to no client, so that all its subscribers share the messages. Its name
- * starts with `_.` (RabbitMQ's, by `id`), `~.` or `~~.` (RabbitMQ's named queues), which no client-id does.
- */
-export function isSharedSubscription(queue: string): boolean {
-  return /^\/dsub\/(?:_|~~?)\./.test(queue);
-}
-
-/** True for a shared subscription that ends with its last consumer. */
-export function endsWithConsumers(queue: string): boolean {
-  return queue.startsWith('/dsub/~~.');
-}
-
-/** Returns the topic whose last messages the queue retains; null: it retains none. */
-export function topicOfRetained(queue: string): string | null {
-  return isRetainedQueue(queue) ? `/topic/${queue.slice(retainedPrefix.length)}` : null;
-}
-
-/** Returns the queue that retains the last messages of the topic. */
-export function retainedQueueName(topic: string): string {
-  return retainedPrefix + topic.slice(topic.indexOf('/', 1) + 1);
-}
-
-export function isRetainedQueue(queue: string): boolean {
-  return queue.startsWith(retainedPrefix);
-}
 
 /**
  * Encodes the queues that receive a topic message, in place of the destination in its record. The topic alone: all
@@ -76,14 +24,14 @@ export function encodeEmptyRoute(topic: string): string {
 }
 
 /** Begins the name of a temporary queue that never has an owner, so that replicas of every version skip it. */
-const topicNotePrefix = '/remote-temp-queue/0./topic/';
+const topicNotePrefix = temporaryName('queue', 0, topicNamed(''));
 
 /**
  * Encodes a queue that receives an imported message without a binding, with a note of the topic to which the message
  * was first sent: `QUEUE,/remote-temp-queue/0.TOPIC!`.
  */
 export function encodeNotedRoute(queue: string, topic: string): string {
-  return joinComposite([queue, topicNotePrefix + topic.slice('/topic/'.length) + exclusionMark]);
+  return joinComposite([queue, topicNotePrefix + bareName(topic) + exclusionMark]);
 }
 
 export function isTopicNote(name: string): boolean {
@@ -93,7 +41,7 @@ export function isTopicNote(name: string): boolean {
 /** Returns the topic in a route of `encodeNotedRoute`; null: it is another route. */
 export function readNotedTopic(route: string): string | null {
   const note = route.slice(route.indexOf(',') + 1);
-  return isTopicNote(note) ? `/topic/${note.slice(topicNotePrefix.length, -1)}` : null;
+  return isTopicNote(note) ? topicNamed(note.slice(topicNotePrefix.length, -1)) : null;
 }
 
 /** Returns the topic of a route; for other messages the destination. */

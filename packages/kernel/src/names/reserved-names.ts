@@ -1,0 +1,113 @@
+// Names to which the broker gives a meaning. Most of them are ActiveMQ's.
+import { bareName, kindOf, queueNamed, topicNamed } from './destination-name.ts';
+import type { DestinationKind } from './destination-name.ts';
+
+/** Patterns for all destinations of a kind. */
+export const allQueues = '/queue/>';
+export const allTopics = '/topic/>';
+
+/** The demand that each broker announces to others for its own clients' temporary destinations, queues included. */
+export const temporaryDestinationDemand = '/remote-temp-topic/>';
+
+/** The queue that contains jobs until they are due. No client can use its name. */
+export const jobQueue = '/scheduled/jobs';
+
+/** Messages to this topic may delete jobs: see `BrokerOptions.jobsEndedBy`. */
+export const jobCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
+
+// Dead letters.
+
+export const sharedDeadLetterQueue = '/queue/ActiveMQ.DLQ';
+
+/** Begins the bare name of a dead letter queue that belongs to one destination. */
+export const individualDeadLetterPrefix = 'DLQ.';
+const individualDeadLetterQueues = queueNamed(individualDeadLetterPrefix);
+
+export function individualDeadLetterQueue(destination: string): string {
+  return individualDeadLetterQueues + bareName(destination);
+}
+
+/** True for the shared dead letter queue and for individual ones, but not for others that a policy names. */
+export function isDefaultDeadLetterQueue(queue: string): boolean {
+  return queue === sharedDeadLetterQueue || queue.startsWith(individualDeadLetterQueues);
+}
+
+// Virtual topics: `/queue/Consumer.NAME.VirtualTopic.X` receives the messages sent to `/topic/VirtualTopic.X`.
+
+/** Begins the bare name of a virtual topic. */
+export const virtualTopicPrefix = 'VirtualTopic.';
+export const allVirtualTopics = '/topic/VirtualTopic.>';
+
+const virtualTopicQueue = /^\/queue\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
+
+/** Returns the queue in which a consumer receives the messages of a virtual topic. Both may have wildcards. */
+export function virtualTopicQueueName(consumer: string, topic: string): string {
+  return queueNamed(consumerPrefix(consumer) + bareName(topic));
+}
+
+/** Begins the bare names of the queues in which that consumer receives virtual topics. */
+export function consumerPrefix(consumer: string): string {
+  return `Consumer.${consumer}.`;
+}
+
+/** True if the first level is the one that the queues of virtual topics have, whatever follows. */
+export function isConsumerQueue(queue: string): boolean {
+  return queue.startsWith('/queue/Consumer.');
+}
+
+/** True for the queue of a virtual topic. A name with wildcards is still one queue, bound to all matching topics. */
+export function isVirtualTopicQueue(queue: string): boolean {
+  return virtualTopicQueue.test(queue);
+}
+
+/** Returns the topic bound to this queue; null: the queue belongs to no virtual topic. */
+export function virtualTopicOf(queue: string): string | null {
+  const topic = virtualTopicQueue.exec(queue)?.[1];
+  return topic === undefined ? null : topicNamed(topic);
+}
+
+// Advisories.
+
+const systemTopics = '/topic/ActiveMQ.';
+const advisoryTopics = '/topic/ActiveMQ.Advisory.';
+
+/** ActiveMQ's names for the kinds of destinations, as a level of an advisory topic. */
+const advisoryLevels: Partial<Record<DestinationKind, string>> = {
+  queue: 'Queue',
+  topic: 'Topic',
+  'temp-queue': 'TempQueue',
+  'temp-topic': 'TempTopic',
+  'remote-temp-queue': 'TempQueue',
+  'remote-temp-topic': 'TempTopic',
+  dsub: 'Topic',
+};
+
+/** Returns the topic of the advisories of one kind, such as `Expired`; with a destination: of those about it. */
+export function advisoryTopicName(kind: string, destination: string | null = null): string {
+  if (destination === null) return advisoryTopics + kind;
+  const destinationKind = kindOf(destination);
+  const level = destinationKind === null ? undefined : advisoryLevels[destinationKind];
+  const subject = level === undefined ? destination.slice(1) : `${level}.${bareName(destination)}`;
+  return `${advisoryTopics}${kind}.${subject}`;
+}
+
+export function isAdvisoryTopic(name: string): boolean {
+  return name.startsWith(advisoryTopics);
+}
+
+/** True if a subscription to that destination may receive advisories. One with a wildcard in the first level never does. */
+export function matchesAdvisories(destination: string): boolean {
+  return destination.startsWith(systemTopics);
+}
+
+/** The pattern of the advisories about the consumers of all destinations. */
+export const allConsumerAdvisories = '/topic/ActiveMQ.Advisory.Consumer.>';
+const subscriberAdvisories = '/topic/ActiveMQ.Advisory.Consumer.Topic.';
+
+/** Returns the topic about whose subscribers the advisory topic reports; null: it reports something else. */
+export function topicOfConsumerAdvisory(advisory: string): string | null {
+  return advisory.startsWith(subscriberAdvisories) ? topicNamed(advisory.slice(subscriberAdvisories.length)) : null;
+}
+
+/** Begin the names of topics with a meaning of their own: RabbitMQ's built-in exchanges, advisories, virtual topics. */
+export const reservedTopicPrefixes: readonly string[] = ['/topic/amq.', systemTopics, topicNamed(virtualTopicPrefix)];
