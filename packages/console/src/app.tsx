@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { kindOf } from '@lockstep/kernel';
 
 import { refreshSession } from './console-session.ts';
 import { DocumentationLink } from './documentation.tsx';
@@ -42,9 +43,9 @@ const pages: Readonly<Record<string, () => JSX.Element>> = {
 
 function Page({ page, name }: Route): JSX.Element {
   const destination = `/${page}/${name}`;
-  if (name !== '' && page.endsWith('topic')) return <TopicPage key={destination} topic={destination} />;
-  if (name !== '' && (page.endsWith('queue') || page === 'dsub'))
-    return <QueuePage key={destination} queue={destination} />;
+  const kind = name === '' ? null : kindOf(destination);
+  if (kind?.endsWith('topic') === true) return <TopicPage key={destination} topic={destination} />;
+  if (kind !== null) return <QueuePage key={destination} queue={destination} />;
   const Listed = pages[page] ?? Nowhere;
   return <Listed />;
 }

@@ -64,6 +64,7 @@ t.test('x-expires reaches the broker for queues and durable subscriptions', asyn
     declare(command, { 'x-expires': '900', ...headers }).requests.filter((one) => one.startsWith('expireQueue'));
   t.same(expiries('SUBSCRIBE', {}), ['expireQueue /queue/a 900']);
   t.same(expiries('SEND', {}), ['expireQueue /queue/a 900 if new']);
+  t.same(expiries('SUBSCRIBE', { destination: '/queue/a/dsub/b' }), ['expireQueue /queue/a/dsub/b 900']);
   const durable = { destination: '/topic/t', durable: 'true', 'auto-delete': 'false' };
   t.same(expiries('SUBSCRIBE', durable), ['expireQueue /dsub/_.s.t 900']);
   const ignored: readonly Headers[] = [

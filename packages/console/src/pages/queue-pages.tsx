@@ -19,8 +19,8 @@ interface QueuePagesProps {
   readonly title: string;
   /** Singular name of the items. */
   readonly one: string;
-  /** `queue` includes temporary queues, whose kind ends in the same word. */
-  readonly kind: 'queue' | 'dsub';
+  /** Text that is part of the names of these queues only. */
+  readonly kind: string;
   /** The key of each column is the name of its field in the API. */
   readonly columns: readonly Column<QueueStatus>[];
   /** Shown if there are no queues. */
@@ -33,7 +33,7 @@ interface QueuePagesProps {
 export function QueuePages({ title, one, kind, columns, none, children }: QueuePagesProps): JSX.Element {
   const { key, isDescending } = sortOf(title, usualSort);
   const search = route.value.query['search'] ?? '';
-  const query = { limit: String(rowsMax), search: `${kind}/ ${search}`, sort: `${isDescending ? '-' : ''}${key}` };
+  const query = { limit: String(rowsMax), search: `${kind} ${search}`, sort: `${isDescending ? '-' : ''}${key}` };
   const asked = new URLSearchParams(query).toString();
   /** Start of each page up to the current one, and the search to which they belong. */
   const [turned, setTurned] = useState<{ readonly asked: string; readonly after: readonly string[] }>({

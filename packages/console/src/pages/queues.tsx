@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueStatus } from '@lockstep/admin/types';
+import { queueNamed } from '@lockstep/kernel';
 
 import { administers } from '../console-session.ts';
 import { bytesText, rateText } from '../format.ts';
@@ -77,7 +78,8 @@ export function Queues(): JSX.Element {
     <QueuePages
       title="Queues"
       one="queue"
-      kind="queue"
+      // Without its first slash, the prefix is also the end of that of temporary queues.
+      kind={queueNamed('').slice(1)}
       columns={columns}
       none="There are no queues yet. The first message or subscription creates one."
     >

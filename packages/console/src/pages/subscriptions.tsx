@@ -1,6 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { QueueStatus } from '@lockstep/admin/types';
+import { durableQueueName } from '@lockstep/kernel';
 
 import { bytesText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
@@ -54,7 +55,7 @@ export function Subscriptions(): JSX.Element {
     <QueuePages
       title="Durable subscriptions"
       one="subscription"
-      kind="dsub"
+      kind={durableQueueName('')}
       columns={columns}
       none="There are no durable subscriptions."
     />

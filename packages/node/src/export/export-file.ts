@@ -18,6 +18,7 @@ import {
   hasBareName,
   isNamedDestination,
   isNamedQueue,
+  isNamedTopic,
   isTopicBacklog,
 } from '@lockstep/kernel';
 
@@ -205,7 +206,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   // Versions before 0.3.0 do not write it.
   const { originalTopic = soleTopics.get(deadLetter?.originalDestination ?? '') } = fields;
   if (originalTopic !== undefined && !isSingleTopic(originalTopic)) return '`originalTopic` must be /topic/NAME';
-  const isJob = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || queue.includes('/topic/'));
+  const isJob = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || isNamedTopic(queue));
   const headerBlock = decodeField(fields, 'headers');
   const body = decodeField(fields, 'body');
   if (headerBlock === null) return '`headers` or `headersBase64` is missing';

@@ -43,3 +43,12 @@ t.test('an export can contain queues whose names have wildcards', (t) => {
   });
   t.end();
 });
+
+t.test('a delayed message keeps its original topic, whatever the name of its queue contains', async (t) => {
+  const reader = new ExportFileReader();
+  reader.parseLine(headLine('paris'));
+  const message = { ...messageOf(new Uint8Array(1)), queue: '/queue/DLQ.a/topic/b', originalTopic: '/topic/t' };
+  const attributes = { schedule: { delayMs: 1000, periodMs: 0, repeat: 0, cron: '' } };
+  const line = JSON.stringify({ ...(JSON.parse(messageLine(message)) as object), attributes });
+  t.match(reader.parseLine(line), { originalTopic: '/topic/t' });
+});

@@ -17,7 +17,7 @@ import type { DestinationKind } from '@lockstep/kernel';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
 import type { FrameError } from './frame-error.ts';
-import type { TemporaryDestinations } from './temporary-destinations.ts';
+import type { TemporaryNames } from './temporary-destinations.ts';
 
 const FORMS =
   'Destinations are /queue/NAME, /topic/NAME, /temp-queue/NAME and /temp-topic/NAME; a bare NAME is /queue/NAME.';
@@ -42,7 +42,7 @@ const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
 export function resolveDestination(
   command: 'SEND' | 'SUBSCRIBE',
   written: string,
-  temporary: TemporaryDestinations,
+  temporary: TemporaryNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): string | FrameError {
   // The caller splits composite destinations where they are allowed.
@@ -120,7 +120,7 @@ const PARTS_MAX = 100;
 export function resolveDestinations(
   command: 'SEND' | 'SUBSCRIBE',
   written: string,
-  temporary: TemporaryDestinations,
+  temporary: TemporaryNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): readonly string[] | FrameError {
   const texts = written.split(',');

@@ -1,5 +1,5 @@
-import { splitComposite } from '@lockstep/core';
-import { hasPrefix, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
+import { isComposite, splitComposite } from '@lockstep/core';
+import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
@@ -9,12 +9,14 @@ import { resolveDestinations, toSendDestination, resolveDestination } from './de
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from './job-command.ts';
 import { envelopeOfSend } from './message-frame.ts';
+import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';
+import type { TemporaryNames } from './temporary-destinations.ts';
 
 const REPLY_TO = new HeaderSearch('reply-to');
 
@@ -42,9 +44,7 @@ export class SendHandler {
     if (written === this.#lastWritten && routingOf(frame, written) === this.#lastRouting) {
       return splitComposite(this.#lastResolved);
     }
-    // A temporary destination may not have a canonical name yet.
-    if (written.includes('/temp-')) return [];
-    const parts = this.#resolveDestinations(frame, written);
+    const parts = this.#resolveDestinations(frame, written, unresolvedTemporaryNames);
     return 'message' in parts ? [] : parts;
   }
 
@@ -55,7 +55,7 @@ export class SendHandler {
     const routing = routingOf(frame, written);
     if (written !== this.#lastWritten || routing !== this.#lastRouting || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
-      const parts = this.#resolveDestinations(frame, written);
+      const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
       if ('message' in parts) return parts;
       const resolved = toSendDestination(parts);
       const fault = this.#context.findForbidden('SEND', 'write', resolved);
@@ -64,7 +64,7 @@ export class SendHandler {
       this.#lastRouting = routing;
       this.#lastResolved = resolved;
       this.#lastGeneration = access.generation;
-      this.#isJobCommand = this.#lastResolved.includes(jobCommandTopic);
+      this.#isJobCommand = parts.includes(jobCommandTopic);
     }
     const destination = this.#lastResolved;
     const refused = this.#isJobCommand ? refuseJobCommand(frame, destination) : null;
@@ -76,7 +76,8 @@ export class SendHandler {
     if (
       message.attributes !== null &&
       message.attributes.schedule !== null &&
-      /,.*\/topic\/|\/topic\/.*,/.test(destination)
+      isComposite(destination) &&
+      splitComposite(destination).some(isNamedTopic)
     ) {
       return unsupportedFeature(
         'SEND',
@@ -168,15 +169,10 @@ export class SendHandler {
     return refused;
   };
 
-  #resolveDestinations(frame: Frame, written: string): readonly string[] | FrameError {
+  #resolveDestinations(frame: Frame, written: string, temporary: TemporaryNames): readonly string[] | FrameError {
     const asked = readHeaders(frame, routingHeaders);
     if ('message' in asked) return asked;
-    return resolveDestinations(
-      'SEND',
-      written,
-      this.#context.temporary,
-      asked.routing === 'MULTICAST' ? 'topic' : 'queue',
-    );
+    return resolveDestinations('SEND', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   }
 }
 

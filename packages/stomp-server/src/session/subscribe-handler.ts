@@ -1,5 +1,5 @@
 import { splitComposite } from '@lockstep/core';
-import { durableQueueName, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
+import { durableQueueName, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
@@ -62,7 +62,7 @@ export class SubscribeHandler {
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const fault = this.#addSubscription(request, frame.header('receipt'));
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
-    if (fault !== null || options?.browser === true || destination.includes('/dsub/')) return fault;
+    if (fault !== null || options?.browser === true || splitComposite(destination).some(isDurableQueue)) return fault;
     this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
     return null;
   }

@@ -4,6 +4,14 @@ import type { FrameError } from './frame-error.ts';
 
 type Command = 'SEND' | 'SUBSCRIBE';
 
+export type TemporaryNames = Pick<TemporaryDestinations, 'resolve' | 'refuseSubscribe'>;
+
+/** Leaves the client's names as they are. For a look at a frame that must not create a destination yet. */
+export const unresolvedTemporaryNames: TemporaryNames = {
+  resolve: (_command, written) => written,
+  refuseSubscribe: () => null,
+};
+
 /**
  * Maps the client's names of its temporary destinations to canonical names, by which all clients know them. Canonical
  * names are never reused and are unique across all logical brokers.

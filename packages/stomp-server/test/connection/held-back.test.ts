@@ -123,6 +123,23 @@ t.test('a full queue blocks its own producers, and no others', async () => {
   t.same(bench.broker.asked, ['send /queue/c "" x', 'send /queue/b "" x', 'send /queue/c "" x']);
 });
 
+t.test('a SEND waits for a full queue beside a temporary one, and for one whose name looks temporary', async (t) => {
+  for (const [written, full] of [
+    ['/queue/b,/temp-queue/r', '/queue/b'],
+    ['/queue/logs/temp-files', '/queue/logs/temp-files'],
+  ] as const) {
+    const bench = await ConnectionBench.start();
+    const client = await bench.connected();
+    bench.broker.intakes.set(full, { isFull: true, reason: 'the queue is full' });
+    client.send(send(1, 'x', written));
+    await bench.pass(1000);
+    t.same(bench.broker.asked, [], `${written}: nothing is sent or created`);
+    bench.broker.makeRoom(full);
+    await bench.until(() => client.frames.length === 2);
+    t.match(client.frames[1], 'RECEIPT');
+  }
+});
+
 t.test('a SEND or COMMIT that waits too long for a full queue is answered with an ERROR', async () => {
   for (const [frames, what] of [
     [send(1), 'SEND /queue/b'],

@@ -115,6 +115,14 @@ t.test('a SEND to an invalid destination is refused with the reason', async () =
   t.equal(errorOf(send({}).written()), 'SEND: missing header destination');
 });
 
+t.test('a scheduled SEND can name several queues, but no topic among them', async (t) => {
+  const refusalOf = (destination: string): string | undefined =>
+    errorOf(SessionBench.connected('1.2').client('SEND', { destination, AMQ_SCHEDULED_DELAY: '5' }).written());
+  t.equal(refusalOf('/queue/a/topic/b,/queue/c'), undefined);
+  t.match(refusalOf('/queue/a,/topic/b'), 'a schedule for a topic among several destinations');
+  t.equal(refusalOf('/topic/b'), undefined);
+});
+
 t.test('the ERROR for an unknown kind of destination lists the known ones', async () => {
   const frame = send({ destination: '/nowhere/x' }).written()[0];
   t.match(frame, /Destinations are \/queue\/NAME, \/topic\/NAME/);
