@@ -1,7 +1,6 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../access.ts';
 import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
-import { idleTransaction } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { FrameQueue } from './frame-queue.ts';
@@ -9,23 +8,18 @@ import { HeartBeats } from './heart-beats.ts';
 import { InputScheduler } from './input-scheduler.ts';
 import { Lingering } from './lingering.ts';
 import { OutputQueue } from './output-queue.ts';
+import { SessionDeadlines } from './session-deadlines.ts';
+import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
-import type { Connection, LogFields, NetworkError, Timer } from '@lockstep/kernel';
+import type { Connection, ConnectionHandlers, LogFields, NetworkError } from '@lockstep/kernel';
 import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
 import type { HeartBeat } from './heart-beats.ts';
 import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
 
 /** Input after a CONNECT that is buffered while the login is checked, bytes. */
 const READ_AHEAD_BYTES = 64 * 1024;
-/**
- * How long the client's machine has to reset a connection that it no longer knows, where the transport can't probe it,
- * milliseconds.
- */
-const PROBE_MS = 200;
 /** Behind this much unsent output, a heart-beat would tell the client nothing. */
 const CONGESTED_BYTES = 16 * 1024;
-/** Checks per maximum idle time of a transaction, which therefore ends late by at most this fraction. */
-const CHECKS_PER_AGE = 4;
 
 /**
  * Serves one client: converts received bytes into frames for the session and the session's frames into bytes, and runs
@@ -46,17 +40,14 @@ export class StompConnection implements SessionEndpoint {
   readonly #frameQueue: FrameQueue;
   readonly #output: OutputQueue;
   readonly #admission: ClientAdmission;
+  readonly #deadlines: SessionDeadlines;
   readonly #lingering: Lingering;
   /** `finishing`: the session waits for replies or output before its last frame, which is written in `lingering`. */
   #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
   /** Null until the client is connected, and if it uses none. */
   #heartBeats: HeartBeats | null = null;
-  /** The time limit for a probe, or for finishing. */
-  #deadline: Timer | null = null;
-  /** Runs only while transactions are open. */
-  #transactionTimer: Timer | null = null;
-  /** Runs only while an UNSUBSCRIBE waits for output. */
-  #unsubscribeTimer: Timer | null = null;
+  /** Null until another connection requests the client-id. */
+  #probe: TakeoverProbe | null = null;
   /** Whether the client's frames are processed as they arrive. */
   #isReading = true;
   /** Whether the connection is paused. */
@@ -66,9 +57,8 @@ export class StompConnection implements SessionEndpoint {
   #hasInputEnded = false;
   #isStopping = false;
   #isFlushScheduled = false;
-  #isProbing = false;
-  /** Receives all connection events after the connection has become a link. */
-  #link: (IncomingLink & { readonly connection: ResumedConnection }) | null = null;
+  /** Not null after the connection has become a link. */
+  #link: { readonly incoming: IncomingLink; readonly handlers: ConnectionHandlers } | null = null;
 
   constructor(connection: Connection, port: BrokerPort, options: StompConnectionOptions) {
     this.#connection = connection;
@@ -87,7 +77,7 @@ export class StompConnection implements SessionEndpoint {
       onAttached: () => port.attach(options.session, this),
       onConnected: (heartBeat) => this.#handleConnected(heartBeat),
       onLink: options.onLink && ((link) => this.#becomeLink(link)),
-      onTransactionBegun: () => this.#watchTransactions(),
+      onTransactionBegun: () => this.#deadlines.watchTransactions(() => this.#isReading),
       onRenewalChecked: (request, refusal) => {
         this.#session.completeRenewal(request, refusal);
         this.recheckAccess();
@@ -95,7 +85,7 @@ export class StompConnection implements SessionEndpoint {
       },
       onRefused: (code) => options.producers.countRefusal(code),
       onUnsubscribing: (subscription) => this.#output.withdraw(subscription),
-      onUnsubscribeWaiting: () => this.#limitUnsubscribeWait(),
+      onUnsubscribeWaiting: () => this.#deadlines.limitUnsubscribeWait(),
       onEnding: () => {
         this.#output.withdraw(null);
         this.#flushAtTurnEnd();
@@ -103,6 +93,7 @@ export class StompConnection implements SessionEndpoint {
     });
     this.#output = new OutputQueue(connection, this.#writer, this.#session);
     this.#admission = new ClientAdmission(this.#session, port, options, this.#log);
+    this.#deadlines = new SessionDeadlines(this.#session, options.clock, options.flow);
     this.#lingering = new Lingering(connection, options.clock, options.flow);
     this.#frameQueue = new FrameQueue({
       ...options,
@@ -119,17 +110,18 @@ export class StompConnection implements SessionEndpoint {
     this.#start(turns);
   }
 
+  /** Routes the transport's events: to this object, or to the link that has taken over the connection. */
   #start(turns: InputScheduler): void {
     this.#connection.start({
-      data: (chunk) => this.#handleData(chunk),
-      drain: () => this.#link?.connection.transportHandlers.drain(),
-      sent: () => this.#handleSent(),
-      outputClosed: () => this.#handleOutputClosed(),
+      data: (chunk) => (this.#link === null ? this.#handleData(chunk) : this.#link.handlers.data(chunk)),
+      drain: () => this.#link?.handlers.drain(),
+      sent: () => (this.#link === null ? this.#handleSent() : this.#link.handlers.sent?.()),
+      outputClosed: () => (this.#link === null ? this.#handleOutputClosed() : this.#link.handlers.outputClosed?.()),
+      tooLong: () => (this.#link === null ? this.#handleTooLong() : this.#connection.destroy()),
       end: () => {
         this.#isLeaving = true;
-        turns.runClose(() => this.#handleInputEnd());
+        turns.runClose(() => (this.#link === null ? this.#handleInputEnd() : this.#link.handlers.end()));
       },
-      tooLong: () => this.#handleTooLong(),
       close: (error) => {
         this.#isLeaving = true;
         turns.runClose(() => this.#handleClose(error));
@@ -256,52 +248,15 @@ export class StompConnection implements SessionEndpoint {
     else if (this.#port.isAccepting && this.#writer.version !== '1.0') this.#sendHeartBeat();
   }
 
-  #limitUnsubscribeWait(): void {
-    this.#unsubscribeTimer?.cancel();
-    this.#unsubscribeTimer = this.#options.clock.setTimer(this.#options.flow.finishOutputMs, () => {
-      this.#unsubscribeTimer = null;
-      // A session that ends has a limit of its own.
-      if (this.#session.isConnected) this.#session.subscribing.submitUnsubscribes('all');
-    });
-  }
-
-  /** Ends the session if a transaction stays idle, because the messages acknowledged in it would stay locked forever. */
-  #watchTransactions(): void {
-    const { transactions, limits } = this.#session.context;
-    const ageMs = limits.transactionAgeMs;
-    if (this.#transactionTimer !== null || ageMs === 0 || transactions.size === 0) return;
-    this.#transactionTimer = this.#options.clock.setTimer(ageMs / CHECKS_PER_AGE, () => {
-      this.#transactionTimer = null;
-      // While the client's frames are not read, idleness is not its fault.
-      const idle = this.#isReading ? transactions.findIdle(CHECKS_PER_AGE) : null;
-      if (idle === null) this.#watchTransactions();
-      else this.#session.fail(idleTransaction(idle.id, ageMs));
-    });
-  }
-
-  /**
-   * Another connection with the same login requests this client's client-id. If this client's machine does not respond,
-   * the connection is closed and the other one takes over. If it responds, this client keeps the id, unless its
-   * heart-beats are overdue: then they decide.
-   */
   #probeClient(): void {
-    if (!this.#session.isConnected || this.#isProbing) return;
-    if (this.#writer.version !== '1.0') {
-      this.#writer.heartBeat();
-      this.#flushOutput();
-    }
-    this.#isProbing = true;
-    const answer = this.#connection.isAnswering?.();
-    if (answer === undefined) this.#setDeadline(PROBE_MS, () => this.#endProbe(true));
-    else void answer.then((isAnswering) => this.#endProbe(isAnswering));
-  }
-
-  #endProbe(isAnswering: boolean): void {
-    this.#isProbing = false;
-    if (!this.#session.isConnected) return;
-    if (!isAnswering) this.#dropSilent({ reason: 'another connection takes over its client-id' });
-    else if (this.#heartBeats?.isOverdue !== true)
-      this.#port.submit({ type: 'confirmClient', session: this.#options.session });
+    this.#probe ??= new TakeoverProbe(this.#options.clock, {
+      connection: this.#connection,
+      session: this.#session,
+      flushOutput: () => this.#flushOutput(),
+      hasOverdueHeartBeats: () => this.#heartBeats?.isOverdue === true,
+      onSilent: () => this.#dropSilent({ reason: 'another connection takes over its client-id' }),
+    });
+    this.#probe.start();
   }
 
   #dropSilent(fields: LogFields): void {
@@ -317,12 +272,12 @@ export class StompConnection implements SessionEndpoint {
     this.#stopServing();
     this.#flushOutput();
     const connection = new ResumedConnection(this.#connection, this.#options.clock);
-    this.#link = { link, access: this.#session.context.access, connection, onClosed() {} };
-    this.#options.onLink?.(this.#link);
+    const incoming = { link, access: this.#session.context.access, connection, onClosed() {} };
+    this.#link = { incoming, handlers: connection.transportHandlers };
+    this.#options.onLink?.(incoming);
   }
 
   #handleData(chunk: Uint8Array): void {
-    if (this.#link !== null) return this.#link.connection.transportHandlers.data(chunk);
     this.#heartBeats?.recordReceived();
     const session = this.#session;
     if (session.isFinishing) this.#lingering.discard(chunk);
@@ -342,14 +297,12 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #handleInputEnd(): void {
-    if (this.#link !== null) return this.#link.connection.transportHandlers.end();
     this.#hasInputEnded = true;
     this.resume();
   }
 
   /** Called after all earlier input has been read. */
   #handleTooLong(): void {
-    if (this.#link !== null) return this.#connection.destroy();
     const { bodyBytes } = this.#options.limits;
     const message = `The message is too long: a body may have ${bodyBytes} bytes`;
     this.#session.failParsing(new StompError('body-too-large', message));
@@ -378,17 +331,14 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #handleSent(): void {
-    if (this.#link !== null) return this.#link.connection.transportHandlers.sent?.();
     const wasWaiting = this.#state === 'finishing' && this.#session.subscribing.awaitsOutput;
     this.#flushOutput();
-    if (wasWaiting) this.#limitFinishing();
-    if (this.#unsubscribeTimer !== null && this.#session.subscribing.hasWaitingUnsubscribes)
-      this.#limitUnsubscribeWait();
+    if (wasWaiting) this.#deadlines.limitFinishing();
+    this.#deadlines.renewUnsubscribeWait();
     this.#handleLessOutput();
   }
 
   #handleOutputClosed(): void {
-    if (this.#link !== null) return this.#link.connection.transportHandlers.outputClosed?.();
     this.#output.close();
     this.#handleLessOutput();
   }
@@ -406,7 +356,7 @@ export class StompConnection implements SessionEndpoint {
       if (this.#state === 'finishing') return;
       this.#state = 'finishing';
       this.#setReading(true);
-      return this.#limitFinishing();
+      return this.#deadlines.limitFinishing();
     }
     this.#state = 'lingering';
     const { refusal } = this.#session;
@@ -417,24 +367,12 @@ export class StompConnection implements SessionEndpoint {
     this.#lingering.begin(this.#isStopping && !this.hasUnrepeatableOutput ? 0 : this.#output.totalBytes);
   }
 
-  #limitFinishing(): void {
-    const { finishMs, finishOutputMs } = this.#options.flow;
-    const delayMs = this.#session.subscribing.awaitsOutput ? finishOutputMs : finishMs;
-    this.#setDeadline(delayMs, () => this.#session.finishNow());
-  }
-
-  #setDeadline(delayMs: number, callback: () => void): void {
-    this.#deadline?.cancel();
-    this.#deadline = this.#options.clock.setTimer(delayMs, callback);
-  }
-
   /** Cancels all timers and stops processing frames. */
   #stopServing(): void {
     this.#heartBeats?.stop();
-    this.#deadline?.cancel();
+    this.#probe?.cancel();
+    this.#deadlines.cancel();
     this.#lingering.cancel();
-    this.#transactionTimer?.cancel();
-    this.#unsubscribeTimer?.cancel();
     this.#admission.cancelTimers();
     this.#session.context.access.token?.watch(null);
     this.#frameQueue.close();
@@ -444,8 +382,8 @@ export class StompConnection implements SessionEndpoint {
     this.#state = 'closed';
     if (this.#link !== null) {
       this.#parser.close();
-      this.#link.connection.transportHandlers.close(error);
-      this.#link.onClosed();
+      this.#link.handlers.close(error);
+      this.#link.incoming.onClosed();
       return this.#options.onClosed();
     }
     this.#admission.cancelLoginCheck();

@@ -1,0 +1,61 @@
+import type { Clock, Connection, Timer } from '@lockstep/kernel';
+import type { Session } from '../session/session.ts';
+
+/**
+ * How long the client's machine has to reset a connection that it no longer knows, where the transport can't probe it,
+ * milliseconds.
+ */
+const PROBE_MS = 200;
+
+interface ProbedClient {
+  readonly connection: Connection;
+  readonly session: Session;
+  readonly flushOutput: () => void;
+  readonly hasOverdueHeartBeats: () => boolean;
+  /** The client's machine does not respond. */
+  readonly onSilent: () => void;
+}
+
+/**
+ * Decides whether a client keeps its client-id when another connection with the same login requests it. If the client's
+ * machine does not respond, the other connection takes over. If it responds, the client keeps the id, unless its
+ * heart-beats are overdue: then they decide.
+ */
+export class TakeoverProbe {
+  readonly #client: ProbedClient;
+  readonly #clock: Clock;
+  #isRunning = false;
+  #timer: Timer | null = null;
+
+  constructor(clock: Clock, client: ProbedClient) {
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  start(): void {
+    const { connection, session, flushOutput } = this.#client;
+    if (!session.isConnected || this.#isRunning) return;
+    const { writer } = session.context;
+    if (writer.version !== '1.0') {
+      writer.heartBeat();
+      flushOutput();
+    }
+    this.#isRunning = true;
+    const answer = connection.isAnswering?.();
+    if (answer === undefined) this.#timer = this.#clock.setTimer(PROBE_MS, () => this.#conclude(true));
+    else void answer.then((isAnswering) => this.#conclude(isAnswering));
+  }
+
+  cancel(): void {
+    this.#timer?.cancel();
+  }
+
+  #conclude(isAnswering: boolean): void {
+    const { session, hasOverdueHeartBeats, onSilent } = this.#client;
+    this.#isRunning = false;
+    if (!session.isConnected) return;
+    if (!isAnswering) onSilent();
+    else if (!hasOverdueHeartBeats())
+      session.context.broker.submit({ type: 'confirmClient', session: session.context.id });
+  }
+}
