@@ -1,4 +1,5 @@
 import { Fifo } from '@lockstep/core';
+import { assert } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
 import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
@@ -93,7 +94,11 @@ export class OutputQueue {
       if (owner?.source !== 'queues' || (subscription !== null && owner !== subscription)) this.#waiting.push(segment);
       else {
         this.#waitingBytes -= bytes;
-        for (const { tags } of written) owner.unsentMessages -= tags.length;
+        for (const one of written) {
+          assert(one.subscription === owner, 'a withdrawn segment holds the messages of its owner only');
+          owner.unsentMessages -= one.tags.length;
+        }
+        assert(owner.unsentMessages >= 0, 'a withdrawn message was counted as unsent');
       }
     }
   }
@@ -145,7 +150,9 @@ export class OutputQueue {
 
   #fillWindow(): void {
     const connection = this.#connection;
-    const { messages } = this.#waiting.peek()!;
+    const first = this.#waiting.peek();
+    assert(first !== undefined, 'waiting bytes belong to a segment');
+    const { messages } = first;
     const isCorked = this.#waiting.size > 1 || messages.length > 1 || messages[0]!.length > 1;
     if (isCorked) connection.cork();
     do this.#pass(this.#waiting.shift()!);
@@ -166,6 +173,8 @@ export class OutputQueue {
     const unsent = this.#unsent;
     const { sentBytes } = this.#connection;
     if ((unsent.peek()?.end ?? Infinity) > sentBytes) return;
+    // Otherwise messages would be settled while they can still be lost.
+    assert(sentBytes <= this.#passedBytes, 'a connection sends no more bytes than it got');
     const sent: WrittenMessages[] = [];
     while ((unsent.peek()?.end ?? Infinity) <= sentBytes) sent.push(...unsent.shift()!.written);
     this.#session.handleSent(sent);

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
@@ -98,6 +99,8 @@ export class Deliveries {
   }
 
   add(subscription: Subscription): void {
+    const isNew = !this.#byId.has(subscription.id) && !this.#byNumber.has(subscription.number);
+    assert(isNew, 'a subscription has an id and a number of its own');
     this.#byId.set(subscription.id, subscription);
     this.#byNumber.set(subscription.number, subscription);
   }

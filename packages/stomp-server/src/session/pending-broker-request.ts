@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 /** A request that the broker has not answered yet. */
 export interface PendingBrokerRequest {
   /** Identifies the frame in the message of a refusal. */
@@ -70,6 +72,7 @@ export class PendingBrokerRequests {
     this.#requests[index] = undefined;
     this.#bytes -= request.bytes;
     this.#count--;
+    assert(this.#count > 0 || this.#bytes === 0, 'only unanswered requests count towards the bytes in flight');
     this.#dropAnswered();
     return request;
   }

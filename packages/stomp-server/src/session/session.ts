@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { invalidFrame, refusedByBroker } from './frame-error.ts';
@@ -110,7 +111,8 @@ export class Session {
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
   completeLogin(admission: Admission): void {
     if (this.#phase !== ADMITTING) return;
-    const request = this.#connecting!;
+    const request = this.#connecting;
+    assert(request !== null, 'a session keeps its CONNECT until the client is accepted');
     if (admission.outcome === 'overloaded') return this.leave();
     if (admission.outcome === 'refused') return this.fail(admission, request.receipt);
     const { context } = this;
@@ -275,7 +277,10 @@ export class Session {
       const fault = refusedByBroker(request, reply.refusal.message);
       // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
       // well, and their replies can arrive first; the ERROR reports the earliest request.
-      if (reply.token > this.#refusedToken) return this.#finish(this.#ending!);
+      if (reply.token > this.#refusedToken) {
+        assert(this.#ending !== null, 'the first refusal ends the session');
+        return this.#finish(this.#ending);
+      }
       this.#refusedToken = reply.token;
       return this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean' });
     }
@@ -309,6 +314,7 @@ export class Session {
   }
 
   #accept(request: ConnectRequest): void {
+    assert(this.#phase === ADMITTING, 'a client is accepted once, and before its session ends');
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
     const { revoked } = context.access;

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { AckMode } from '@lockstep/core';
 
 /** A message that the client has received and not settled. */
@@ -147,6 +148,7 @@ export class Subscription {
    * `endTransaction`.
    */
   settleUpTo(held: UnacknowledgedMessage, transaction: string | null): UnacknowledgedMessage[] {
+    assert(held.subscription === this && held.transaction === null, 'a message is settled once, by its subscription');
     const taken = this.mode === 'client' ? this.#takeFreeUpTo(held) : [held];
     if (transaction !== null) this.#inTransaction += taken.length;
     for (const one of taken) {
@@ -160,6 +162,7 @@ export class Subscription {
 
   /** Removes the message if its transaction was committed. Otherwise it is unacknowledged again, in its old place. */
   endTransaction(held: UnacknowledgedMessage, isCommitted: boolean): void {
+    assert(held.transaction !== null && this.#inTransaction > 0, 'a transaction ends once for each of its messages');
     this.#inTransaction--;
     held.transaction = null;
     if (isCommitted) this.#removeId(held);
@@ -189,7 +192,8 @@ export class Subscription {
     held.isRemoved = true;
     this.#byAckId.delete(held.ackId);
     if (held.ackId === held.messageId) return;
-    const copies = this.#copies.get(held.messageId)!;
+    const copies = this.#copies.get(held.messageId);
+    assert(copies !== undefined, 'a message whose ack id has a suffix is among the copies');
     if (copies.length === 1) this.#copies.delete(held.messageId);
     else copies.splice(copies.indexOf(held), 1);
   }
