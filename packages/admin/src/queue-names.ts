@@ -1,15 +1,22 @@
 import { hasWildcard, isComposite } from '@lockstep/core';
 
-import { bareNameBytesMax, isVirtualTopicQueue } from '@lockstep/kernel';
+import {
+  bareName,
+  bareNameBytesMax,
+  isNamedQueue,
+  isVirtualTopicQueue,
+  topicNamed,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+  withDefaultKind,
+} from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
-
-const prefix = '/queue/';
 
 /**
  * ActiveMQ creates a queue with such a name when a link subscribes to the pattern. Its messages can come here, and an
  * operator must be able to remove them.
  */
-const patternQueue = /^\/queue\/Consumer\.\*\.VirtualTopic\./;
+const patternQueues = virtualTopicQueueName('*', topicNamed(virtualTopicPrefix));
 
 /**
  * Returns the canonical name of a queue, or null if the text does not name exactly one. Queues of virtual topics may
@@ -18,7 +25,8 @@ const patternQueue = /^\/queue\/Consumer\.\*\.VirtualTopic\./;
 export function parseQueueName(text: string): string | null {
   const found = parseDestination(text);
   if (found?.kind !== 'queue') return null;
-  const namesOneQueue = !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || patternQueue.test(found.name);
+  const namesOneQueue =
+    !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || found.name.startsWith(patternQueues);
   return namesOneQueue ? found.name : null;
 }
 
@@ -28,12 +36,12 @@ export function parseQueueName(text: string): string | null {
  */
 export function parseTargetQueue(text: string): string | null {
   const queue = parseQueueName(text);
-  if (queue?.startsWith(prefix) !== true || isComposite(queue) || hasWildcard(queue)) return null;
-  return Buffer.byteLength(queue) <= prefix.length + bareNameBytesMax ? queue : null;
+  if (queue === null || !isNamedQueue(queue) || isComposite(queue) || hasWildcard(queue)) return null;
+  return Buffer.byteLength(bareName(queue)) <= bareNameBytesMax ? queue : null;
 }
 
 /** Returns the canonical name of a topic, with or without `/topic/`, or null. */
 export function parseTopicName(text: string): string | null {
-  const found = parseDestination(text.startsWith('/') ? text : `/topic/${text}`);
+  const found = parseDestination(withDefaultKind('topic', text));
   return found?.kind === 'topic' && !hasWildcard(found.name) ? found.name : null;
 }

@@ -1,5 +1,6 @@
 import { queuePages } from '@lockstep/config';
 import type { QueueStatus } from '@lockstep/core';
+import { hasPrefix } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, RowDescription } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
@@ -55,7 +56,7 @@ export async function visibleQueuesPage(
 /** Removes alarms about queues that the user may not see. */
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
-  return alarms.filter(({ about }) => about === null || !about.startsWith('/') || sees(access, about));
+  return alarms.filter(({ about }) => about === null || !hasPrefix(about) || sees(access, about));
 }
 
 /** Removes the obstacles of destinations that the user may not see. */

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 
+import { queueNamed } from '@lockstep/kernel';
 import { DataLockedError } from '@lockstep/platform';
 import type { DataLock } from '@lockstep/platform';
 import {
@@ -26,7 +27,7 @@ export interface ClusterFlags {
 
 const KEYS =
   'keys: k kill the master · p pause the master · r revive nodes that are down · s send a few messages · q quit';
-const DEMO_QUEUE = '/queue/demo';
+const DEMO_QUEUE = queueNamed('demo');
 const DEMO_MESSAGES = 5;
 
 function printEvent(line: string): void {

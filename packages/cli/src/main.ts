@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander';
 
 import type { ConvertFlags } from '@lockstep/convert';
+import { queueNamed } from '@lockstep/kernel';
 import {
   CommandError,
   exitCodes,
@@ -203,7 +204,7 @@ function addClientCommands(program: Command): void {
     .option('--window <n>', 'messages of each producer that wait for their receipts', '100')
     .option('--no-receipts', 'do not request receipts')
     .option('--no-persistent', 'send messages that are not persistent')
-    .option('--destination <name>', '/queue/NAME or /topic/NAME', '/queue/bench')
+    .option('--destination <name>', '/queue/NAME or /topic/NAME', queueNamed('bench'))
     .option('--destinations <n>', 'number of destinations: NAME.1, NAME.2 and so on', '1')
     .option('--ack <mode>', 'acknowledgement mode of the consumers: auto, client or client-individual', 'auto')
     .option('--json', 'print one line of JSON')

@@ -8,7 +8,7 @@ import {
   Selector,
 } from '@lockstep/core';
 import type { z } from 'zod';
-import { isAdvisoryTopic } from '@lockstep/kernel';
+import { bareName, isAdvisoryTopic, isNamedQueue, isNamedTopic, topicNamed, withDefaultKind } from '@lockstep/kernel';
 
 import {
   durationKey,
@@ -59,9 +59,14 @@ const queueAllowed = 'a queue: /queue/NAME, or only NAME';
 
 function queue(description: string): z.ZodType<string> {
   return valueKey(textKey(queueAllowed), queueAllowed, description, (given) => {
-    const named = /^(?:\/queue\/)?([^/\s,*>][^\s,*>]{0,200})$/.exec(String(given));
-    return named === null ? undefined : `/queue/${named[1]}`;
+    const name = withDefaultKind('queue', String(given));
+    return isNamedQueue(name) && /^[^/\s,*>][^\s,*>]{0,200}$/.test(bareName(name)) ? name : undefined;
   });
+}
+
+/** Whether an entry can name this destination, or pattern, for collecting topics. */
+export function hasValidBareName(name: string): boolean {
+  return /^[^,\p{Cc}]{1,255}$/u.test(bareName(name));
 }
 
 const topicAllowed =
@@ -69,7 +74,7 @@ const topicAllowed =
 
 const topic = valueKey(textKey(topicAllowed), topicAllowed, '', (given) => {
   const name = String(given);
-  const isTopic = /^\/topic\/[^,\p{Cc}]{1,255}$/u.test(name) && !isAdvisoryTopic(name);
+  const isTopic = isNamedTopic(name) && hasValidBareName(name) && !isAdvisoryTopic(name);
   return isTopic && !hasInnerMultiLevelWildcard(name) ? name : undefined;
 });
 
@@ -148,7 +153,7 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   ).prefault(defaultPolicy.sharesDurable),
   topics: listKey(
     topic,
-    '[/topic/orders.>]',
+    `[${topicNamed('orders.>')}]`,
     'The queue that `match` names receives each message of these topics once, also without consumers. This key applies even if an earlier entry matches the queue.',
   ).optional(),
   selector: selector.optional(),

@@ -1,6 +1,14 @@
 import { DestinationIndex, DestinationPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
-import { virtualTopicOf } from '@lockstep/kernel';
+import {
+  allVirtualTopics,
+  consumerPrefix,
+  queueNamed,
+  topicNamed,
+  virtualTopicOf,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
 import { isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { formatProblem } from './config-error.ts';
@@ -143,11 +151,12 @@ function explainPattern(pattern: string): string | null {
 /** Returns a warning if the messages of ActiveMQ's virtual topics would arrive more than once, or null. */
 function explainDrain({ peer, include, exclude }: LinkValues, queue: string): string | null {
   if (peer !== 'activemq') return null;
-  if (queue.startsWith('/queue/Consumer.*.')) {
+  if (queue.startsWith(queueNamed(consumerPrefix('*')))) {
     return 'ActiveMQ creates a queue with exactly this name, which gets a copy of each message: list each queue, or use /queue/>';
   }
-  const drainsAll = DestinationPattern.parse(queue)?.covers('/queue/Consumer.A.VirtualTopic.A') === true;
-  const topic = virtualTopicOf(queue) ?? (drainsAll ? '/topic/VirtualTopic.>' : null);
+  const anyConsumerQueue = virtualTopicQueueName('A', topicNamed(`${virtualTopicPrefix}A`));
+  const drainsAll = DestinationPattern.parse(queue)?.covers(anyConsumerQueue) === true;
+  const topic = virtualTopicOf(queue) ?? (drainsAll ? allVirtualTopics : null);
   if (topic === null || !new LinkFilter({ include, exclude }).passes(topic)) return null;
   return `messages of virtual topics arrive twice, from their queues and over the topic: add ${topic} to \`exclude\``;
 }

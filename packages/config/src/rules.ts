@@ -1,10 +1,11 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
-import { formatAddress, isLoopback } from '@lockstep/kernel';
+import { formatAddress, isLoopback, isNamedDestination, isNamedQueue } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
 import { hasLogins, hasUserWithinLevel, USER_PLACEHOLDER } from '@lockstep/security';
 
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
+import { hasValidBareName } from './destination-schema.ts';
 import { quoteValue } from './config-error.ts';
 import { listPatterns } from './find-warnings.ts';
 import { idAllowed, idPattern } from './leaves.ts';
@@ -66,7 +67,7 @@ function collectedTopics({ destinations = [] }: ConfigValues): Finding[] {
       const allowed = 'needs `topics`: it selects among the messages that a queue collects from topics';
       return selector === undefined ? [] : [{ path: [...path, 'selector'], given: quoteValue(selector), allowed }];
     }
-    if (/^\/queue\/[^,\p{Cc}]{1,255}$/u.test(match) && !hasWildcard(match)) return [];
+    if (isNamedQueue(match) && hasValidBareName(match) && !hasWildcard(match)) return [];
     const allowed = 'must name one queue without wildcards, such as /queue/audit, if the entry has `topics`';
     return [{ path: [...path, 'match'], given: quoteValue(match), allowed }];
   });
@@ -152,7 +153,7 @@ function drained({ peer, drain, static: statics, exclude }: LinkValues, index: n
       );
     }
     const pattern = DestinationPattern.parse(text);
-    if (!text.startsWith('/queue/')) return find('must be a queue, such as /queue/orders: topics store no messages');
+    if (!isNamedQueue(text)) return find('must be a queue, such as /queue/orders: topics store no messages');
     const other = [...exclude, ...statics].find((one) => pattern?.overlaps(one) === true);
     return other === undefined ? [] : find(`overlaps ${other} in ${exclude.includes(other) ? 'exclude' : 'static'}`);
   });
@@ -168,7 +169,7 @@ function listed({ peer, include, static: statics, drain }: LinkValues, index: nu
   }
   const allowed =
     'must be a name without wildcards if the link has `peer: stomp`, such as /queue/orders or /topic/prices';
-  const isName = (text: string): boolean => /^\/(queue|topic)\//.test(text) && !hasWildcard(text);
+  const isName = (text: string): boolean => isNamedDestination(text) && !hasWildcard(text);
   const find = (key: string, names: readonly string[]): Finding[] =>
     names.flatMap((text, i) => (isName(text) ? [] : [{ path: [...path, key, i], given: quoteValue(text), allowed }]));
   return [...find('include', include), ...find('static', statics), ...find('drain', drain)];

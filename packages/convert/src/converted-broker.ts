@@ -1,5 +1,6 @@
 import { destinationKey, user } from '@lockstep/config';
 import type { ConfiguredListenerKind, TlsValues } from '@lockstep/config';
+import { queueNamed } from '@lockstep/kernel';
 
 import { isPattern } from './patterns.ts';
 import { formatKeys } from './report.ts';
@@ -151,7 +152,7 @@ export function isConvertibleName(name: string): boolean {
 
 /** Whether an entry of `destinations` can have these keys. */
 export function isPolicy(policy: ConvertedPolicy): boolean {
-  return destinationKey.safeParse({ match: '/queue/a', ...policy }).success;
+  return destinationKey.safeParse({ match: queueNamed('a'), ...policy }).success;
 }
 
 /**

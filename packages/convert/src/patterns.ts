@@ -1,4 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { bareName, isNamedDestination, prefixOf } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { USER_PLACEHOLDER } from '@lockstep/security';
 
@@ -10,8 +11,8 @@ export function isPattern(text: string): boolean {
   // For the other broker, it is plain text.
   if (text.includes(USER_PLACEHOLDER)) return false;
   // oxlint-disable-next-line no-control-regex -- it detects control characters
-  if (!/^\/(?:queue|topic)\/[^,\u0000-\u001f]+$/.test(text) || DestinationPattern.parse(text) === undefined)
-    return false;
+  if (!isNamedDestination(text) || /[,\u0000-\u001f]/.test(text)) return false;
+  if (DestinationPattern.parse(text) === undefined) return false;
   return !split(text).levels.slice(0, -1).includes('>');
 }
 
@@ -21,8 +22,7 @@ export function covers(wide: string, narrow: string): boolean {
 }
 
 function split(pattern: string): { readonly kind: string; readonly levels: readonly string[] } {
-  const kindEnd = pattern.indexOf('/', 1) + 1;
-  return { kind: pattern.slice(0, kindEnd), levels: pattern.slice(kindEnd).split('.') };
+  return { kind: prefixOf(pattern), levels: bareName(pattern).split('.') };
 }
 
 /** Returns the pattern of the destinations that both match; null if there are none. See `isPattern`. */

@@ -1,6 +1,10 @@
 import { splitComposite } from '@lockstep/core';
 import {
+  allTopics,
   endsWithConsumers,
+  hasPrefix,
+  isDurableQueue,
+  isNamedDestination,
   isSharedSubscription,
   isTemporary,
   temporaryOwnerOf,
@@ -61,7 +65,7 @@ function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules 
 /** Earlier versions created queues with commas in their names. */
 function splitDestination(destination: string): readonly string[] {
   const parts = splitComposite(destination);
-  return parts.every((part) => part.startsWith('/')) ? parts : [destination];
+  return parts.every(hasPrefix) ? parts : [destination];
 }
 
 class Decision {
@@ -81,11 +85,11 @@ class Decision {
 
   of(action: Action, destination: string): Denial | null {
     if (isTemporary(destination)) return this.#checkTemporary(action, destination);
-    if (destination.startsWith('/dsub/')) return this.#checkDurable(action, destination);
+    if (isDurableQueue(destination)) return this.#checkDurable(action, destination);
     const retained = topicOfRetained(destination);
     if (retained !== null) return this.#checkStored(action, destination, [retained]);
     // Internal destinations, such as the one for scheduled messages to any destination.
-    if (!/^\/(?:queue|topic)\//.test(destination)) return this.ofBroker();
+    if (!isNamedDestination(destination)) return this.ofBroker();
     // Other clients get the broker's error that the queue is exclusive.
     const isElsewhere = this.#requester.temporaryOwner === null && this.#directory.exclusiveTo(destination) !== null;
     if (action === 'read' && isElsewhere && this.#rules !== noRules) return { permission: 'read', destination };
@@ -132,7 +136,7 @@ class Decision {
   #checkDurable(action: Action, queue: string): Denial | null {
     const topic = this.#directory.topicOf(queue);
     // A consumer that subscribes before the subscription exists could receive messages of any topic.
-    const topics = splitComposite(topic ?? '/topic/>');
+    const topics = splitComposite(topic ?? allTopics);
     if (action === 'share' || action === 'read')
       return this.#checkAnonymous(queue, topics) ?? this.#checkStored(action, queue, topics);
     const isOwner = this.#directory.ownerOf(queue) === (this.#requester.user ?? '');

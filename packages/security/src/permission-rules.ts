@@ -1,4 +1,4 @@
-import { isVirtualTopicQueue } from '@lockstep/kernel';
+import { isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
 import { DestinationIndex, DestinationPattern, hasWildcard } from '@lockstep/core';
@@ -107,8 +107,7 @@ export class PermissionRules {
       if (!covers) continue;
       // The name of a virtual topic's queue can contain wildcards, but denotes a single queue.
       const isSingleQueue = !isWild || isVirtualTopicQueue(destination);
-      const creates =
-        isSingleQueue && destination.startsWith('/queue/') && rule.create !== null && !exists(destination);
+      const creates = isSingleQueue && isNamedQueue(destination) && rule.create !== null && !exists(destination);
       return creates && !allows(rule.create ?? [], groups) ? 'create' : null;
     }
     return permission;

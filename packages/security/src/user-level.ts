@@ -1,3 +1,5 @@
+import { bareName } from '@lockstep/kernel';
+
 /** In the `match` of a permission, this level stands for the verified name of the client. */
 export const USER_PLACEHOLDER = '{user}';
 
@@ -11,7 +13,7 @@ export function levelOfUser(name: string): string {
 
 /** Whether `{user}` is a part of a level of the pattern, which is not allowed. */
 export function hasUserWithinLevel(pattern: string): boolean {
-  const levels = pattern.slice(pattern.indexOf('/', 1) + 1).split('.');
+  const levels = bareName(pattern).split('.');
   return levels.some((level) => level !== USER_PLACEHOLDER && level.includes(USER_PLACEHOLDER));
 }
 

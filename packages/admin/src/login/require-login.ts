@@ -172,7 +172,7 @@ function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): 
 }
 
 function parseDestination(name: string): string | null {
-  return name.startsWith('/topic/') ? parseTopicName(name) : parseQueueName(name);
+  return parseQueueName(name) ?? parseTopicName(name);
 }
 
 function credentialsOf({ headers: { authorization, cookie } }: FastifyRequest): Credentials {

@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
+import { bareName, isNamedQueue } from '@lockstep/kernel';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
 
@@ -11,7 +12,6 @@ import { healthChecks } from './health-checks.ts';
 import { columnSelector, parameter, pathParameter, refuseCall } from './requests.ts';
 import type { ProcessLimits, Row } from './requests.ts';
 
-const queuePrefix = '/queue/';
 const pageSizeMax = 500;
 const patternLengthMax = 1000;
 const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
@@ -84,7 +84,7 @@ function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
 }
 
 function shortName(name: string): string {
-  return name.startsWith(queuePrefix) ? name.slice(queuePrefix.length) : name;
+  return isNamedQueue(name) ? bareName(name) : name;
 }
 
 function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
@@ -102,7 +102,7 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
 /** An unknown queue is an empty one: a queue exists only while it is used, and an autoscaler must see it drained. */
 async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: string): Promise<Row> {
   const queue = pathParameter(request, 'queue');
-  const name = parseQueueName(queue.startsWith('/') ? queue : queuePrefix + queue);
+  const name = parseQueueName(queue);
   if (name === null) refuseCall(404, 'this is not the name of a queue');
   if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
   const view = (await request.node.services.queueAdmin.queue(name)) ?? { name, ...emptyQueue };

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { topicNamed } from '@lockstep/kernel';
 import type { ConnectionView, SubscriptionView, TopicDropView, TopicView } from '@lockstep/node';
 
 import {
@@ -53,7 +54,7 @@ const subscriptionView: z.ZodType<SubscriptionView> = z
 
 const topicView: z.ZodType<TopicView> = z
   .object({
-    name: z.string().meta({ example: '/topic/prices' }),
+    name: z.string().meta({ example: topicNamed('prices') }),
     consumers: countSchema('Number of subscriptions'),
     ...waiting,
   })
@@ -61,7 +62,7 @@ const topicView: z.ZodType<TopicView> = z
 
 const topicDrop: z.ZodType<TopicDropView> = z
   .object({
-    topic: z.string().meta({ example: '/topic/prices' }),
+    topic: z.string().meta({ example: topicNamed('prices') }),
     reason: z.enum(['displaced', 'expired', 'dropped']),
     cause: z.enum(['backlog-limit', 'time-to-live', 'rejected', 'disconnected', 'queue-full']),
     messages: countSchema('Messages that were missed, once for each subscriber'),

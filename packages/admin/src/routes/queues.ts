@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { describePolicy, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
 import type { QueueStatus } from '@lockstep/core';
-import { isTopicBacklog } from '@lockstep/kernel';
+import { isTopicBacklog, queueNamed } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
 
@@ -14,7 +14,7 @@ import type { TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
 
 const status = {
-  name: z.string().meta({ example: '/queue/orders' }),
+  name: z.string().meta({ example: queueNamed('orders') }),
   depth: countSchema('Live messages: ready or unacknowledged'),
   bytes: countSchema('Size of their headers and bodies'),
   consumers: countSchema('Number of consumers; only the master knows it, and the number of unacknowledged messages'),

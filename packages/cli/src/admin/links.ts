@@ -1,3 +1,4 @@
+import { hasPrefix } from '@lockstep/kernel';
 import { formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
 import type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
 import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
@@ -101,7 +102,7 @@ export async function controlLink(type: keyof typeof confirmations, link: string
 
 /** Returns whether the name, which may also be a queue's, is a link's. */
 export async function isLink(name: string, flags: AdminFlags): Promise<boolean> {
-  if (name.startsWith('/')) return false;
+  if (hasPrefix(name)) return false;
   try {
     const known = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/links')) as readonly LinkView[];
     return known.some((link) => link.name === name);

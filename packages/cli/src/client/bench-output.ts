@@ -1,5 +1,6 @@
 import type { Histogram } from 'hdr-histogram-js';
 
+import { isNamedTopic } from '@lockstep/kernel';
 import { jsonText, textTable } from '@lockstep/platform/program';
 
 import { formatCount } from '../offline/texts.ts';
@@ -103,7 +104,7 @@ export function resultText({ plan, seconds, figures, sent, received }: LoadResul
 }
 
 function missingLines({ consumers, destinations }: LoadPlan, sent: number, received: number): readonly string[] {
-  if (consumers === 0 || destinations[0]!.startsWith('/topic/') || received >= sent) return [];
+  if (consumers === 0 || isNamedTopic(destinations[0]!) || received >= sent) return [];
   return [`${formatCount(sent - received, 'message')} did not arrive: other consumers may have received them`];
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 
 import type { LoginFlags } from '@lockstep/config';
 import type { AckMode } from '@lockstep/core';
+import { hasBareName, isNamedDestination, isNamedQueue } from '@lockstep/kernel';
 import { CommandError, exitCodes, parseWholeNumber, printText } from '@lockstep/platform/program';
 
 import { Load, LoadFigures } from './bench-load.ts';
@@ -71,8 +72,7 @@ export async function bench(uri: string, flags: BenchFlags): Promise<void> {
 async function waitForRemaining(load: Load, { consumers, destinations }: LoadPlan): Promise<void> {
   const [first] = destinations;
   // On a topic, each consumer receives its own copy.
-  const isComplete = (): boolean =>
-    load.pendingCount === 0 && first!.startsWith('/queue/') && load.received >= load.sent;
+  const isComplete = (): boolean => load.pendingCount === 0 && isNamedQueue(first!) && load.received >= load.sent;
   let before = load.received + load.pendingCount;
   let changedMs = performance.now();
   while (consumers > 0 && !isComplete() && performance.now() - changedMs < idleMs) {
@@ -89,7 +89,7 @@ function parsePlan(flags: BenchFlags): LoadPlan {
   if (!['auto', 'client', 'client-individual'].includes(ack)) {
     throw new CommandError(exitCodes.usage, `--ack: '${ack}': must be auto, client or client-individual`);
   }
-  if (!/^\/(?:queue|topic)\/./.test(destination)) {
+  if (!isNamedDestination(destination) || !hasBareName(destination)) {
     throw new CommandError(exitCodes.usage, `--destination: '${destination}': must be /queue/NAME or /topic/NAME`);
   }
   const count = parseWholeNumber('--destinations', flags.destinations, 1);

@@ -1,5 +1,6 @@
 import { Broker, defaultBrokerOptions, inspectCommand, lostCommand } from '@lockstep/core';
 import type { LiveMessage, LiveRecords } from '@lockstep/core';
+import { isNamedTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import {
   entryKind,
@@ -213,7 +214,8 @@ class Replay {
   /** The master writes a message to a topic only if a subscription stores it. */
   #findUnsubscribed(index: number, command: Uint8Array): void {
     const summary = inspectCommand(command);
-    const topic = summary?.queue?.startsWith('/topic/') === true ? summary.queue : null;
+    const destination = summary?.queue ?? '';
+    const topic = isNamedTopic(destination) ? destination : null;
     if (topic !== null && summary?.kind === 'part') this.#topicParts.set(index, topic);
     if (topic !== null && summary?.kind === 'message' && !this.#retained.has(index))
       this.unsubscribed.push({ index, topic });

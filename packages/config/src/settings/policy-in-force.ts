@@ -1,4 +1,5 @@
 import { policyDestinationOf } from '@lockstep/core';
+import { isNamedTopic } from '@lockstep/kernel';
 import { formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
 import { z } from 'zod';
@@ -96,7 +97,7 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
   const rule = policies.ruleOf(destination);
   const entry = rule === undefined ? null : entryOf(rule);
   const keys = policyKeys
-    .filter((key) => destination.startsWith('/topic/') || !topicKeys.has(key))
+    .filter((key) => isNamedTopic(destination) || !topicKeys.has(key))
     .map((key) => {
       const value = (rule ?? defaultRule)[key];
       return { key, value, text: formatValue(key, value), entry: value === defaultRule[key] ? null : entry };

@@ -1,4 +1,10 @@
-import { virtualTopicOf } from '@lockstep/kernel';
+import {
+  allVirtualTopics,
+  isConsumerQueue,
+  isNamedQueue,
+  virtualTopicOf,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
 import { ANONYMOUS_GROUP } from '@lockstep/security';
 
 import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
@@ -61,9 +67,8 @@ function findDifferences(
     );
   }
   const unread = permissions.flatMap(({ match, read = [] }) => {
-    const queue = intersect(match, '/queue/Consumer.*.VirtualTopic.>');
-    const topic =
-      queue === null || !match.startsWith('/queue/Consumer.') ? null : virtualTopicOf(queue.replace('*', 'A'));
+    const queue = intersect(match, virtualTopicQueueName('*', allVirtualTopics));
+    const topic = queue === null || !isConsumerQueue(match) ? null : virtualTopicOf(queue.replace('*', 'A'));
     const readers = entries
       .filter(({ patterns }) => patterns.some((one) => covers(one, topic ?? '')))
       .flatMap((entry) => entry.read);
@@ -96,12 +101,7 @@ function convertAuthorization(
   const permissions = toFirstMatch([...declared, ...entries.flatMap(({ patterns }) => patterns)], (pattern) => {
     const matching = entries.filter(({ patterns }) => patterns.some((one) => covers(one, pattern)));
     const all = (key: 'read' | 'write' | 'admin'): readonly string[] => matching.flatMap((entry) => entry[key]);
-    return toGrant(
-      all('read'),
-      all('write'),
-      all('admin'),
-      pattern.startsWith('/queue/') && !declared.includes(pattern),
-    );
+    return toGrant(all('read'), all('write'), all('admin'), isNamedQueue(pattern) && !declared.includes(pattern));
   });
   const text =
     "ActiveMQ adds up all entries that match, and Lockstep takes the first. So each entry of `permissions` has the groups of all that match it, and overlaps have entries of their own. ActiveMQ's `admin` is `create` for queues, and also `admin` for groups that may read and write. Topics need no creation.";

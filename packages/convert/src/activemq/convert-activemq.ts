@@ -1,4 +1,5 @@
 import { hasWildcard } from '@lockstep/core';
+import { allQueues, allVirtualTopics, isNamedQueue } from '@lockstep/kernel';
 
 import { formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
@@ -173,7 +174,7 @@ function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
   source.report(['converted', `\`broker: ${broker.name}\`.`], 'brokerName');
 
   const lists = source.children.filter((bean) => bean.name === 'destinations');
-  const declared = lists.flatMap(destinationsIn).filter((one) => one.startsWith('/queue/') && !hasWildcard(one));
+  const declared = lists.flatMap(destinationsIn).filter((one) => isNamedQueue(one) && !hasWildcard(one));
   for (const list of lists)
     list.reportAll([
       'unneeded',
@@ -186,10 +187,8 @@ function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
   convertUsage(source, broker);
   convertNetwork(source, broker);
   // These topics arrive in their queues, and would arrive again as topics.
-  const exclude = [
-    ...new Set(['/topic/VirtualTopic.>', ...[...broker.collectors.values()].flatMap(({ topics }) => topics)]),
-  ];
-  broker.move = { name: 'old', peer: 'activemq', uri, duplex: true, drain: ['/queue/>'], exclude };
+  const exclude = [...new Set([allVirtualTopics, ...[...broker.collectors.values()].flatMap(({ topics }) => topics)])];
+  broker.move = { name: 'old', peer: 'activemq', uri, duplex: true, drain: [allQueues], exclude };
   source.reportRest(explain);
   return broker;
 }

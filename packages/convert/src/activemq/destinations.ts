@@ -1,4 +1,19 @@
 import { hasWildcard } from '@lockstep/core';
+import {
+  activeMqDeadLetterPrefix,
+  allQueues,
+  allTopics,
+  bareName,
+  consumerPrefix,
+  fromActiveMqName,
+  individualDeadLetterPrefix,
+  isNamedQueue,
+  isNamedTopic,
+  prefixOf,
+  queueNamed,
+  topicNamed,
+  virtualTopicPrefix,
+} from '@lockstep/kernel';
 
 import { collectTopics, isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
@@ -7,21 +22,24 @@ import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
 
-export const ALL_DESTINATIONS: readonly string[] = ['/queue/>', '/topic/>'];
+export const ALL_DESTINATIONS: readonly string[] = [allQueues, allTopics];
 
 /** Returns the patterns of a name in ActiveMQ's notation, which can be a list. Invalid ones are left out. */
-function toPatterns(kind: string, names: string | undefined): readonly string[] {
+function toPatterns(kind: 'queue' | 'topic', names: string | undefined): readonly string[] {
   const patterns = (names?.split(',') ?? []).map((written) => {
-    const [, ownKind = kind, name = ''] = /^(?:(queue|topic):\/\/)?([^?]*)/s.exec(written.trim())!;
+    const pattern = fromActiveMqName(written.trim().split('?')[0]!, kind);
     // ActiveMQ ignores the levels after a `>`, except that such a pattern needs one more level.
-    return `/${ownKind}/${name.replace(/(?<=^|\.)>\..*/s, '*.>').replace(/^\*\.>$/, '>')}`;
+    const name = bareName(pattern).replace(/(?<=^|\.)>\..*/s, '*.>');
+    return prefixOf(pattern) + (name === '*.>' ? '>' : name);
   });
   return patterns.filter(isPattern);
 }
 
 /** Returns the destinations that an entry names, or that a `<queue>` or `<topic>` is. */
 export function patternsOf(bean: Bean): readonly string[] {
-  if (bean.attributes.has('physicalName')) return toPatterns(bean.name, bean.get('physicalName'));
+  if (bean.attributes.has('physicalName')) {
+    return bean.name === 'queue' || bean.name === 'topic' ? toPatterns(bean.name, bean.get('physicalName')) : [];
+  }
   const nested = bean.children.filter(({ name }) => name === 'destination').flatMap(destinationsIn);
   return [...toPatterns('queue', bean.get('queue')), ...toPatterns('topic', bean.get('topic')), ...nested];
 }
@@ -72,14 +90,14 @@ function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern:
     const policy = checked(strategy, { ...keys, expired }, expiry);
     return () => policy;
   }
-  const [prefix, suffix] = [strategy.get('queuePrefix') ?? 'ActiveMQ.DLQ.Queue.', strategy.get('queueSuffix') ?? ''];
-  const hasSameNames = prefix === 'DLQ.' && suffix === '';
+  const [prefix, suffix] = [strategy.get('queuePrefix') ?? activeMqDeadLetterPrefix, strategy.get('queueSuffix') ?? ''];
+  const hasSameNames = prefix === individualDeadLetterPrefix && suffix === '';
   const policyOf = (pattern: string): ConvertedPolicy => {
-    const named = { deadLetterQueue: `/queue/${prefix}${pattern.slice('/queue/'.length)}${suffix}`, expired };
-    const keepsName = !hasSameNames && pattern.startsWith('/queue/') && !hasWildcard(pattern) && isPolicy(named);
+    const named = { deadLetterQueue: queueNamed(prefix + bareName(pattern) + suffix), expired };
+    const keepsName = !hasSameNames && isNamedQueue(pattern) && !hasWildcard(pattern) && isPolicy(named);
     return keepsName ? named : { deadLetter: 'individual', expired };
   };
-  const renames = patterns.some((one) => one.startsWith('/topic/') || (!hasSameNames && 'deadLetter' in policyOf(one)));
+  const renames = patterns.some((one) => isNamedTopic(one) || (!hasSameNames && 'deadLetter' in policyOf(one)));
   const text = `${[...new Set(patterns.map((pattern) => formatKeys(policyOf(pattern))))].join('; ')} in \`destinations\`.${expiry}`;
   const remedy = `Dead letters go to /queue/DLQ.NAME, except those of queues that the file names. Change the consumers and permissions of the old dead letter queues, or give each queue its \`deadLetterQueue\`.`;
   strategy.reportAll(renames ? ['todo', `${text} ${remedy}`] : ['converted', text]);
@@ -117,7 +135,7 @@ function convertPolicyEntry(entry: Bean): readonly PolicyEntry[] {
   );
   const policyOf = (pattern: string): ConvertedPolicy => ({
     ...deadLettersOf(pattern),
-    ...(pattern.startsWith('/topic/') ? ofTopics : {}),
+    ...(isNamedTopic(pattern) ? ofTopics : {}),
   });
   return patterns.map((pattern) => ({ pattern, policyOf }));
 }
@@ -158,27 +176,28 @@ function convertPlugins(broker: Bean): ConvertedPolicy {
 }
 
 function convertVirtualTopic(bean: Bean, queues: readonly string[], broker: ConvertedBroker): Verdict {
-  const [prefix, postfix] = [bean.get('prefix') ?? 'Consumer.*.', bean.get('postfix') ?? ''];
+  const [prefix, postfix] = [bean.get('prefix') ?? consumerPrefix('*'), bean.get('postfix') ?? ''];
   const name = bean.get('name') ?? '>';
   const selectors =
     bean.flag('selectorAware') === true
       ? " A queue stores all messages, whatever its consumers' selectors are: give its entry a `selector`."
       : '';
-  if (prefix === 'Consumer.*.' && postfix === '' && name.startsWith('VirtualTopic.')) {
+  if (prefix === consumerPrefix('*') && postfix === '' && name.startsWith(virtualTopicPrefix)) {
     return [selectors === '' ? 'unneeded' : 'todo', `Virtual topics with these names are built in.${selectors}`];
   }
   const texts = queues.flatMap((queue) => {
-    const levels = queue.slice('/queue/'.length, queue.length - postfix.length).split('.');
-    const topic = `/topic/${levels.slice(prefix.split('.').length - 1).join('.')}`;
+    const levels = bareName(queue.slice(0, queue.length - postfix.length)).split('.');
+    const topic = topicNamed(levels.slice(prefix.split('.').length - 1).join('.'));
     const fits =
       queue.endsWith(postfix) &&
-      covers(`/queue/${prefix}>`, queue) &&
+      covers(queueNamed(`${prefix}>`), queue) &&
       isPattern(topic) &&
-      covers(`/topic/${name}`, topic);
+      covers(topicNamed(name), topic);
     return fits ? [`${collectTopics(broker, queue, topic)[1]} `] : [];
   });
   const topic = name.replace(/[*>]/g, 'X');
-  const example = `{ match: /queue/${prefix.replaceAll('*', 'A')}${topic}${postfix}, topics: [/topic/${topic}] }`;
+  const match = queueNamed(prefix.replaceAll('*', 'A') + topic + postfix);
+  const example = `{ match: ${match}, topics: [${topicNamed(topic)}] }`;
   const remedy = `Only /queue/Consumer.NAME.VirtualTopic.X collects its topic by itself. Add an entry to \`destinations\` for each other queue of a consumer, such as \`${example}\`, and the topic to \`exclude\` of the link.`;
   return ['todo', `${texts.join('')}${remedy}${selectors}`];
 }
@@ -187,14 +206,14 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
   const [source] = toPatterns(bean.name === 'compositeTopic' ? 'topic' : 'queue', bean.get('name'));
   const targets = bean.find(/^(?:queue|topic|filteredDestination)$/).filter((one) => one.parent?.name === 'forwardTo');
   const keepsCopy = bean.flag('forwardOnly') === false;
-  if (source?.startsWith('/topic/') !== true) {
+  if (source === undefined || !isNamedTopic(source)) {
     const list = [...(keepsCopy && source !== undefined ? [source] : []), ...targets.flatMap(patternsOf)].join(',');
     const remedy = `Let producers send to \`${list}\`, or to a topic that the queues collect with \`topics\` and \`selector\` in \`destinations\`.`;
     return bean.reportAll(['todo', `A queue does not forward messages. ${remedy}`]);
   }
   for (const target of targets) {
     for (const queue of patternsOf(target)) {
-      const isQueue = queue.startsWith('/queue/') && !hasWildcard(queue);
+      const isQueue = isNamedQueue(queue) && !hasWildcard(queue);
       const remedy = `Only single queues collect topics. Let the consumers of ${queue} subscribe to ${source}, too.`;
       target.reportAll(isQueue ? collectTopics(broker, queue, source, target.get('selector')) : ['todo', remedy]);
     }

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { allQueues, allTopics, isNamedQueue } from '@lockstep/kernel';
 
 import { addListener, allowBodies, freeName, hasTls, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
@@ -150,7 +151,7 @@ export function convertTransports(source: Bean, broker: ConvertedBroker): string
   ) {
     broker.access = {
       users: [],
-      permissions: ['/queue/>', '/topic/>'].map((match) => ({ match, read: ['*'], write: ['*'] })),
+      permissions: [allQueues, allTopics].map((match) => ({ match, read: ['*'], write: ['*'] })),
       anonymous: false,
     };
     connectors[0]!.bean.report(
@@ -196,7 +197,7 @@ export function convertNetwork(source: Bean, broker: ConvertedBroker): void {
       include:
         bean.flag('staticBridge') === true ? orNone(fixed) : dynamic.length > 0 ? [...dynamic, ...fixed] : undefined,
       exclude: orNone(listed('excludedDestinations')),
-      static: orNone(fixed.filter((one) => one.startsWith('/queue/'))),
+      static: orNone(fixed.filter(isNamedQueue)),
       networkTTL: Math.max(0, bean.number('networkTTL') ?? 1) || undefined,
       prefetch: Math.max(0, bean.number('prefetchSize') ?? 0) || undefined,
       login: login === undefined || isPlaceholder(login) ? undefined : login,

@@ -1,3 +1,4 @@
+import { allQueues, bareName, isNamedQueue, queueNamed } from '@lockstep/kernel';
 import {
   ANONYMOUS_GROUP,
   hasUserWithinLevel,
@@ -112,8 +113,7 @@ function shareLimits(definitions: Definitions, byUser: ReadonlyMap<string, Right
     const patterns = [...patternsOf(limits), ...exchanges.all.map(({ prefix }) => prefix)];
     // The destinations of such a user would overlap with those of another entry.
     const hasNameAsLevel = patterns.some((pattern) =>
-      pattern
-        .slice('/topic/'.length)
+      bareName(pattern)
         .split('.')
         .some((level) => byUser.has(level)),
     );
@@ -170,7 +170,7 @@ function readRights(
   for (const definition of definitions.permissions) {
     const user = definition.text('user');
     const [configure, write, read] = ['configure', 'write', 'read'].map((key) =>
-      namesOf(definition, key, '/queue/'),
+      namesOf(definition, key, queueNamed('')),
     ) as [NameSet, NameSet, NameSet];
     const rights = {
       groups: [groupOf(user), ...(user === anonymous ? [ANONYMOUS_GROUP] : [])],
@@ -248,17 +248,17 @@ export function convertRabbitMqAccess(
     read,
     ...[...keys.values()].flatMap((one) => [one.read, one.write]),
   ]);
-  const isQueueName = (pattern: string): boolean => !pattern.startsWith('/queue/amq.') || pattern.endsWith('>');
+  const isQueueName = (pattern: string): boolean => !pattern.startsWith(queueNamed('amq.')) || pattern.endsWith('>');
   const patterns = [
     ...declared,
     ...sets.flatMap((set) => set.patterns).filter(isQueueName),
     ...exchanges.all.map(({ prefix }) => `${prefix}>`),
-    '/queue/>',
+    allQueues,
   ];
   return {
     users: [...users.values()].filter(({ name }) => byUser.has(name)),
     permissions: toFirstMatch(patterns, (pattern) =>
-      pattern.startsWith('/queue/') ? ofQueue(pattern) : ofTopic(pattern, exchanges.ofTopic(pattern)),
+      isNamedQueue(pattern) ? ofQueue(pattern) : ofTopic(pattern, exchanges.ofTopic(pattern)),
     ).map((entry) => ({ ...entry, match: withPlaceholder(entry.match) })),
     anonymous: anonymous !== null && byUser.has(anonymous),
   };

@@ -1,4 +1,4 @@
-import { isLoopback } from '@lockstep/kernel';
+import { isLoopback, queueNamed } from '@lockstep/kernel';
 import { parsePasswordHash, ScryptHasher } from '@lockstep/security';
 
 import { freeName, newBroker, toId } from '../converted-broker.ts';
@@ -160,7 +160,7 @@ function convertShovelOrUpstream(parameter: Definition, definitions: Definitions
         policy.text('apply-to') !== 'exchanges' &&
         Object.keys(fieldsOf(policy.fields['definition'])).some((key) => key.startsWith('federation-upstream')),
     );
-    const sets = policies.map((policy) => new NameSet(policy.text('pattern'), '/queue/'));
+    const sets = policies.map((policy) => new NameSet(policy.text('pattern'), queueNamed('')));
     const include = definitions.queues.flatMap(({ name }) =>
       sets.some((names) => names.has(name)) ? (toQueue(name) ?? []) : [],
     );

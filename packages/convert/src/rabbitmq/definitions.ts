@@ -1,4 +1,5 @@
 import { hasWildcard } from '@lockstep/core';
+import { queueNamed } from '@lockstep/kernel';
 
 import { refuse } from '../input-files.ts';
 import type { InputFile } from '../input-files.ts';
@@ -33,7 +34,7 @@ export function textOf(value: unknown): string {
 
 /** Returns the queue's destination; null if Lockstep allows no such name. */
 export function toQueue(name: string): string | null {
-  const queue = `/queue/${name}`;
+  const queue = queueNamed(name);
   return isPattern(queue) &&
     !hasWildcard(queue) &&
     !name.split('.').includes('#') &&

@@ -1,3 +1,11 @@
+import {
+  allTopics,
+  bareName,
+  escapeWildcards,
+  exchangeAddress,
+  reservedTopicPrefixes,
+  topicNamed,
+} from '@lockstep/kernel';
 import { collectTopics, freeName } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { covers, intersect, isPattern } from '../patterns.ts';
@@ -33,13 +41,13 @@ interface Route {
   readonly selectors: readonly string[];
 }
 
-const ANY_KEY = '/topic/>';
+const ANY_KEY = allTopics;
 /** Stands for the empty routing key, which is no level. */
-const EMPTY_KEY = '/topic/ ';
+const EMPTY_KEY = topicNamed(' ');
 
 /** Returns the topic of a routing key that has no wildcards. */
 function literalKey(key: string): string {
-  return key === '' ? EMPTY_KEY : `/topic/${key.replace(/(?<=^|\.)(_*[*#>])(?=\.|$)/g, '_$1')}`;
+  return key === '' ? EMPTY_KEY : topicNamed(escapeWildcards(key));
 }
 
 function toSelector(binding: Definition): string | null {
@@ -75,21 +83,21 @@ export class Exchanges {
       this.#exchanges.set(name, {
         name,
         type,
-        prefix: name === 'amq.topic' ? '/topic/' : `/topic/${name}.`,
+        prefix: topicNamed(name === 'amq.topic' ? '' : `${name}.`),
         isInternal: false,
       });
     }
     // One exchange must not get the messages of another, so no prefix begins another one or a bound key of amq.topic.
-    const bound = (this.#bindings.get('amq.topic') ?? []).map(
-      (binding) => `/topic/${binding.text('routing_key').split('.')[0]}.`,
+    const bound = (this.#bindings.get('amq.topic') ?? []).map((binding) =>
+      topicNamed(`${binding.text('routing_key').split('.')[0]}.`),
     );
-    const taken = ['/topic/amq.', '/topic/ActiveMQ.', '/topic/VirtualTopic.', ...bound];
+    const taken = [...reservedTopicPrefixes, ...bound];
     const isTaken = (name: string): boolean =>
-      taken.some((one) => one.startsWith(`/topic/${name}.`) || `/topic/${name}.`.startsWith(one));
+      taken.some((one) => one.startsWith(topicNamed(`${name}.`)) || topicNamed(`${name}.`).startsWith(one));
     for (const { name, fields } of definitions.exchanges.toSorted((a, b) => a.name.length - b.name.length)) {
       if (name === '' || this.#exchanges.has(name)) continue;
       const plain = name.replace(/[\s,*>#\p{Cc}]|^\.|\.(?=\.|$)/gu, '_');
-      const prefix = `/topic/${isTaken(plain) ? freeName(plain.replaceAll('.', '-'), isTaken) : plain}.`;
+      const prefix = topicNamed(`${isTaken(plain) ? freeName(plain.replaceAll('.', '-'), isTaken) : plain}.`);
       taken.push(prefix);
       const type = textOf(
         fields['type'] === 'x-delayed-message' ? fieldsOf(fields['arguments'])['x-delayed-type'] : fields['type'],
@@ -129,7 +137,7 @@ export class Exchanges {
   #describe({ name, fields }: Definition): readonly Verdict[] {
     const exchange = this.#exchanges.get(name);
     if (exchange === undefined || /^amq\.(?:topic|direct|fanout)$/.test(name)) return [['unneeded', 'It is built in.']];
-    const change = `Producers send to ${exchange.prefix}KEY in place of /exchange/${name}/KEY, and without a key to ${exchange.prefix.slice(0, -1)}.`;
+    const change = `Producers send to ${exchange.prefix}KEY in place of ${exchangeAddress(name, 'KEY')}, and without a key to ${exchange.prefix.slice(0, -1)}.`;
     const verdicts: Verdict[] = [
       exchange.isInternal
         ? ['converted', 'Its bindings count for the exchanges that lead to it.']
@@ -160,7 +168,7 @@ export class Exchanges {
         return ['unneeded', 'It belongs to a subscriber, who subscribes to the topic again.'];
       const queue = toQueue(name);
       if (queue === null) return ['todo', `Lockstep allows no queue with the name ${name}.`];
-      const topic = keys === EMPTY_KEY ? source.prefix.slice(0, -1) : source.prefix + keys.slice('/topic/'.length);
+      const topic = keys === EMPTY_KEY ? source.prefix.slice(0, -1) : source.prefix + bareName(keys);
       if (this.#autoDeleted.has(name)) {
         return [
           'todo',
@@ -199,7 +207,7 @@ export class Exchanges {
     const pattern =
       type === 'direct' || key === ''
         ? literalKey(key)
-        : `/topic/${key.replace(/(?<=^|\.)>(?=\.|$)/g, '').replace(/(?<=^|\.)#(?=\.|$)/g, '>')}`;
+        : topicNamed(key.replace(/(?<=^|\.)>(?=\.|$)/g, '').replace(/(?<=^|\.)#(?=\.|$)/g, '>'));
     return isPattern(pattern) ? pattern : null;
   }
 

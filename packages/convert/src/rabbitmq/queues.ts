@@ -1,4 +1,5 @@
 import { hasWildcard } from '@lockstep/core';
+import { allQueues, bareName, queueNamed } from '@lockstep/kernel';
 
 import { isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
@@ -77,7 +78,7 @@ function translateDeadLetters(settings: DefinitionFields, queue: string | null, 
   const targets = exchanges.queuesFor(textOf(settings['dead-letter-exchange']), key, queue ?? '*');
   const [deadLetterQueue] = targets
     .flatMap((name) => toQueue(name) ?? [])
-    .filter((one) => one !== `/queue/${queue}` && isPolicy({ deadLetterQueue: one }));
+    .filter((one) => bareName(one) !== queue && isPolicy({ deadLetterQueue: one }));
   if (deadLetterQueue === undefined) {
     const text =
       'No binding in the definitions leads from the dead letter exchange to another queue, so dead letters go to /queue/DLQ.NAME. Check its permissions, or set `deadLetterQueue`.';
@@ -123,7 +124,7 @@ interface Rule {
 
 function readRule(fields: DefinitionFields): Rule {
   return {
-    names: new NameSet(textOf(fields['pattern']), '/queue/'),
+    names: new NameSet(textOf(fields['pattern']), queueNamed('')),
     appliesTo: textOf(fields['apply-to']) || 'all',
     priority: Number(fields['priority']) || 0,
     settings: fieldsOf(fields['definition']),
@@ -191,7 +192,7 @@ export function convertQueues(
     });
     return read.sort((a, b) => b.priority - a.priority);
   }) as [Rule[], Rule[]];
-  const declared = new Map(definitions.queues.map((queue) => [`/queue/${queue.name}`, queue]));
+  const declared = new Map(definitions.queues.map((queue) => [queueNamed(queue.name), queue]));
   const translations = new Map<string, Translation>();
   const translationOf = (pattern: string): Translation => {
     const queue = declared.get(pattern);
@@ -200,7 +201,7 @@ export function convertQueues(
     const sources = [argumentsOf(queue), ...[operatorRules, rules].map((list) => list.find(applies)?.settings ?? {})];
     const translation =
       translations.get(pattern) ??
-      translate(merge(sources), hasWildcard(pattern) ? null : pattern.slice('/queue/'.length), exchanges);
+      translate(merge(sources), hasWildcard(pattern) ? null : bareName(pattern), exchanges);
     translations.set(pattern, translation);
     return translation;
   };
@@ -208,11 +209,11 @@ export function convertQueues(
   const queues = definitions.queues.flatMap((queue) =>
     typeOf(queue) === 'stream' || isSubscriberQueue(queue.name) ? [] : (toQueue(queue.name) ?? []),
   );
-  const patterns = [...queues, ...[...rules, ...operatorRules].flatMap(({ names }) => names.patterns), '/queue/>'];
+  const patterns = [...queues, ...[...rules, ...operatorRules].flatMap(({ names }) => names.patterns), allQueues];
   broker.destinations = toFirstMatch(patterns, (pattern) => ({ ...DEFAULTS, ...translationOf(pattern).policy }));
   const deadLetterQueues = new Set([...translations.values()].map(({ policy }) => policy['deadLetterQueue']));
   for (const definition of definitions.queues) {
-    const queue = `/queue/${definition.name}`;
+    const queue = queueNamed(definition.name);
     definition.report(...describeQueue(definition, translationOf(queue), deadLetterQueues.has(queue)));
   }
   return [...new Set(queues)];

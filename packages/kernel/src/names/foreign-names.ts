@@ -87,7 +87,7 @@ export function toActiveMqName(name: string): string {
 
 /** Converts `queue://N` or `topic://N`. `kind` applies to a name without such a scheme. */
 export function fromActiveMqName(text: string, kind: 'queue' | 'topic'): string {
-  const [, written = kind, bare = text] = /^(queue|topic):\/\/(.+)$/s.exec(text) ?? [];
+  const [, written = kind, bare = text] = /^(queue|topic):\/\/(.*)$/s.exec(text) ?? [];
   return destinationName(written as 'queue' | 'topic', bare);
 }
 
