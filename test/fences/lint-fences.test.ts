@@ -3,7 +3,7 @@
  * folders where it is allowed.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -203,6 +203,61 @@ const styleCases: readonly Case[] = [
   },
 ];
 
+const literals = 'lockstep(no-destination-literals)';
+
+/** Expressions that spell out a part of a destination's name. */
+const spelledNames: readonly string[] = [
+  "'/queue/'",
+  "'/topic/prices'",
+  "'/topic/ '",
+  "'/dsub/@paris /queue/a'",
+  "'a,/temp-queue/b'",
+  "'/temp-'",
+  "'/amq/queue/'",
+  "'/exchange/amq.topic/'",
+  "'VirtualTopic.'",
+  "'Consumer.*.'",
+  "'DLQ.'",
+  "'ActiveMQ.Advisory.Queue'",
+  "'queue://'",
+  '`/reply-queue/${String(1)}`',
+  '`Send it to /queue/${String(1)} instead.`',
+  String.raw`/^\/retained\//`,
+  String.raw`/^\/(?:queue|dsub)\/./`,
+  String.raw`/^\/(?:remote-)?temp-(queue|topic)\//`,
+  String.raw`/\.VirtualTopic\./`,
+];
+
+/** Sentences with examples, and texts that only resemble a name. */
+const otherTexts: readonly string[] = [
+  "'must be a queue, such as /queue/orders'",
+  "'/queue/NAME or /topic/NAME'",
+  '`${String(1)}: dead letters go to /queue/DLQ.NAME`',
+  "'./client/send.ts'",
+  "'api/v1/queues/orders'",
+  "'queue'",
+  '/^(?:queue|topic)$/',
+];
+
+const nameCases: readonly Case[] = [
+  ...spelledNames.flatMap((expression, i) => {
+    const code = `export const x: unknown = ${expression};`;
+    return [
+      { file: `packages/core/src/name-${i}.ts`, code, rule: literals },
+      { file: `packages/kernel/src/name-${i}.ts`, code, rule: literals },
+      { file: `packages/console/src/name-${i}.ts`, code, rule: literals },
+      { file: `packages/kernel/src/names/name-${i}.ts`, code, rule: null },
+      { file: `packages/core/test/name-${i}.ts`, code, rule: null },
+    ];
+  }),
+  ...otherTexts.map((text, i) => ({
+    file: `packages/core/src/text-${i}.ts`,
+    code: `export const x: unknown = ${text};`,
+    rule: null,
+  })),
+  { file: 'packages/console/src/attribute.tsx', code: 'export const x: unknown = <a id="/dsub/" />;', rule: literals },
+];
+
 interface Diagnostic {
   readonly code: string;
   readonly filename: string;
@@ -211,7 +266,7 @@ interface Diagnostic {
 function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   const folder = realpathSync(mkdtempSync(join(tmpdir(), 'lockstep-fences-')));
   try {
-    copyFileSync(join(root, '.oxlintrc.json'), join(folder, '.oxlintrc.json'));
+    for (const file of ['.oxlintrc.json', 'scripts/lint/plugin.js']) cpSync(join(root, file), join(folder, file));
     const compilerOptions = {
       strict: true,
       module: 'nodenext',
@@ -247,7 +302,7 @@ function lint(cases: readonly Case[]): ReadonlyMap<string, readonly string[]> {
   }
 }
 
-const cases = [...listOutsideCases(), ...graphCases, ...styleCases];
+const cases = [...listOutsideCases(), ...graphCases, ...styleCases, ...nameCases];
 const found = lint(cases);
 
 // One assertion per file name covers the same code in all folders.
