@@ -34,7 +34,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
 
 /** Additional entry points of packages. */
 const subpaths: Readonly<Record<string, readonly string[]>> = {
-  client: ['./connection'],
+  client: ['./connection', './sockets'],
   'stomp-server': ['./codec'],
   core: ['./trials'],
   'raft-log': ['./offline', './trials'],

@@ -1,18 +1,19 @@
 import dns from 'node:dns';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
-import { connect as connectTls, createServer as createTlsServer, TLSSocket } from 'node:tls';
-import type { Server as TlsServer } from 'node:tls';
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import type { Server as TlsServer, TLSSocket } from 'node:tls';
 
-import { HostLookups, nameCertificateDates } from '@lockstep/client/connection';
+import { HostLookups } from '@lockstep/client/connection';
 import type { ResolvedHost } from '@lockstep/client/connection';
+import { remoteOf, whenConnected } from '@lockstep/client/sockets';
 import { formatAddress, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, Listener, ListenTls, MutualTls, Network } from '@lockstep/kernel';
 
 import { KeepAlive } from './keep-alive.ts';
 import { toNetworkError } from './network-errors.ts';
 import { NodeClock } from './node-clock.ts';
-import { NodeConnection, remoteOf } from './node-connection.ts';
+import { NodeConnection } from './node-connection.ts';
 import { explainDistrust, secureContext, toTlsError } from './node-tls.ts';
 import { SocketSlots } from './socket-slots.ts';
 
@@ -45,32 +46,11 @@ export function resolveHost(lookups: HostLookups, { host }: Address, waitMs: num
   });
 }
 
-/** Resolves when the TCP or TLS socket that `open` returns is connected to `address`. Rejects with NetworkError. */
-export function openConnection(
-  open: () => Socket,
-  address: Address,
-  timeoutMs: number,
-  keepAlive: KeepAlive,
-): Promise<Connection> {
+/** Converts the errors of an attempt to connect to `address`. Rejects with NetworkError. */
+export function openConnection(address: Address, isTls: boolean, open: () => Promise<Connection>): Promise<Connection> {
   const operation = `connect ${formatAddress(address)}`;
   return withNetworkErrors(operation, (resolve, reject) => {
-    const socket = open();
-    const isTls = socket instanceof TLSSocket;
-    if (isTls) nameCertificateDates(socket);
-    const timer = setTimeout(() => {
-      socket.destroy();
-      reject(new NetworkError('timeout', `${operation}: no answer within ${timeoutMs} ms`));
-    }, timeoutMs);
-    const onError = (error: Error): void => {
-      clearTimeout(timer);
-      reject((isTls ? toTlsError : toNetworkError)(error, operation));
-    };
-    socket.once('error', onError);
-    socket.once(isTls ? 'secureConnect' : 'connect', () => {
-      clearTimeout(timer);
-      socket.off('error', onError);
-      resolve(new NodeConnection(socket, keepAlive));
-    });
+    open().then(resolve, (error: Error) => reject((isTls ? toTlsError : toNetworkError)(error, operation)));
   });
 }
 
@@ -138,7 +118,9 @@ export class NodeNetwork implements Network {
       tls === undefined
         ? connect(to)
         : connectTls({ ...to, ...secureContext(this.#renewed ?? tls), checkServerIdentity: () => undefined });
-    return openConnection(open, address, timeoutMs, this.#keepAlive);
+    return openConnection(address, tls !== undefined, () =>
+      whenConnected(open(), timeoutMs, (socket) => new NodeConnection(socket, this.#keepAlive)),
+    );
   }
 
   #secureServer(tls: ListenTls, onConnection: (connection: Connection) => void): Server {

@@ -23,7 +23,7 @@ export interface ClientTimer {
   cancel(): void;
 }
 
-export interface StreamHandlers {
+export interface StreamHandlers<Failure extends Error = Error> {
   /** The receiver owns the bytes. */
   data(chunk: Uint8Array): void;
   /** After `write` returned false: more may be written. */
@@ -31,7 +31,7 @@ export interface StreamHandlers {
   /** The broker has finished sending. */
   end(): void;
   /** The last call, made exactly once. */
-  close(error: Error | null): void;
+  close(error: Failure | null): void;
 }
 
 /** A connected byte stream to a broker. Lockstep's own connections have the same shape. */

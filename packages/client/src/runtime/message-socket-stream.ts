@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { WebSocket } from 'ws';
 
 import type { BrokerEndpoint, ClientStream, StreamHandlers } from '../connection/streams.ts';
-import { endpointsOf } from './socket-stream.ts';
+import { addressesOf } from './socket-stream.ts';
 
 /** RFC 6455, §7.4.1. */
 const NORMAL = 1000;
@@ -22,7 +22,7 @@ export class MessageSocketStream implements ClientStream {
   constructor(webSocket: WebSocket, socket: Socket) {
     this.#webSocket = webSocket;
     this.#socket = socket;
-    const { remote, local } = endpointsOf(socket);
+    const { remote, local } = addressesOf(socket);
     this.remote = remote;
     this.local = local;
     webSocket.on('error', (error) => (this.#error = error));

@@ -3,6 +3,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import type { SecureContextOptions, Server as TlsServer, TlsOptions, TLSSocket } from 'node:tls';
 
+import { remoteOf } from '@lockstep/client/sockets';
 import { formatAddress, TurnQueue } from '@lockstep/kernel';
 import type { Address, Connection, Listener } from '@lockstep/kernel';
 import type { InputBudget } from '@lockstep/stomp-server';
@@ -11,7 +12,7 @@ import { allowedOrigins } from './allowed-origins.ts';
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
 import { LONGEST_DELAY_MS, NodeClock } from '../node-clock.ts';
-import { NodeConnection, remoteOf } from '../node-connection.ts';
+import { NodeConnection } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
 import { readProxyHeader } from './proxy-header.ts';

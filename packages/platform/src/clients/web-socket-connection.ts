@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { Socket } from 'node:net';
 
 import { WebSocket } from 'ws';
+import { addressesOf } from '@lockstep/client/sockets';
 import { Fifo } from '@lockstep/core';
 import { assert, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
@@ -10,7 +11,6 @@ import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
-import { addressesOf } from '../node-connection.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
 
 /** Close code for a message that is too long (RFC 6455, §7.4.1). */

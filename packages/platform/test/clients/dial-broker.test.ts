@@ -40,3 +40,12 @@ t.test('a broker that breaks the connection after the TLS handshake is reported 
   sockets[0]!.end('no record of TLS');
   t.equal((await closed)?.code, 'untrusted');
 });
+
+for (const scheme of ['ssl', 'ws', 'wss']) {
+  t.test(`a broker that does not answer the handshake of ${scheme} is reported as a timeout`, async (t) => {
+    const silent = createServer((socket) => socket.on('error', () => {}).resume());
+    t.teardown(() => void silent.close());
+    const [broker] = parseBrokerUri(`${scheme}://127.0.0.1:${await portOf(silent)}`).brokers;
+    await t.rejects(dialBroker(broker!, 50, { ca: null, cert: null, key: null }), { code: 'timeout' });
+  });
+}

@@ -1,0 +1,3 @@
+/** The sockets of Node.js, on which `platform` builds the connections of a node. */
+export { dialSocket, whenConnected } from './dial.ts';
+export { addressesOf, remoteOf, SocketStream } from './socket-stream.ts';
