@@ -38,6 +38,9 @@ importers:
       jose:
         specifier: ^6.3.1
         version: 6.3.1
+      json-schema-to-typescript:
+        specifier: ^16.0.0
+        version: 16.0.0
       ldapts:
         specifier: ^8.2.0
         version: 8.2.0

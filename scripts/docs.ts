@@ -3,20 +3,18 @@ import { writeFileSync } from 'node:fs';
 import { configurationDocument } from '@lockstep/config';
 import { headerReference } from '@lockstep/stomp-server';
 
-import { optionsSource } from './package/options-source.ts';
 import { commandOf, print } from './shared/command-line.ts';
 
 const documents = {
   'docs/operate/configuration.md': configurationDocument,
   'docs/reference/headers.md': headerReference,
-  'packages/server/src/embedded/options.ts': optionsSource,
 };
 
 commandOf(
   'run docs',
-  `Writes the documents and types that are made from the program: ${Object.keys(documents).join(', ')}.`,
+  `Writes the documents that are made from the program: ${Object.keys(documents).join(', ')}.`,
 ).parse();
 for (const [file, textOf] of Object.entries(documents)) {
-  writeFileSync(new URL(`../../${file}`, import.meta.url), await textOf());
+  writeFileSync(new URL(`../../${file}`, import.meta.url), textOf());
   print(`wrote ${file}`);
 }

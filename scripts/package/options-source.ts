@@ -1,8 +1,6 @@
 import { compile } from 'json-schema-to-typescript';
 import type { JSONSchema } from 'json-schema-to-typescript';
 
-import { configJsonSchema } from '@lockstep/config';
-
 /** The part of JSON Schema that the configuration uses. */
 interface SchemaNode {
   readonly description?: string;
@@ -22,12 +20,9 @@ const embeddedDefaults: Readonly<Record<string, string>> = {
   log: 'nothing is printed unless `level` or `pretty` is given',
 };
 
-const header = `/** Generated from the schema of the configuration by \`pnpm run docs\`; do not edit by hand. */
-`;
-
-/** Returns the source of \`CreateBrokerOptions\`, the type of the configuration for programs. */
-export async function optionsSource(): Promise<string> {
-  const { type, properties = {} } = configJsonSchema() as SchemaNode;
+/** Returns the source of `CreateBrokerOptions`, the type of the configuration for programs, from its JSON Schema. */
+export async function optionsSource(configSchema: object): Promise<string> {
+  const { type, properties = {} } = configSchema as SchemaNode;
   const sections = Object.entries(properties).map(([key, node]) => [key, documented(node, embeddedDefaults[key])]);
   const schema = { type, properties: Object.fromEntries(sections) } as JSONSchema;
   const source = await compile(schema, 'CreateBrokerOptions', {
@@ -36,7 +31,7 @@ export async function optionsSource(): Promise<string> {
     ignoreMinAndMaxItems: true,
     style: { printWidth: 120, singleQuote: true, trailingComma: 'all' },
   });
-  return `${header}${source.replaceAll(/\n *\*\n *\* @minItems 1$/gm, '')}`;
+  return source.replaceAll(/\n *\*\n *\* @minItems 1$/gm, '');
 }
 
 /** Adds allowed values and defaults to the descriptions, where editors show them. */

@@ -1,15 +1,17 @@
 /** Bundles the published package: `rolldown -c scripts/package/rolldown.config.ts`, in the root of the repository. */
 import { readFileSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 
-import { defineConfig } from 'rolldown';
+import { build, defineConfig } from 'rolldown';
 import type { ConfigExport, Plugin, RolldownOptions } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
 
 import { injectedGlobals, isolatedModules } from './isolation.ts';
 import { licenses } from './licenses.ts';
+import { optionsSource } from './options-source.ts';
 import { packageSources } from './package-sources.ts';
-import program, { clientWorkerLiteral } from './program.config.ts';
+import program, { clientWorkerLiteral, unusedModules } from './program.config.ts';
 
 /** Modules for programs that import the package. Each has an entry in `exports` and `typesVersions` of package.json. */
 const library = {
@@ -36,6 +38,20 @@ const entryFiles: Plugin = {
       this.emitFile({ type: 'asset', fileName: `${file.name}.cjs`, source: commonJs });
       this.emitFile({ type: 'asset', fileName: `${file.name}.js`, source: esModule });
     }
+  },
+};
+
+/** Declares every key of `CreateBrokerOptions`. The schema is bundled to run it, because nothing has been compiled. */
+const checkedOptions: Plugin = {
+  name: 'checked-options',
+  async load(id) {
+    if (id !== join(process.cwd(), 'packages/server/src/embedded/unchecked-options.ts')) return null;
+    const input = './packages/config/src/json-schema.ts';
+    const file = join(process.cwd(), 'build/config-schema.js');
+    await build({ ...shared, input, external: [...unusedModules], output: { file } });
+    const url = pathToFileURL(file).href;
+    const { configJsonSchema } = (await import(url)) as { readonly configJsonSchema: () => object };
+    return optionsSource(configJsonSchema());
   },
 };
 
@@ -88,7 +104,7 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
       ...shared,
       input,
       external: (id) => !id.startsWith('.') && !isAbsolute(id) && !(id in shared.resolve.alias),
-      plugins: [dts({ oxc: true, sourcemap: false, tsconfig }), declarationsOnly],
+      plugins: [checkedOptions, dts({ oxc: true, sourcemap: false, tsconfig }), declarationsOnly],
       output: { dir: folder },
     },
   ];

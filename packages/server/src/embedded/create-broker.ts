@@ -1,6 +1,6 @@
 import { BrokerError } from './api.ts';
 import type { EmbeddedBroker } from './api.ts';
-import type { CreateBrokerOptions } from './options.ts';
+import type { CreateBrokerOptions } from './unchecked-options.ts';
 
 /** Node.js 20.19, as in `engines` of package.json. */
 const nodeMin = [20, 19] as const;

@@ -6,4 +6,4 @@
 export { createBroker } from './create-broker.ts';
 export { BrokerError } from './api.ts';
 export type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
-export type { CreateBrokerOptions } from './options.ts';
+export type { CreateBrokerOptions } from './unchecked-options.ts';

@@ -12,7 +12,7 @@ import { NodeHost } from '../host/node-host.ts';
 import { BrokerError } from './api.ts';
 import type { EmbeddedBroker } from './api.ts';
 import { EmbeddedNode } from './embedded-node.ts';
-import type { CreateBrokerOptions } from './options.ts';
+import type { CreateBrokerOptions } from './unchecked-options.ts';
 import { givenOptions, readOptions, withDefaults } from './read-options.ts';
 
 const noOutput: LogOutput = { stream: { write() {} }, flush() {}, close() {} };
