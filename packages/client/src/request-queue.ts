@@ -2,7 +2,7 @@ import type { ClientCommand } from '@lockstep/stomp-server/codec';
 
 import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
-import type { HeaderList } from './connection/client-connection.ts';
+import type { ClientConnection, HeaderList } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 
 export interface OutgoingFrame {
@@ -16,10 +16,6 @@ export interface ClientRequest {
   readonly frames: readonly OutgoingFrame[];
   /** Whether the frames mean the same over another connection. */
   readonly isRepeatable: boolean;
-}
-
-export interface FrameSink {
-  write(command: ClientCommand, headers: HeaderList, body?: Uint8Array): void;
 }
 
 interface QueuedRequest extends ClientRequest {
@@ -47,7 +43,7 @@ export class RequestQueue {
   readonly #clock: ClientClock;
   readonly #timeoutMs: number;
   #requests = new Map<string, QueuedRequest>();
-  #sink: FrameSink | null = null;
+  #connection: ClientConnection | null = null;
   #lastId = 0;
   #isSearching = false;
   /** While searching: the last request that may be the refused one. */
@@ -74,14 +70,14 @@ export class RequestQueue {
    * connection and the request is not repeatable.
    */
   submit(request: ClientRequest, signal?: AbortSignal): Promise<void> {
-    if (this.#sink === null && !request.isRepeatable) {
+    if (this.#connection === null && !request.isRepeatable) {
       const message = `${request.frames[0]?.command ?? ''}: not connected`;
       return Promise.reject(new StompClientError('lost', message, undefined, NOT_SENT));
     }
     const { queued, done } = this.#add(request);
-    if (this.#sink === null) this.#startTimer();
-    else if (this.#isSearching) this.#advance(this.#sink);
-    else write(this.#sink, queued);
+    if (this.#connection === null) this.#startTimer();
+    else if (this.#isSearching) this.#advance(this.#connection);
+    else write(this.#connection, queued);
     return abortable(done, signal, (reason) => {
       this.#withdraw(queued.id);
       return failureOf(queued, new StompClientError('aborted', 'the call was aborted', reason));
@@ -89,21 +85,21 @@ export class RequestQueue {
   }
 
   /** A new connection: writes first what `renew` adds, then all earlier requests again. */
-  resume(sink: FrameSink, renew: (add: (request: ClientRequest) => Promise<void>) => void): void {
+  resume(connection: ClientConnection, renew: (add: (request: ClientRequest) => Promise<void>) => void): void {
     this.#timer?.cancel();
     const earlier = this.#requests;
     this.#requests = new Map();
     renew((request) => this.#add(request).done);
     for (const [id, request] of earlier) this.#requests.set(id, request);
-    this.#sink = sink;
+    this.#connection = connection;
     this.#lastSuspect = this.#isSearching ? ([...this.#requests.keys()].at(-1) ?? null) : null;
     if (this.#lastSuspect === null) this.#isSearching = false;
-    this.#advance(sink);
+    this.#advance(connection);
   }
 
   /** The connection is lost: rejects the requests that another connection can't repeat. */
   suspend(error: StompClientError): void {
-    this.#sink = null;
+    this.#connection = null;
     const nowMs = this.#clock.monotonicMs();
     for (const request of [...this.#requests.values()]) {
       request.isWritten = false;
@@ -117,7 +113,7 @@ export class RequestQueue {
   confirm(receipt: string): void {
     const wasSearching = this.#isSearching;
     this.#take(receipt)?.resolve();
-    if (wasSearching && this.#sink !== null) this.#advance(this.#sink);
+    if (wasSearching && this.#connection !== null) this.#advance(this.#connection);
   }
 
   /** An ERROR has arrived, after which the connection ends. `receipt`: the `receipt-id` that it names. */
@@ -154,9 +150,9 @@ export class RequestQueue {
   }
 
   /** Writes what may be written now: while searching the first request alone, otherwise all. */
-  #advance(sink: FrameSink): void {
+  #advance(connection: ClientConnection): void {
     for (const request of this.#requests.values()) {
-      if (!request.isWritten) write(sink, request);
+      if (!request.isWritten) write(connection, request);
       if (this.#isSearching) return;
     }
   }
@@ -164,7 +160,7 @@ export class RequestQueue {
   #withdraw(id: string): void {
     const wasSearching = this.#isSearching;
     this.#take(id);
-    if (wasSearching && this.#sink !== null) this.#advance(this.#sink);
+    if (wasSearching && this.#connection !== null) this.#advance(this.#connection);
   }
 
   /** Sets the timer for the first request, which has waited longest. */
@@ -194,14 +190,14 @@ function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): Stomp
   return code === 'lost' ? new StompClientError(code, message, cause, NOT_SENT) : error;
 }
 
-function write(sink: FrameSink, request: QueuedRequest): void {
+function write(connection: ClientConnection, request: QueuedRequest): void {
   request.isWritten = true;
   request.isInDoubt = true;
   const last = request.frames.length - 1;
   for (const [index, { command, headers, body }] of request.frames.entries()) {
     // Every frame has a receipt of its own, by which an ERROR can name it.
     const receipt = index === last ? request.id : `${request.id}${FRAME_MARK}${index}`;
-    sink.write(command, [['receipt', receipt], ...headers], body);
+    connection.write(command, [['receipt', receipt], ...headers], body);
   }
 }
 
