@@ -13,6 +13,7 @@ import { isRetainedQueue, isTopicBacklog } from './model/destinations/topic-rout
 import type { BrokerEffect } from './model/effects.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { BrokerOptions } from './model/options.ts';
+import { InvariantChecks } from './invariant-checks.ts';
 import { Replica } from './replica.ts';
 import { StatusReader } from './status-reader.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
@@ -52,7 +53,8 @@ export class Broker {
   /** What all masterships of this process have in common. */
   readonly #masterOptions: Omit<MastershipOptions, 'state' | 'log' | 'gap'>;
   readonly #options: BrokerOptions;
-  #checkedPosition = 0;
+  /** Null outside of tests. */
+  readonly #checks: InvariantChecks | null;
   #master: Mastership | null = null;
   #masterships = 0;
   /** Effects collected by the current `apply` call. */
@@ -83,6 +85,7 @@ export class Broker {
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;
     this.status = new StatusReader({ state, master: () => this.#master, records, monotonicMs, isUpToDate });
     this.#options = options;
+    this.#checks = options.checksInvariants ? new InvariantChecks() : null;
     this.#watchAccounts();
   }
 
@@ -208,7 +211,7 @@ export class Broker {
     this.edge.flush(effects);
     sendToMaster?.();
     this.#master?.flush(dispatch);
-    if (this.#options.checksInvariants) this.#assertBalance();
+    this.#checks?.run(this.#replica.state, this.#master?.dispatcher ?? null);
   }
 
   #watchAccounts(): void {
@@ -216,15 +219,6 @@ export class Broker {
     state.onFirstDestroyed = (queue, reason) => {
       if (state.messages.directory.trafficTime.isCounting) this.#options.onFirstDestroyed(queue, reason);
     };
-  }
-
-  /** With many queues the check runs less often, so that it costs about the same for each command. */
-  #assertBalance(): void {
-    const { applied, queues } = this.#replica.state;
-    if (applied - this.#checkedPosition <= queues.size >>> 4) return;
-    this.#checkedPosition = applied;
-    for (const imbalance of this.status.checkAccounts())
-      if (imbalance !== null) assert(false, `an account does not balance: ${JSON.stringify(imbalance)}`);
   }
 }
 

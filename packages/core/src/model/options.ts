@@ -25,7 +25,7 @@ export interface BrokerOptions {
    * every command, snapshot and message. The level can rise at any time, and nodes learn of it one after the other.
    */
   readonly featureLevel: () => number;
-  /** For tests: each turn checks the turn lists (see `TurnList`), and the accounts of the queues. */
+  /** For tests: each turn checks the turn lists (see `TurnList`), the state and the dispatcher (`InvariantChecks`). */
   readonly checksInvariants: boolean;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import { endedTopicOf, expiryKey, keyOf } from '../model/declaration-encoding.ts';
 import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration, DeclarationKind } from '../model/declarations.ts';
@@ -149,6 +150,21 @@ export class Declarations {
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
+  }
+
+  /** For `checkState`: each index has the current declarations of its kinds, and no others. */
+  checkIndexes(): void {
+    const indexed: Stored[] = [...this.#exclusive];
+    for (const index of [this.#byEndedTopic, this.#collectors, this.#durableOwners])
+      for (const values of index.values()) for (const stored of values) indexed.push(stored);
+    let expected = 0;
+    for (const stored of this.#byKey.values()) {
+      assert(stored.key === keyOf(stored), 'a declaration has the key of another');
+      if (stored.kind === 'exclusive' || stored.kind === 'collector' || stored.kind === 'durable-owner') expected++;
+      if (!isTopicSource(stored)) expected++;
+    }
+    assert(indexed.length === expected, 'the indexes of the declarations are incomplete');
+    for (const stored of indexed) assert(this.#byKey.get(stored.key) === stored, 'an index has a removed declaration');
   }
 }
 

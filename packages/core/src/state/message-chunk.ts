@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { MessageTraits } from './message-traits.ts';
@@ -68,6 +69,7 @@ export class MessageChunk {
 
   /** `capacity` must be a multiple of eight. */
   constructor(capacity: number, epoch: number) {
+    assert(capacity > 0 && capacity % 8 === 0, 'the capacity of a chunk is no multiple of eight');
     this.capacity = capacity;
     this.epoch = epoch;
     const memory = new ArrayBuffer(capacity * slotBytes);
@@ -159,6 +161,7 @@ export class MessageChunk {
 
   /** For `counts` see the column. The same applies to the methods below. */
   append(position: number, size: number, counts: number, traits: MessageTraits | null): void {
+    assert(this.used < this.capacity, 'a message is appended to a full chunk');
     this.#put(this.used++, position, size, counts, traits);
     this.live++;
   }
@@ -182,6 +185,7 @@ export class MessageChunk {
     const slot = this.lowerBound(position);
     const { used } = this;
     if (slot === used || this.positions[slot] !== position) {
+      assert(used < this.capacity, 'a message is inserted into a full chunk');
       this.positions.copyWithin(slot + 1, slot, used);
       this.sizes.copyWithin(slot + 1, slot, used);
       this.counts.copyWithin(slot + 1, slot, used);
@@ -196,6 +200,7 @@ export class MessageChunk {
 
   /** Removes the message in the slot. */
   remove(slot: number): void {
+    assert(slot < this.used && this.sizes[slot] !== removedSlot, 'a message is removed twice');
     this.sizes[slot] = removedSlot;
     this.#traits?.put(slot, null);
     this.live--;

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { LiveRecords } from '../model/live-records.ts';
 import type { Epochs } from './message-list.ts';
@@ -31,6 +32,7 @@ class LiveCounts {
   change(messages: number): void {
     this.messages += messages;
     this.changes++;
+    assert(this.messages >= 0, 'more messages are removed than were added');
   }
 
   addPart({ size }: { readonly size: number }): void {
@@ -39,6 +41,7 @@ class LiveCounts {
   }
 
   removeParts(parts: readonly { readonly size: number }[]): void {
+    assert(this.#parts >= parts.length, 'more parts are removed than were added');
     this.#parts -= parts.length;
     for (const { size } of parts) this.#partBytes -= size;
   }
@@ -63,6 +66,10 @@ class SharedRecords {
 
   get isEmpty(): boolean {
     return this.#references.size === 0;
+  }
+
+  get all(): ReadonlyMap<number, number> {
+    return this.#references;
   }
 
   /** Adds references. True: they are the first. */
@@ -199,6 +206,14 @@ export class MessageStore {
   /** The record is not needed any more. */
   release(position: LogPosition): void {
     this.records?.release(position);
+  }
+
+  /** For `checkState`. `holders`: the number of holders of each shared record, by position. */
+  checkReferences(holders: ReadonlyMap<number, number>): void {
+    const { all } = this.#shared;
+    assert(all.size === holders.size, 'the shared records are not those that have holders');
+    for (const [position, count] of holders)
+      assert(all.get(position) === count, 'a shared record miscounts its holders');
   }
 
   /** Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. */

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { MessageStore } from './message-store.ts';
 import type { QueuePlace } from './replicated-link-state.ts';
@@ -81,6 +82,7 @@ export class PendingCopies {
 
   #count(queue: string, change: number): void {
     const count = this.countFor(queue) + change;
+    assert(count >= 0, 'more copies leave a queue than have waited for it');
     if (count === 0) this.#byQueue.delete(queue);
     else this.#byQueue.set(queue, count);
     this.#size += change;

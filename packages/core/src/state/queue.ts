@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import { isTemporaryQueue } from '../model/destinations/temporary.ts';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
@@ -86,7 +87,12 @@ export class Queue {
 
   /** Removes the message that `list` has just found. */
   removeFound(reason: LeaveReason | null): void {
-    this.listener?.onRemoving();
+    if (this.listener !== null) {
+      const { position } = this.list;
+      this.listener.onRemoving();
+      // Otherwise the master would remove another message than the slaves.
+      assert(this.list.position === position, 'a listener has searched the list before a removal');
+    }
     this.traffic.countRemoved(reason);
     this.#bytes -= this.list.found.size;
     this.list.removeFound();

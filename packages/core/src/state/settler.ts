@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { outcomeCode } from '../model/commands/format.ts';
@@ -97,6 +98,7 @@ export class Settler implements SettlementSink {
     }
     const { priority, position, size } = list;
     queue.listener?.onDeadLetter(dead, count);
+    assert(list.position === position, 'a listener has searched the list before a move to the dead letters');
     const counts = withDeliveries(queue.foundCounts, count);
     const { group } = list.found;
     const traits = { ...noTraits, deadLetter: queue.deadLetter(dead.reason), group };

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
@@ -88,6 +89,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Records that this consumer holds the message found by `list`, by the delivery of that number. */
   recordDelivery(list: QueueMessages, delivery: number): void {
     const { found } = list;
+    assert(found.holder === 0 || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.recordDelivery(this.holderId, delivery);
     this.window.add(found.size);
     this.#positions.push(found.position);

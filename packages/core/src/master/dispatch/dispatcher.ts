@@ -1,4 +1,4 @@
-import { TurnBudget } from '@lockstep/kernel';
+import { assert, TurnBudget } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { isTemporaryQueue } from '../../model/destinations/temporary.ts';
 import type { Advisories } from '../advisories.ts';
@@ -11,6 +11,7 @@ import type { DispatchDetails, HolderDetails } from '../../model/status.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from './awaited-links.ts';
+import { checkDispatch } from './check-dispatch.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { DeliveryTimes } from './delivery-times.ts';
@@ -297,6 +298,21 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     queue.queue.listener = null;
     queue.close();
     this.#queues.delete(queue.queue.name);
+  }
+
+  /** Costly: see `checkDispatch`. */
+  checkInvariants(): void {
+    for (const queue of this.#state.queues.values()) checkDispatch(queue, this.#queues.get(queue.name));
+    const awake = new Set(this.#awakeQueues);
+    let consumers = 0;
+    for (const [name, dispatch] of this.#queues) {
+      assert(dispatch.queue === this.#state.queues.get(name), 'a queue that is being dispatched was dropped');
+      assert(dispatch.isAwake === awake.has(dispatch), 'the list of queues with work is wrong');
+      for (const one of dispatch.consumers) assert(this.#consumers.get(one.holderId) === one, 'a consumer is unknown');
+      consumers += dispatch.consumers.size;
+    }
+    assert(consumers === this.#consumers.size, 'a consumer has no queue');
+    this.#windows.checkParts(this.#consumers.values());
   }
 
   #onQueueChange(destination: string, event: 'created' | 'destroyed'): void {

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { Consumer } from './consumer.ts';
 
 /** Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive. */
@@ -44,6 +45,13 @@ export class ExclusiveConsumer {
     if (!consumer.attributes.exclusive) return;
     this.#candidates--;
     if (this.#exclusive === consumer) this.#exclusive = null;
+  }
+
+  /** For `checkDispatch`. */
+  checkCandidates(): void {
+    const candidates = [...this.#consumers].filter(({ attributes }) => attributes.exclusive);
+    assert(candidates.length === this.#candidates, 'the exclusive consumers are miscounted');
+    assert(this.#exclusive === null || candidates.includes(this.#exclusive), 'the exclusive consumer is no candidate');
   }
 
   /**

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import { GroupAssignments, isReassigned } from './group-assignments.ts';
 import type { MessageGroup } from './group-assignments.ts';
@@ -193,6 +194,19 @@ export class MessageGroups {
       reserved += waiting.size;
     }
     return reserved;
+  }
+
+  /** For `checkDispatch`. `inFlight`: the group of each message that is in flight and not set aside. */
+  checkInFlight(inFlight: readonly number[]): void {
+    const counts = new Map<number, number>();
+    for (const key of inFlight.map(keyWithoutFlag)) counts.set(key, (counts.get(key) ?? 0) + 1);
+    for (const [key, count] of counts)
+      assert(this.#groups.get(key)?.inFlight === count, 'a group miscounts its messages in flight');
+    for (const group of this.#groups.values()) {
+      assert(group.inFlight === 0 || counts.has(group.key), 'a group counts messages that are not in flight');
+      assert(group.returning.size <= group.inFlight, 'a group waits for a return that has ended');
+      assert(group.owner?.isGone !== true, 'a group belongs to a consumer that is gone');
+    }
   }
 
   /** Returns whether the message exists and has no holder. The list has then found it. */

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { MessageList } from '../../state/message-list.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
@@ -143,6 +144,12 @@ export class MessagePicker<T extends InspectionClient> {
   /** Counts the messages reserved for the consumer by their groups. */
   countReserved(consumer: Consumer): number {
     return this.#groups?.countReserved(consumer) ?? 0;
+  }
+
+  /** See `MessageGroups.checkInFlight`. */
+  checkGroups(inFlight: readonly number[]): void {
+    assert(this.#groups !== null || inFlight.length === 0, 'a message of an unknown group is in flight');
+    this.#groups?.checkInFlight(inFlight);
   }
 
   get #getOrCreateGroups(): MessageGroups {

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
@@ -221,6 +222,8 @@ export class QueueDispatch implements QueueListener {
   #deliver(consumer: Consumer): void {
     const { queue } = this;
     const { found } = queue.list;
+    const { messages, messagesMax } = consumer.window;
+    assert(messages === 0 || messages < messagesMax, 'a delivery exceeds the prefetch window');
     const counts = packDelivery(found.count + 1, queue.foundWasDelivered);
     consumer.receiver.deliver(consumer.key, found.position, found.size, counts);
     this.#recordInFlight(consumer);
@@ -373,6 +376,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Records that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
   #recordInFlight(consumer: Consumer | null): void {
+    assert(this.queue.list.holder === 0, 'a message gets a second holder');
     this.#inFlight++;
     this.picker.recordInFlight(consumer);
   }

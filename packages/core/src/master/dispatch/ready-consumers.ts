@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { Consumer } from './consumer.ts';
 
 /** The ready consumers of one priority, linked through `Consumer.previous` and `next`. */
@@ -33,6 +34,7 @@ class PriorityLevel {
   }
 
   join(consumer: Consumer): void {
+    assert(consumer.previous === null && consumer.next === null, 'a consumer joins two lists');
     consumer.isListedReady = true;
     consumer.previous = this.#last;
     if (this.#last === null) this.#first = consumer;
@@ -42,6 +44,7 @@ class PriorityLevel {
   }
 
   leave(consumer: Consumer): void {
+    assert(consumer.isListedReady, 'a consumer leaves a list that it is not in');
     const { previous, next } = consumer;
     if (previous === null) this.#first = next;
     else previous.next = next;

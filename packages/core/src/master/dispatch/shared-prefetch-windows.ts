@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { ConsumerRequest } from '../../stream/messages.ts';
 import type { ConsumerNode } from './consumer.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
@@ -73,39 +74,39 @@ export class SharedPrefetchWindow extends PrefetchWindow {
  * One consumer's part of a shared window. It counts that consumer's messages; the capacity is that of the whole window.
  */
 class WindowPart extends PrefetchWindow {
-  readonly #sharedWindow: SharedPrefetchWindow;
+  readonly sharedWindow: SharedPrefetchWindow;
   readonly #consumer: DispatchConsumer;
   #isClosed = false;
 
   constructor(sharedWindow: SharedPrefetchWindow, consumer: DispatchConsumer) {
     super(sharedWindow.messagesMax, sharedWindow.bytesMax);
-    this.#sharedWindow = sharedWindow;
+    this.sharedWindow = sharedWindow;
     this.#consumer = consumer;
   }
 
   override get hasCapacity(): boolean {
-    return this.#sharedWindow.hasCapacity;
+    return this.sharedWindow.hasCapacity;
   }
 
   override admits(): boolean {
-    return this.#sharedWindow.admitsConsumer(this.#consumer);
+    return this.sharedWindow.admitsConsumer(this.#consumer);
   }
 
   override add(bytes: number): void {
     super.add(bytes);
-    if (!this.#isClosed) this.#sharedWindow.add(bytes);
+    if (!this.#isClosed) this.sharedWindow.add(bytes);
   }
 
   override remove(bytes: number, messages: number = 1): void {
     super.remove(bytes, messages);
-    if (!this.#isClosed) this.#sharedWindow.remove(bytes, messages);
+    if (!this.#isClosed) this.sharedWindow.remove(bytes, messages);
   }
 
   override close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#sharedWindow.remove(this.bytes, this.messages);
-    this.#sharedWindow.leave(this.#consumer);
+    this.sharedWindow.remove(this.bytes, this.messages);
+    this.sharedWindow.leave(this.#consumer);
   }
 }
 
@@ -157,6 +158,17 @@ export class SharedPrefetchWindows {
       else hasCalled = true;
     }
     return hasCalled;
+  }
+
+  /** For `Dispatcher.checkInvariants`: each shared window counts the messages of its consumers. */
+  checkParts(consumers: Iterable<DispatchConsumer>): void {
+    const held = new Map<SharedPrefetchWindow, number>();
+    for (const { window } of consumers)
+      if (window instanceof WindowPart)
+        held.set(window.sharedWindow, (held.get(window.sharedWindow) ?? 0) + window.messages);
+    for (const windows of this.#byReceiver.values())
+      for (const window of windows.values())
+        assert(held.get(window) === window.messages, 'a shared window does not count the messages of its consumers');
   }
 
   #forget(receiver: ConsumerNode, number: number, window: SharedPrefetchWindow): void {

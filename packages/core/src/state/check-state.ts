@@ -1,0 +1,142 @@
+import { assert } from '@lockstep/kernel';
+import { indexBytesOf, recordOverheadBytes } from './costs.ts';
+import { removedSlot, sharedFlag } from './message-chunk.ts';
+import type { MessageChunk } from './message-chunk.ts';
+import type { TransactionPart } from './proposal-stream-state.ts';
+import type { Queue } from './queue.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+
+/** Counts anew what the state counts with each change. */
+class Recount {
+  messages = 0;
+  expiring = 0;
+  queues = 0;
+  /** The size of each record that a message refers to, by position. */
+  readonly sizes = new Map<number, number>();
+  /** The number of holders of each shared record, by position. */
+  readonly references = new Map<number, number>();
+
+  addReference(position: number, size: number, isShared: boolean): void {
+    const knownSize = this.sizes.get(position);
+    const references = this.references.get(position) ?? 0;
+    assert(knownSize === undefined || (isShared && references > 0), 'a record with several holders is not shared');
+    assert(knownSize === undefined || knownSize === size, 'the holders of a record disagree on its size');
+    this.sizes.set(position, size);
+    if (isShared) this.references.set(position, references + 1);
+  }
+}
+
+/**
+ * Compares the state's totals and indexes with its contents. It reads every message, so only tests and the simulation
+ * call it.
+ * @throws AssertionError for the first difference.
+ */
+export function checkState(state: ReplicatedState): void {
+  const recount = new Recount();
+  for (const queue of state.queues.values()) checkQueue(state, queue, recount);
+  checkCopies(state, recount);
+  for (const { position, size } of state.links.forwards.values()) recount.addReference(position, size, true);
+  for (const { series } of state.links.bound.values())
+    for (const { position, size } of series.items()) recount.addReference(position, size, true);
+  checkTotals(state, recount, checkStreams(state, recount));
+  state.messages.checkReferences(recount.references);
+  state.declarations.checkIndexes();
+}
+
+function checkQueue(state: ReplicatedState, queue: Queue, recount: Recount): void {
+  const positions = new Set<number>();
+  let bytes = 0;
+  for (const priority of queue.list.priorities) {
+    const list = queue.list.list(priority)!;
+    let [previous, live] = [0, 0];
+    for (const chunk of list.capture()) {
+      assert(chunk.live > 0 || list.length === 0, 'a list with messages has an empty chunk');
+      bytes += checkChunk(chunk, previous, positions, recount);
+      previous = chunk.positions[chunk.used - 1] ?? previous;
+      live += chunk.live;
+    }
+    assert(live === list.length, 'the length of a list is not the number of its messages');
+    assert(previous <= state.applied, 'a message has a position that is not applied');
+  }
+  assert(positions.size === queue.list.length, 'the length of a queue is not the number of its positions');
+  assert(bytes === queue.bytes, 'the size of a queue is not that of its messages');
+  assert(
+    queue.suspectBelow <= (positions.size === 0 ? 0 : state.applied),
+    'a queue suspects messages that are to come',
+  );
+  recount.messages += positions.size;
+  if (positions.size > 0) recount.queues++;
+}
+
+/** Returns the size of the chunk's messages. `after`: the last position of the chunk before it. */
+function checkChunk(chunk: MessageChunk, after: number, positions: Set<number>, recount: Recount): number {
+  let [previous, live, bytes] = [after, 0, 0];
+  for (let slot = 0; slot < chunk.used; slot++) {
+    const position = chunk.positions[slot]!;
+    const size = chunk.sizes[slot]!;
+    assert(position > previous, 'the positions of a list do not rise');
+    previous = position;
+    if (size === removedSlot) continue;
+    live++;
+    bytes += size;
+    positions.add(position);
+    recount.addReference(position, size, (chunk.counts[slot]! & sharedFlag) !== 0);
+    if (chunk.expiresAtMs(slot) === 0) continue;
+    assert(
+      chunk.earliestExpiryMs <= chunk.expiresAtMs(slot),
+      'a message expires before the earliest time of its chunk',
+    );
+    recount.expiring++;
+  }
+  assert(live === chunk.live, 'a chunk miscounts its messages');
+  return bytes;
+}
+
+function checkCopies({ copies }: ReplicatedState, recount: Recount): void {
+  const byQueue = new Map<string, number>();
+  let total = 0;
+  for (const { destination, position, size } of copies.all()) {
+    recount.addReference(position, size, true);
+    byQueue.set(destination, (byQueue.get(destination) ?? 0) + 1);
+    total++;
+  }
+  assert(total === copies.size && byQueue.size === copies.countsByQueue.size, 'the waiting copies are miscounted');
+  for (const [queue, count] of byQueue) assert(count === copies.countFor(queue), "a queue's copies are miscounted");
+}
+
+/** Returns the parts of all incomplete transactions. */
+function checkStreams(state: ReplicatedState, recount: Recount): readonly TransactionPart[] {
+  const transactions = [state.transactions.unstreamed];
+  for (const [node, stream] of state.streams) {
+    assert(stream.node === node && state.openStream(stream.epoch) === stream, 'the indexes of the streams disagree');
+    assert(
+      Math.max(stream.epoch, stream.leaseExpiredAt) <= state.applied,
+      'a stream has a position that is not applied',
+    );
+    for (const owner of stream.owners)
+      assert(state.temporaryQueues.nodeOf(owner) === node, 'an owner has another node');
+    transactions.push(stream.parts);
+  }
+  for (const parts of transactions) {
+    let previous = 0;
+    for (const { position } of parts) {
+      assert(previous < position && position <= state.applied, 'the parts of a transaction are out of order');
+      assert(!recount.sizes.has(position), 'a part of an incomplete transaction is in a queue');
+      previous = position;
+    }
+  }
+  return transactions.flat();
+}
+
+function checkTotals({ messages }: ReplicatedState, recount: Recount, parts: readonly TransactionPart[]): void {
+  const { counts } = messages;
+  assert(counts.messages === recount.messages, 'the total of messages is wrong');
+  assert(counts.queues === recount.queues, 'the total of queues with messages is wrong');
+  assert(counts.expiring === recount.expiring, 'the total of expiring messages is wrong');
+  const items = recount.messages + parts.length;
+  let storeBytes = items * recordOverheadBytes;
+  for (const size of recount.sizes.values()) storeBytes += size;
+  for (const { size } of parts) storeBytes += size;
+  assert(counts.storeBytes === storeBytes, 'the size of the store is wrong');
+  assert(counts.indexBytes === indexBytesOf(items, recount.queues), 'the size of the index is wrong');
+}
