@@ -6,7 +6,7 @@ import type { BrokerEffect, LiveRecords, CommandLog } from '@lockstep/core';
 
 const messages = Number(process.argv[2] ?? 1_000_000);
 const queues = Number(process.argv[3] ?? 1);
-const options = { ...defaultBrokerOptions, storeBytesMax: Infinity, indexBytesMax: Infinity };
+const options = { ...defaultBrokerOptions, checksInvariants: false, storeBytesMax: Infinity, indexBytesMax: Infinity };
 const records: LiveRecords = { retain: () => {}, release: () => {} };
 
 /** Copies commands into slabs, as the journal does. */
