@@ -86,8 +86,8 @@ export const streamMutants: readonly Mutant[] = [
       { file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (false)' },
       {
         file: queueDispatch,
-        from: 'this.#recordInFlight(null);',
-        to: 'if (list.holder === 0) this.#recordInFlight(null);',
+        from: 'this.#noteInFlight(null);',
+        to: 'if (list.holder === 0) this.#noteInFlight(null);',
       },
     ],
   },

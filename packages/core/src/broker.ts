@@ -140,7 +140,7 @@ export class Broker {
    */
   setTime(): boolean {
     const timekeeping = this.#master?.timekeeping;
-    if (timekeeping === undefined || timekeeping.isSettling) return false;
+    if (timekeeping === undefined || timekeeping.isAdjusting) return false;
     const fromMs = this.#time.now();
     this.#time.setToWallClock();
     timekeeping.handleTimeSet(fromMs);

@@ -96,7 +96,7 @@ function expire(of: string, queue: string, unusedMs: number, onlyIfNew = false):
   return { type: 'expireQueue', session: session(of), queue, unusedMs, onlyIfNew };
 }
 
-t.test('below feature level 4, the log gets no record of either kind', async (t) => {
+t.test('below feature level 4, the log gets no declaration of either kind', async (t) => {
   let level = 3;
   const { bench } = collecting([collector('/queue/q', '/topic/a')], { featureLevel: () => level });
   t.same(replies(bench.do(send('p', '/topic/a', '1'), expire('c', '/queue/e', 1000))), ['p']);

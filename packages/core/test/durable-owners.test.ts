@@ -80,7 +80,7 @@ t.test('a durable subscription without an owner belongs to the next user with a 
   );
 });
 
-t.test('the record of an owner is deleted unless a durable subscription uses it', async (t) => {
+t.test('an owner is deleted unless a durable subscription uses it', async (t) => {
   const bench = new Bench(everywhere({ deleteIdleMs: 10_000 }));
   const out = new ByteWriter(0);
   writeBind(out, { kind: 'durable-owner', queue, login: 'ann' }, bench.now);

@@ -28,8 +28,8 @@ const bugs: readonly (readonly [finding: RegExp, change: (parts: Parts) => unkno
   [/size of the store/, ({ state }) => state.messages.counts.addPart({ size: 1 })],
   [/miscounts its holders/, ({ state, queue }) => state.messages.retainShared(queue.list.position, queue.list.size)],
   [/suspects messages/, ({ queue }) => (queue.suspectBelow = 1_000_000)],
-  [/held by no consumer/, ({ queue, consumer }) => queue.list.recordDelivery(consumer.holderId + 2, 1)],
-  [/in flight are miscounted/, ({ queue }) => queue.list.recordDelivery(0, 1)],
+  [/held by no consumer/, ({ queue, consumer }) => queue.list.noteDelivery(consumer.holderId + 2, 1)],
+  [/in flight are miscounted/, ({ queue }) => queue.list.noteDelivery(0, 1)],
   [/count its consumer's messages/, ({ consumer }) => consumer.window.remove(0)],
   [/does not report to its dispatch/, ({ queue }) => (queue.listener = null)],
 ];
@@ -55,7 +55,7 @@ t.test('a message never gets a second holder, and is never removed twice', async
   bench.do(subscribe('d', 1, queue.name));
   const [, second] = bench.broker.master!.dispatcher.consumersOf(queue.name);
   queue.list.findFrom(0);
-  t.throws(() => second!.recordDelivery(queue.list, 2), /another one's message/);
+  t.throws(() => second!.noteDelivery(queue.list, 2), /another one's message/);
   queue.list.removeFound();
   t.throws(() => queue.list.removeFound(), /removed twice/);
 });

@@ -39,7 +39,7 @@ export class AdvisoryEvents {
     if (this.#isEnabled) this.#outbox.send({ type: 'advisoryEvent', event });
   }
 
-  recordSend(session: SessionId, to: string): void {
+  noteSend(session: SessionId, to: string): void {
     const destinations = this.#bySession.get(session) ?? new Set<string>();
     // Moves the destination to the end: the set is ordered by the last use.
     const isKnown = destinations.delete(to);

@@ -214,7 +214,7 @@ export class EdgeSessions {
 
   #send(session: EdgeSession, request: SendRequest, effects: BrokerEffect[]): void {
     const { token, destination, message, canWait = false } = request;
-    if (this.#parts.advisories.isEnabled) this.#parts.advisories.recordSend(session.id, destination);
+    if (this.#parts.advisories.isEnabled) this.#parts.advisories.noteSend(session.id, destination);
     const kind = this.#limits.kindOf(destination);
     const refusal =
       this.#limits.refusalOf(destination, message) ??
@@ -248,7 +248,7 @@ export class EdgeSessions {
   }
 
   /** Records topic messages that wait outside the log for earlier requests of their session. */
-  #recordUnlogged(session: EdgeSession, messages: readonly TopicPublication[]): void {
+  #noteUnlogged(session: EdgeSession, messages: readonly TopicPublication[]): void {
     const { state } = this.#parts;
     for (const { part, destination } of messages) {
       if (part !== null) continue;
@@ -291,7 +291,7 @@ export class EdgeSessions {
       return this.#publishSteps(session, token, toTopics, effects);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
     session.addLogged(token);
-    this.#recordUnlogged(session, toTopics);
+    this.#noteUnlogged(session, toTopics);
     const isSingle = toLog.length === 1 && groups.length + toTopics.length === 0;
     if (isSingle) this.#stream.proposeMessage(session, toLog[0]!.destination, toLog[0]!.message);
     else this.#stream.commit(session, toLog, groups, toTopics);
@@ -328,7 +328,7 @@ export class EdgeSessions {
     for (const { message } of messages) bytes += message.headerBlock.length + message.body.length;
     const isTooMuch = !session.hasNoPendingRequests && bytes > this.#parts.options.waitingBytesMax;
     if (isTooMuch) return this.#refuse(session, token, overloaded(where), effects);
-    if (!session.hasNoPendingRequests) this.#recordUnlogged(session, messages);
+    if (!session.hasNoPendingRequests) this.#noteUnlogged(session, messages);
     const sends = this.#stream.copyTopicSends(session, messages);
     this.#runInTurn(session, { type: 'publish', token, sends }, effects);
   }

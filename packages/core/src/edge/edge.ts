@@ -85,7 +85,7 @@ export class Edge {
       outbox.send({ type: 'release', consumer: key, positions: [position] });
       return false;
     }
-    consumer.recordWritten(delivery.tag, position, deliveryCount, priority);
+    consumer.noteWritten(delivery.tag, position, deliveryCount, priority);
     return true;
   }
 

@@ -96,18 +96,18 @@ export class QueueSubscription {
   }
 
   /** The client has the message from now on. `priority` null: it has no place in the log's order. */
-  recordWritten(tag: number, position: number, deliveryCount: number, priority: number | null): void {
+  noteWritten(tag: number, position: number, deliveryCount: number, priority: number | null): void {
     const { ledger } = this;
     const { size } = ledger;
     // A message that was taken back and is delivered again moves to the end.
     if (ledger.set(position, deliveryCount).size === size && ledger.delete(position))
       ledger.set(position, deliveryCount);
     if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
-    this.parent?.recordWritten(tag, this, position);
+    this.parent?.noteWritten(tag, this, position);
   }
 
   /**
-   * Records that the message is in flight to the client. Returns true if it follows a later one of its priority: it was
+   * Notes that the message is in flight to the client. Returns true if it follows a later one of its priority: it was
    * in flight to another consumer meanwhile, which may or may not have received it. The client must then see it as
    * redelivered, because it can't rely on the order of new messages.
    */
@@ -220,8 +220,8 @@ export class MultiQueueSubscription {
     return --this.#lastTag;
   }
 
-  /** Records that the client holds the message. */
-  recordWritten(tag: number, consumer: QueueSubscription, position: number): void {
+  /** Notes that the client holds the message. */
+  noteWritten(tag: number, consumer: QueueSubscription, position: number): void {
     this.#delivered.set(tag, { consumer, position });
   }
 

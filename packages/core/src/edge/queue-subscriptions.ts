@@ -233,7 +233,7 @@ export class QueueSubscriptions {
     if (consumer === undefined || !consumer.isOpen) return;
     const { session, subscription, parent } = consumer;
     const tag = parent === null ? position : parent.nextTag();
-    consumer.recordWritten(tag, position, unpackDelivery(counts).deliveryCount, null);
+    consumer.noteWritten(tag, position, unpackDelivery(counts).deliveryCount, null);
     effects.push({
       type: 'deliver',
       session: session.id,

@@ -151,7 +151,8 @@ export class SessionSubscriptions {
     const { declarations, queues } = this.#parts.state;
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
     if ((onlyIfNew && exists) || declarations.isLockedFor(session.owner, queue)) return;
-    if (hasFeature(this.#parts.options, 'queueRecords')) this.#store(session, { kind: 'expiry', queue, unusedMs });
+    if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
+      this.#store(session, { kind: 'expiry', queue, unusedMs });
   }
 
   /** Has the master store a declaration, by a subscription that ends as soon as the master has answered. */

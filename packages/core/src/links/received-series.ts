@@ -57,7 +57,7 @@ export class ReceivedSeries {
   }
 
   /**
-   * Records the number. True: this entry stores the message or, with a refusal, rejects it. False: the entry has no
+   * Notes the number. True: this entry stores the message or, with a refusal, rejects it. False: the entry has no
    * effect. `settled`: the sender has processed the answers up to this number.
    */
   take(id: SeriesId, number: number, settled: number, refusal: TransferRefusal | null): boolean {

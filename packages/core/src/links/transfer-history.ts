@@ -52,7 +52,7 @@ export class TransferHistory {
     this.#entriesMax = max;
   }
 
-  record(path: TransferPath, number: number, position: number): void {
+  note(path: TransferPath, number: number, position: number): void {
     this.#ring ??= new TransferRing(this.#entriesMax);
     const { positions, numbers, paths } = this.#ring;
     const at = this.#next;

@@ -122,7 +122,7 @@ class FastProducer {
   #waitsLeft = 0;
 
   /** The node may send the receipts of the messages that are proposed, up to this position. */
-  recordReceipt(position: number): void {
+  noteReceipt(position: number): void {
     this.#session = this.#lastSession;
     this.#position = position;
     if (++this.#receipts % receiptsPerProbe === 0) this.#waitsLeft ||= 1;

@@ -12,7 +12,7 @@ const expiredAtOnceMax = 20;
 const loggedFraction = 0.25;
 /** Bindings whose last use is corrected in one check. After a time change, all of them need it at once. */
 const correctedMax = 1000;
-/** Maximum difference between the clocks of two masters. A later last use was recorded by a wrong clock. */
+/** Maximum difference between the clocks of two masters. A later last use was logged by a wrong clock. */
 const clockErrorMs = 60_000;
 
 /**
@@ -36,12 +36,12 @@ export class IdleBindingExpiry {
   constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
     this.#timekeeping = timekeeping;
     this.#queueAdmin = queueAdmin;
-    context.dispatcher.onUnsubscribed = (queue) => this.recordUse(queue);
+    context.dispatcher.onUnsubscribed = (queue) => this.noteUse(queue);
     this.#context = context;
   }
 
   /** A consumer has left the queue, or has repeated the declaration of that key. It may have come after the last check. */
-  recordUse(name: string): void {
+  noteUse(name: string): void {
     const { state, now } = this.#context;
     if (state.declarations.size === 0) return;
     for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])

@@ -30,7 +30,7 @@ export class LocalDemandTracker {
     for (const one of state.declarations.all())
       if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
-    this.#recordChanges();
+    this.#noteChanges();
   }
 
   close(): void {
@@ -45,7 +45,7 @@ export class LocalDemandTracker {
     const changed = [...this.#changed, ...(topics ?? [])].filter(isShared);
     topics?.clear();
     this.#changed = new Set();
-    this.#recordChanges();
+    this.#noteChanges();
     return changed;
   }
 
@@ -83,7 +83,7 @@ export class LocalDemandTracker {
   }
 
   /** A message from another broker has been proposed for the queue at that position. */
-  recordArrival(queue: string, position: number): void {
+  noteArrival(queue: string, position: number): void {
     this.#incoming.add(queue, position);
     for (const { pattern, queues } of this.#matchingQueues.values())
       if (pattern?.covers(queue) === true) queues.add(queue);
@@ -117,7 +117,7 @@ export class LocalDemandTracker {
     return { arriving, freeCapacity: Math.max(0, freeCapacity), totalCapacity, waiting: 0 };
   }
 
-  #recordChanges(): void {
+  #noteChanges(): void {
     this.#context.dispatcher.changedDestinations = this.#changed;
     this.#context.topicDispatcher.changedDestinations = this.#changed;
   }

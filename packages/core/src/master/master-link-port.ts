@@ -222,7 +222,7 @@ export class MasterLinkPort implements LinkPort {
     if (isTopic(destination)) {
       this.#lastStored = position;
       this.#context.router.reportMissed();
-    } else this.#localDemand.recordArrival(destination, position);
+    } else this.#localDemand.noteArrival(destination, position);
     return true;
   }
 
@@ -301,7 +301,7 @@ export class MasterLinkPort implements LinkPort {
     if (limit !== null && limit.code !== 'queue-full') return true;
     const position = this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]);
     if (position === null) return false;
-    this.#localDemand.recordArrival(destination, position);
+    this.#localDemand.noteArrival(destination, position);
     return true;
   }
 

@@ -182,7 +182,7 @@ export class Mastership {
       if (!starts.includes(state.mastershipStart)) return false;
       this.#checkedPosition = state.mastershipStart.position;
     }
-    limits.recordApplied(command);
+    limits.noteApplied(command);
     return true;
   }
 
@@ -216,7 +216,7 @@ export class Mastership {
     if (!mayDispatch) return;
     this.#links?.beforeDispatch();
     if (dispatcher.hasWork) {
-      dispatcher.recordTime(now());
+      dispatcher.noteTime(now());
       dispatcher.dispatch();
       this.timekeeping.schedules.runDueJobs();
     }

@@ -121,7 +121,7 @@ export class NodeMessageHandler {
     if (attachedNode.refused.size > 0) return;
     const { proposer } = this.#context;
     proposer.answeredThrough = proposer.position;
-    attachedNode.fastProducer.recordReceipt(proposer.position);
+    attachedNode.fastProducer.noteReceipt(proposer.position);
     connection.send({ type: 'accepted', number: attachedNode.number });
   }
 
@@ -177,7 +177,7 @@ export class NodeMessageHandler {
       return 'accepted';
     }
     this.#context.leaseExpiry.cancel(connection.node);
-    this.#context.dispatcher.recordTime(this.#context.now());
+    this.#context.dispatcher.noteTime(this.#context.now());
     const attachment = this.#context.attachments.attach(stream, message, (request) => this.consumers.isReady(request));
     if (attachment === null) return 'later';
     const { attachedNode, leaseExpired } = attachment;

@@ -46,7 +46,7 @@ export class Proposer {
     let bytes = 0;
     for (const command of commands) {
       bytes += command.length;
-      this.#limits.recordProposed(command);
+      this.#limits.noteProposed(command);
     }
     this.position = first + commands.length - 1;
     this.#inFlight.push({ position: this.position, bytes });

@@ -77,7 +77,7 @@ export class QueueLimits {
     return found === undefined || (found.list.length < messagesMax && found.bytes < bytesMax);
   }
 
-  recordProposed({ destination, size }: StreamedMessage): void {
+  noteProposed({ destination, size }: StreamedMessage): void {
     for (const queue of expandQueues(destination)) {
       if (keepsOut(this.#options.policyOf(queue))) addAmount(this.#inFlight, queue, 1, size);
     }
@@ -89,7 +89,7 @@ export class QueueLimits {
   }
 
   /** Handles an applied command with that message. */
-  recordApplied({ destination, size }: StreamedMessage): void {
+  noteApplied({ destination, size }: StreamedMessage): void {
     for (const queue of expandQueues(destination)) subtractAmount(this.#inFlight, queue, size);
   }
 

@@ -115,21 +115,21 @@ export class StoreLimits {
   }
 
   /** Counts the command's message, if it has one, until the command is applied. */
-  recordProposed(command: Uint8Array): void {
+  noteProposed(command: Uint8Array): void {
     if (!isCounted(command)) return;
     this.#messages++;
     this.#bytes += command.length + recordOverheadBytes;
     const message = this.#options.hasQueueLimits() ? this.#reader.read(command) : null;
-    if (message !== null) this.#queues.recordProposed(message);
+    if (message !== null) this.#queues.noteProposed(message);
   }
 
   /** Handles an applied command of any node. */
-  recordApplied(command: Uint8Array): void {
+  noteApplied(command: Uint8Array): void {
     if (!isCounted(command)) return;
     this.#messages = Math.max(0, this.#messages - 1);
     this.#bytes = Math.max(0, this.#bytes - command.length - recordOverheadBytes);
     const message = this.#queues.isNothingInFlight ? null : this.#reader.read(command);
-    if (message !== null) this.#queues.recordApplied(message);
+    if (message !== null) this.#queues.noteApplied(message);
   }
 }
 

@@ -9,7 +9,7 @@ import { settlementWaitMs } from './proposer.ts';
 import type { Proposer } from './proposer.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { NodeMessage, SessionKey, SettlementGroup } from '../stream/messages.ts';
-import { removeCompletedRefusals, recordRefused } from '../stream/refused-sessions.ts';
+import { removeCompletedRefusals, noteRefused } from '../stream/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
 import { predecessorRefused, notUnacknowledged } from '../model/refusals.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
@@ -193,7 +193,7 @@ export class StreamProposals {
     if (this.#proposer.propose(proposals) === null) return 'later';
     attachedNode.number += commands.length;
     for (const decision of decided) {
-      if ('refusal' in decision) recordRefused(attachedNode.refused, decision.session, decision.through);
+      if ('refusal' in decision) noteRefused(attachedNode.refused, decision.session, decision.through);
     }
     return 'accepted';
   }
@@ -222,7 +222,7 @@ export class StreamProposals {
       lastCompleted,
     );
     const result = this.#proposeUpTo(attachedNode, [command], through, []);
-    if (result === 'accepted') recordRefused(attachedNode.refused, session, through);
+    if (result === 'accepted') noteRefused(attachedNode.refused, session, through);
     return result;
   }
 

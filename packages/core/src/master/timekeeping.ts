@@ -22,7 +22,7 @@ export class Timekeeping {
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
   #idleFromMs = 0;
-  /** The log has yet to record the changed time. */
+  /** The log has yet to store the changed time. */
   #mustLogStart = false;
 
   /** `gap`: the time between the previous mastership and this one. */
@@ -48,7 +48,7 @@ export class Timekeeping {
   }
 
   /** The mastership has not started, or messages are still being corrected after the time was set. */
-  get isSettling(): boolean {
+  get isAdjusting(): boolean {
     return this.#context.starts.beganMs === null || this.#mustLogStart || this.#correction.isRunning;
   }
 

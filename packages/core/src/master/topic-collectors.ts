@@ -47,7 +47,7 @@ export class TopicCollectors {
       const collector: Declaration = { kind: 'collector', queue, topic, selector };
       wanted.set(keyOf(collector), collector);
     }
-    if (!hasFeature(this.#ports.options, 'queueRecords')) {
+    if (!hasFeature(this.#ports.options, 'collectorsAndExpiry')) {
       if (wanted.size > 0) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
       this.#isOutdated = false;
       return true;

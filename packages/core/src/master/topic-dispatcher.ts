@@ -13,7 +13,7 @@ export class TopicDispatcher {
   readonly #connections = new DestinationIndex<EdgeConnection>();
   /** Receives every message that is not stored, for other brokers. Null: there are no links. */
   outgoing: OutgoingTopicMessages | null = null;
-  /** Destinations whose subscriptions have changed; the reader clears the set. Null: not recorded. */
+  /** Destinations whose subscriptions have changed; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
   /** The number of subscriptions to advisories. */
   #advisorySubscriptions = 0;

@@ -47,8 +47,8 @@ export class TopicPublisher {
   /** `sent`: since the node last attached. */
   #request: 'none' | 'due' | 'sent' = 'none';
 
-  /** Records that all messages up to `number` are complete. */
-  recordCompleted(number: number): void {
+  /** Notes that all messages up to `number` are complete. */
+  noteCompleted(number: number): void {
     this.#completed = number;
     this.#hasNews = true;
   }
@@ -58,7 +58,7 @@ export class TopicPublisher {
     this.#hasNews = true;
   }
 
-  /** Records the decision to refuse a message. Later messages of its session are refused too. */
+  /** Notes the decision to refuse a message. Later messages of its session are refused too. */
   refuse(number: number, session: SessionKey, refusal: Refusal): void {
     this.#unconfirmed = number;
     this.#request = 'none';
@@ -101,9 +101,9 @@ export class TopicPublisher {
     this.#refusals.clear();
   }
 
-  /** Records that the message is complete without having been forwarded. `isConfirmed`: the node confirms refusals. */
-  recordRefused(number: number, refusal: Refusal, isConfirmed: boolean): void {
-    this.recordCompleted(number);
+  /** Notes that the message is complete without having been forwarded. `isConfirmed`: the node confirms refusals. */
+  noteRefused(number: number, refusal: Refusal, isConfirmed: boolean): void {
+    this.noteCompleted(number);
     this.#refusals.set(number, refusal);
     this.#unreported.push([number, refusal]);
     if (!isConfirmed) dropOldest(this.#refusals);

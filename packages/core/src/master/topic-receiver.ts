@@ -105,7 +105,7 @@ export class TopicReceiver {
   #add(attachedNode: AttachedNode, number: number, message: Publish | null): void {
     const { publisher } = attachedNode;
     publisher.lastReceived = number;
-    if (message === null && publisher.waiting.size === 0) return publisher.recordCompleted(number);
+    if (message === null && publisher.waiting.size === 0) return publisher.noteCompleted(number);
     publisher.waiting.push({ number, message, position: 0, completeWith: Infinity, refusal: null, unstored: null });
     this.#waiting.add(attachedNode);
     this.#context.turns.add(this);
@@ -149,10 +149,10 @@ export class TopicReceiver {
     while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
       const { number, message, position, refusal, unstored } = waiting.shift()!;
       publisher.decidedCount--;
-      if (refusal !== null) publisher.recordRefused(number, refusal, distribution.isConfirmed);
-      else publisher.recordCompleted(number);
+      if (refusal !== null) publisher.noteRefused(number, refusal, distribution.isConfirmed);
+      else publisher.noteCompleted(number);
       if (message === null) continue;
-      if (position > 0) retention.recordGrowth(message.destination);
+      if (position > 0) retention.noteGrowth(message.destination);
       else if (unstored !== null) unstored.isComplete = true;
     }
     if (waiting.size === 0) this.#waiting.delete(attachedNode);

@@ -22,8 +22,8 @@ export class TopicRetention {
     this.#settlements = settlements;
   }
 
-  /** Records that a message of the topic was added to its queues. */
-  recordGrowth(topic: string): void {
+  /** Notes that a message of the topic was added to its queues. */
+  noteGrowth(topic: string): void {
     if (this.#ports.options.policyOf(topic).retained === 0) return;
     this.#grown.add(topic);
     this.#ports.turns.add(this);

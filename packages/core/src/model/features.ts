@@ -14,8 +14,8 @@ export const featureLevels = {
 
   /** The log holds the broker's settings. */
   settings: 4,
-  /** The state has records of collectors and of expiring queues. */
-  queueRecords: 4,
+  /** The state has declarations of collectors and of expiring queues. */
+  collectorsAndExpiry: 4,
   /** A non-persistent queue message is confirmed when the master accepts it. */
   earlyReceipts: 4,
   /** An attaching node names the sessions whose requests in flight the master must refuse. */

@@ -4,7 +4,7 @@ import { commandType, commandVersion } from './commands/format.ts';
 import { linkKinds } from './commands/links.ts';
 import { findUnknownOutcome } from './commands/settlements-reader.ts';
 import { innerTypeAt } from './commands/streamed.ts';
-import { recordType, stateSnapshotVersion } from '../snapshot/format.ts';
+import { sectionType, stateSnapshotVersion } from '../snapshot/format.ts';
 
 const input = new ByteReader();
 const knownTypes: ReadonlySet<number> = new Set(Object.values(commandType));
@@ -57,9 +57,9 @@ export const storedFormats: StoredFormats = {
     input.start(beginning);
     try {
       input.number();
-      const isHeadRecord = input.byte() === recordType.head;
+      const isHead = input.byte() === sectionType.head;
       const version = input.number();
-      if (isHeadRecord && version === stateSnapshotVersion) return null;
+      if (isHead && version === stateSnapshotVersion) return null;
       return `state version ${version}, and this program reads version ${stateSnapshotVersion}`;
     } catch (error) {
       if (error instanceof AssertionError) return 'a state of an unknown layout';

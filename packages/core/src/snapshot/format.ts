@@ -2,11 +2,11 @@
 export const stateSnapshotVersion = 7;
 
 /**
- * A snapshot is a series of length-prefixed records; a chunk may end anywhere in them. The first byte of a record is
+ * A snapshot is a series of length-prefixed sections; a chunk may end anywhere in them. The first byte of a section is
  * its type. The order is: head, parts of the open transaction, each stream with its parts, marks, refused sessions and
  * owners of temporary queues, each queue with its name and messages, end. Numbers are encoded by `ByteWriter`.
  */
-export const recordType = {
+export const sectionType = {
   head: 1,
   part: 2,
   queue: 3,
@@ -38,7 +38,7 @@ export const recordType = {
 export const messageFlag = {
   dead: 1,
   /**
-   * Reason and original destination follow. Otherwise a dead letter has those of the previous one in the same record.
+   * Reason and original destination follow. Otherwise a dead letter has those of the previous one in the same section.
    */
   deadLetterFollows: 2,
   /** The message was delivered to a client that returned it. */

@@ -29,7 +29,7 @@ import type { PendingForward } from '../state/pending-forwards.ts';
 import type { MessageTraits } from '../state/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 
-/** The kind of an item in a record of links, written first. */
+/** The kind of an item in a section of links, written first. */
 const kind = {
   self: 0,
   received: 1,

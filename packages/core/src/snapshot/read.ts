@@ -13,7 +13,7 @@ import type { Queue } from '../state/queue.ts';
 import { ReplicatedState } from '../state/replicated-state.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import { ProposalStreamState } from '../state/proposal-stream-state.ts';
-import { countScale, messageFlag, recordType, stateSnapshotVersion } from './format.ts';
+import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
 
@@ -26,7 +26,7 @@ export class StateSnapshotReader {
   readonly #input = new ByteReader();
   /** The pieces of an incomplete revision of the settings. */
   readonly #settings = new ByteWriter(0);
-  /** Bytes of an incomplete record. */
+  /** Bytes of an incomplete section. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
   /** Number of bytes needed to continue. */
@@ -55,7 +55,7 @@ export class StateSnapshotReader {
     this.#restBytes += chunk.length;
     if (this.#restBytes < this.#neededBytes) return;
     const bytes = joinPieces(this.#rest, this.#restBytes);
-    const rest = bytes.subarray(this.#readRecords(bytes));
+    const rest = bytes.subarray(this.#readSections(bytes));
     this.#rest = [rest];
     this.#restBytes = rest.length;
   }
@@ -66,8 +66,8 @@ export class StateSnapshotReader {
     return this.#state;
   }
 
-  /** Returns the offset of the first incomplete record. */
-  #readRecords(bytes: Uint8Array): number {
+  /** Returns the offset of the first incomplete section. */
+  #readSections(bytes: Uint8Array): number {
     const input = this.#input;
     for (let at = 0; ;) {
       input.start(bytes);
@@ -79,79 +79,79 @@ export class StateSnapshotReader {
       }
       at = input.at + length;
       input.end = at;
-      this.#record(input);
-      assert(input.at === input.end, 'a snapshot record is longer than its fields');
+      this.#section(input);
+      assert(input.at === input.end, 'a snapshot section is longer than its fields');
     }
   }
 
-  #record(input: ByteReader): void {
+  #section(input: ByteReader): void {
     const type = input.byte();
     assert(
-      !this.#hasEnded && this.#hasBegun === (type !== recordType.head),
-      'the snapshot has a record before its head or after its end',
+      !this.#hasEnded && this.#hasBegun === (type !== sectionType.head),
+      'the snapshot has a section before its head or after its end',
     );
     switch (type) {
-      case recordType.head:
+      case sectionType.head:
         this.#head(input);
         break;
-      case recordType.settingsPiece:
-      case recordType.settingsEnd:
-        this.#settingsPiece(input, type === recordType.settingsEnd);
+      case sectionType.settingsPiece:
+      case sectionType.settingsEnd:
+        this.#settingsPiece(input, type === sectionType.settingsEnd);
         break;
-      case recordType.duplicateIds:
+      case sectionType.duplicateIds:
         this.#duplicateIds(input);
         break;
-      case recordType.declarations:
+      case sectionType.declarations:
         this.#declarations(input);
         break;
-      case recordType.links:
+      case sectionType.links:
         while (input.at < input.end) this.#links.read(input);
         break;
-      case recordType.copies:
+      case sectionType.copies:
         this.#copies(input);
         break;
-      case recordType.part:
+      case sectionType.part:
         this.#part(null, input);
         break;
-      case recordType.stream:
+      case sectionType.stream:
         this.#readStream(input);
         break;
-      case recordType.streamPart:
+      case sectionType.streamPart:
         this.#part(this.#openStream, input);
         break;
-      case recordType.marks: {
+      case sectionType.marks: {
         const { marks } = this.#openStream;
         while (input.at < input.end) marks.add(this.#names.read(input));
         break;
       }
-      case recordType.refused: {
+      case sectionType.refused: {
         const { refused } = this.#openStream;
         while (input.at < input.end) refused.set(input.number(), input.number());
         break;
       }
-      case recordType.owners:
+      case sectionType.owners:
         while (input.at < input.end)
           this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
         break;
-      case recordType.accounts:
+      case sectionType.accounts:
         while (input.at < input.end) readAccount(input, this.#names, this.#state);
         break;
-      case recordType.queue:
+      case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
         break;
-      case recordType.priority:
+      case sectionType.priority:
         this.#priority = input.number();
         assert(this.#priority <= priorityMax, `the snapshot has the priority ${this.#priority}`);
         break;
-      case recordType.messages:
+      case sectionType.messages:
         this.#messages(input);
         break;
-      case recordType.end:
+      case sectionType.end:
         assert(input.number() === this.#messageCount, 'the snapshot lacks messages');
         this.#hasEnded = true;
         break;
       default:
-        assert(false, `the snapshot has the unknown record type ${type}`);
+        assert(false, `the snapshot has the unknown section type ${type}`);
     }
   }
 
@@ -290,7 +290,7 @@ function joinPieces(pieces: readonly Uint8Array[], length: number): Uint8Array {
   return whole;
 }
 
-/** Converts a record's flags to `MessageChunk.counts`. */
+/** Converts a section's flags to `MessageChunk.counts`. */
 function countsOf(flags: number): number {
   let counts = Math.floor(flags / countScale);
   if ((flags & messageFlag.returned) !== 0) counts |= returnedFlag;

@@ -16,13 +16,13 @@ import type { TransactionPart, ProposalStreamView } from '../state/proposal-stre
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { captureState, sortByHash } from './capture-state.ts';
 import type { CapturedState, CapturedList, CapturedQueue } from './capture-state.ts';
-import { countScale, messageFlag, recordType, stateSnapshotVersion } from './format.ts';
+import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { writeLinkItem, writePlace } from './links.ts';
 import { writeAccount } from './accounts.ts';
 
-/** A record exceeds this size by at most one message. */
-const recordBytes = 8 * 1024;
-/** A chunk ends with the first record that reaches this size, so it stays below 64 KiB. */
+/** A section exceeds this size by at most one message. */
+const sectionBytes = 8 * 1024;
+/** A chunk ends with the first section that reaches this size, so it stays below 64 KiB. */
 const chunkBytes = 40 * 1024;
 /** A chunk also ends after this many slots, because many of them may be empty. */
 const chunkSlots = 32_768;
@@ -36,7 +36,7 @@ const queueSlots = 8;
 export class StateSnapshot implements Iterable<Uint8Array> {
   readonly #capture: CapturedState;
   readonly #chunk = new ByteWriter(chunkBytes * 2);
-  readonly #record = new ByteWriter(recordBytes * 2);
+  readonly #section = new ByteWriter(sectionBytes * 2);
   #slots = 0;
   #messageCount = 0;
   #slotsInChunk = 0;
@@ -57,177 +57,177 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
     yield* this.#duplicateIds(this.#capture.duplicateIds);
     const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
-    yield* this.#runs(recordType.declarations, declarations, (stored) => {
-      this.#record.number(stored.position);
-      this.#record.number(stored.usedMs);
-      writeDeclaration(this.#record, stored);
+    yield* this.#runs(sectionType.declarations, declarations, (stored) => {
+      this.#section.number(stored.position);
+      this.#section.number(stored.usedMs);
+      writeDeclaration(this.#section, stored);
     });
-    yield* this.#runs(recordType.links, this.#capture.links, (item) => writeLinkItem(this.#record, item));
+    yield* this.#runs(sectionType.links, this.#capture.links, (item) => writeLinkItem(this.#section, item));
     if (this.#capture.copies !== null) yield* this.#copies(this.#capture.copies);
-    yield* this.#parts(recordType.part, this.#capture.parts);
+    yield* this.#parts(sectionType.part, this.#capture.parts);
     const streams = [...this.#capture.streams].sort((a, b) => a.epoch - b.epoch);
     for (const stream of streams) yield* this.#stream(stream);
-    yield* this.#runs(recordType.accounts, this.#capture.accounts, (account) => writeAccount(this.#record, account));
+    yield* this.#runs(sectionType.accounts, this.#capture.accounts, (account) => writeAccount(this.#section, account));
     for (const bin of this.#capture.bins) for (const queue of sortByHash(bin)) yield* this.#queue(queue);
-    this.#beginRecord(recordType.end);
-    this.#record.number(this.#messageCount);
-    this.#endRecord();
+    this.#beginSection(sectionType.end);
+    this.#section.number(this.#messageCount);
+    this.#endSection();
     yield this.#takeChunk();
   }
 
   #writeHead(): void {
     const { applied, mastershipStart, duplicateLimits } = this.#capture;
-    this.#beginRecord(recordType.head);
-    const record = this.#record;
-    record.number(stateSnapshotVersion);
-    record.number(applied);
-    record.number(mastershipStart.position);
-    record.number(mastershipStart.wallMs);
-    record.number(duplicateLimits.idsMax);
-    record.number(duplicateLimits.ageMs);
-    this.#endRecord();
+    this.#beginSection(sectionType.head);
+    const section = this.#section;
+    section.number(stateSnapshotVersion);
+    section.number(applied);
+    section.number(mastershipStart.position);
+    section.number(mastershipStart.wallMs);
+    section.number(duplicateLimits.idsMax);
+    section.number(duplicateLimits.ageMs);
+    this.#endSection();
   }
 
   *#settings(revision: SettingsRevision): Generator<Uint8Array, void, undefined> {
     const whole = new ByteWriter(0);
     writeRevision(whole, revision);
-    for (let from = 0; from < whole.length; from += recordBytes) {
-      const to = Math.min(from + recordBytes, whole.length);
-      this.#beginRecord(to === whole.length ? recordType.settingsEnd : recordType.settingsPiece);
-      this.#record.raw(whole.view(from, to));
-      this.#endRecord();
+    for (let from = 0; from < whole.length; from += sectionBytes) {
+      const to = Math.min(from + sectionBytes, whole.length);
+      this.#beginSection(to === whole.length ? sectionType.settingsEnd : sectionType.settingsPiece);
+      this.#section.raw(whole.view(from, to));
+      this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();
     }
   }
 
   /** Written in their order, which is significant. */
   *#duplicateIds({ chunks, head, length }: CapturedDuplicateIds): Generator<Uint8Array, void, undefined> {
-    const record = this.#record;
-    this.#beginRecord(recordType.duplicateIds);
+    const section = this.#section;
+    this.#beginSection(sectionType.duplicateIds);
     for (let i = head; i < head + length; i++) {
       const { destination, id, timestampMs } = chunks[Math.floor(i / chunkLength)]![i % chunkLength]!;
-      record.prefixed(encodeText(destination));
-      record.prefixed(encodeText(id));
-      record.number(timestampMs);
-      if (record.length < recordBytes) continue;
-      this.#endRecord();
+      section.prefixed(encodeText(destination));
+      section.prefixed(encodeText(id));
+      section.number(timestampMs);
+      if (section.length < sectionBytes) continue;
+      this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();
-      this.#beginRecord(recordType.duplicateIds);
+      this.#beginSection(sectionType.duplicateIds);
     }
-    if (record.length > 1) this.#endRecord();
+    if (section.length > 1) this.#endSection();
     if (this.#isFull()) yield this.#takeChunk();
   }
 
   *#copies(copies: readonly PendingCopy[]): Generator<Uint8Array, void, undefined> {
-    this.#beginRecord(recordType.copies);
-    this.#endRecord();
-    yield* this.#runs(recordType.copies, copies, ({ destination, position, size, place }) => {
-      this.#record.prefixed(encodeText(destination));
-      this.#record.number(position);
-      this.#record.number(size);
-      writePlace(this.#record, place);
+    this.#beginSection(sectionType.copies);
+    this.#endSection();
+    yield* this.#runs(sectionType.copies, copies, ({ destination, position, size, place }) => {
+      this.#section.prefixed(encodeText(destination));
+      this.#section.number(position);
+      this.#section.number(size);
+      writePlace(this.#section, place);
     });
   }
 
   *#parts(type: number, parts: readonly TransactionPart[]): Generator<Uint8Array, void, undefined> {
     for (const { destination, position, size, timestampMs, attributes } of parts) {
-      this.#beginRecord(type);
-      this.#record.prefixed(encodeText(destination));
-      this.#record.number(position);
-      this.#record.number(size);
-      this.#record.number(timestampMs);
-      writeAttributes(this.#record, attributes);
-      this.#endRecord();
+      this.#beginSection(type);
+      this.#section.prefixed(encodeText(destination));
+      this.#section.number(position);
+      this.#section.number(size);
+      this.#section.number(timestampMs);
+      writeAttributes(this.#section, attributes);
+      this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();
     }
   }
 
   *#stream(stream: ProposalStreamView): Generator<Uint8Array, void, undefined> {
-    const record = this.#record;
-    this.#beginRecord(recordType.stream);
-    record.prefixed(encodeText(stream.node));
-    record.prefixed(encodeText(stream.run));
-    record.number(stream.epoch);
-    record.number(stream.number);
-    record.number(stream.published);
-    record.number(stream.leaseExpiredAt);
-    record.number(stream.acceptsGap ? 1 : 0);
-    this.#endRecord();
-    yield* this.#parts(recordType.streamPart, stream.parts);
-    yield* this.#runs(recordType.marks, [...stream.marks].sort(), (queue) => record.prefixed(encodeText(queue)));
-    yield* this.#runs(recordType.refused, stream.refused, ([session, through]) => {
-      record.number(session);
-      record.number(through);
+    const section = this.#section;
+    this.#beginSection(sectionType.stream);
+    section.prefixed(encodeText(stream.node));
+    section.prefixed(encodeText(stream.run));
+    section.number(stream.epoch);
+    section.number(stream.number);
+    section.number(stream.published);
+    section.number(stream.leaseExpiredAt);
+    section.number(stream.acceptsGap ? 1 : 0);
+    this.#endSection();
+    yield* this.#parts(sectionType.streamPart, stream.parts);
+    yield* this.#runs(sectionType.marks, [...stream.marks].sort(), (queue) => section.prefixed(encodeText(queue)));
+    yield* this.#runs(sectionType.refused, stream.refused, ([session, through]) => {
+      section.number(session);
+      section.number(through);
     });
-    yield* this.#runs(recordType.owners, [...stream.owners].sort(), (owner) => record.prefixed(encodeText(owner)));
+    yield* this.#runs(sectionType.owners, [...stream.owners].sort(), (owner) => section.prefixed(encodeText(owner)));
   }
 
-  /** Writes the items into as many records of that type as necessary. */
+  /** Writes the items into as many sections of that type as necessary. */
   *#runs<Item>(
     type: number,
     items: Iterable<Item>,
     write: (item: Item) => void,
   ): Generator<Uint8Array, void, undefined> {
-    this.#beginRecord(type);
+    this.#beginSection(type);
     for (const item of items) {
       write(item);
-      if (this.#record.length < recordBytes) continue;
-      this.#endRecord();
+      if (this.#section.length < sectionBytes) continue;
+      this.#endSection();
       if (this.#isFull()) yield this.#takeChunk();
-      this.#beginRecord(type);
+      this.#beginSection(type);
     }
-    if (this.#record.length > 1) this.#endRecord();
+    if (this.#section.length > 1) this.#endSection();
     if (this.#isFull()) yield this.#takeChunk();
   }
 
   *#queue({ name, suspectBelow, paused, lists }: CapturedQueue): Generator<Uint8Array, void, undefined> {
-    this.#beginRecord(recordType.queue);
-    this.#record.prefixed(encodeText(name));
-    this.#record.number(suspectBelow);
-    this.#record.byte(paused ? 1 : 0);
-    this.#endRecord();
+    this.#beginSection(sectionType.queue);
+    this.#section.prefixed(encodeText(name));
+    this.#section.number(suspectBelow);
+    this.#section.byte(paused ? 1 : 0);
+    this.#endSection();
     this.#slotsInChunk += queueSlots;
     for (const list of lists) yield* this.#list(list);
   }
 
   *#list({ priority, chunks }: CapturedList): Generator<Uint8Array, void, undefined> {
     if (priority !== defaultPriority) {
-      this.#beginRecord(recordType.priority);
-      this.#record.number(priority);
-      this.#endRecord();
+      this.#beginSection(sectionType.priority);
+      this.#section.number(priority);
+      this.#endSection();
     }
     this.#beginMessages();
     for (const chunk of chunks) {
-      // A record ends by its size and not with the chunk, because replicas may divide their chunks differently.
+      // A section ends by its size and not with the chunk, because replicas may divide their chunks differently.
       for (let slot = 0; slot < chunk.used;) {
         slot = this.#messages(chunk, slot);
-        if (this.#record.length < recordBytes) continue;
-        this.#endRecord();
+        if (this.#section.length < sectionBytes) continue;
+        this.#endSection();
         if (this.#isFull()) yield this.#takeChunk();
         this.#beginMessages();
       }
     }
-    if (this.#record.length > 1) this.#endRecord();
+    if (this.#section.length > 1) this.#endSection();
     if (this.#isFull()) yield this.#takeChunk();
   }
 
-  /** Writes messages from `slot` on until the record is full or the chunk ends. Returns the next slot. */
+  /** Writes messages from `slot` on until the section is full or the chunk ends. Returns the next slot. */
   #messages(chunk: MessageChunk, from: number): number {
     const { positions, sizes, counts, used } = chunk;
-    const record = this.#record;
+    const section = this.#section;
     let slot = from;
-    while (slot < used && record.length < recordBytes) {
+    while (slot < used && section.length < sectionBytes) {
       const at = slot++;
       const size = sizes[at]!;
       if (size === removedSlot) continue;
       const flags = flagsOf(counts[at]!);
       const position = positions[at]!;
-      record.number(position - this.#previous);
-      record.number(size);
+      section.number(position - this.#previous);
+      section.number(size);
       this.#previous = position;
       this.#messageCount++;
       const traits = chunk.traits(at);
-      if (traits === null) record.number(flags);
+      if (traits === null) section.number(flags);
       else this.#writeTraits(flags, traits);
     }
     this.#slots += slot - from;
@@ -235,45 +235,45 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     return slot;
   }
 
-  /** `flags`: as in the record, without those for traits. */
+  /** `flags`: as in the section, without those for traits. */
   #writeTraits(flags: number, { deadLetter, expiresAtMs, notBeforeMs, group }: MessageTraits): void {
     const hasOthers = expiresAtMs !== 0 || notBeforeMs !== 0 || group !== 0;
     const all = flags + (hasOthers ? messageFlag.traits : 0);
-    if (deadLetter === null) this.#record.number(all);
+    if (deadLetter === null) this.#section.number(all);
     else this.#writeDeadLetter(all, deadLetter);
     if (!hasOthers) return;
-    this.#record.number(expiresAtMs);
-    this.#record.number(notBeforeMs);
-    this.#record.number(group);
+    this.#section.number(expiresAtMs);
+    this.#section.number(notBeforeMs);
+    this.#section.number(group);
   }
 
   #writeDeadLetter(count: number, deadLetter: DeadLetter): void {
-    const record = this.#record;
+    const section = this.#section;
     const { reason, originalDestination } = deadLetter;
     const last = this.#deadLetter;
     if (last !== null && last.reason === reason && last.originalDestination === originalDestination) {
-      record.number(count + messageFlag.dead);
+      section.number(count + messageFlag.dead);
       return;
     }
     this.#deadLetter = deadLetter;
-    record.number(count + messageFlag.dead + messageFlag.deadLetterFollows);
-    record.prefixed(encodeText(reason));
-    record.prefixed(encodeText(originalDestination));
+    section.number(count + messageFlag.dead + messageFlag.deadLetterFollows);
+    section.prefixed(encodeText(reason));
+    section.prefixed(encodeText(originalDestination));
   }
 
   #beginMessages(): void {
-    this.#beginRecord(recordType.messages);
+    this.#beginSection(sectionType.messages);
     this.#previous = 0;
     this.#deadLetter = null;
   }
 
-  #beginRecord(type: number): void {
-    this.#record.clear();
-    this.#record.byte(type);
+  #beginSection(type: number): void {
+    this.#section.clear();
+    this.#section.byte(type);
   }
 
-  #endRecord(): void {
-    this.#chunk.prefixed(this.#record.view(0, this.#record.length));
+  #endSection(): void {
+    this.#chunk.prefixed(this.#section.view(0, this.#section.length));
   }
 
   #isFull(): boolean {
@@ -288,7 +288,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   }
 }
 
-/** Converts `MessageChunk.counts` to the format of a record. */
+/** Converts `MessageChunk.counts` to the format of a section. */
 function flagsOf(counts: number): number {
   let flags = (counts & ~(returnedFlag | sharedFlag | persistentFlag)) * countScale;
   if ((counts & returnedFlag) !== 0) flags += messageFlag.returned;

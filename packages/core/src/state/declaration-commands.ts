@@ -33,7 +33,7 @@ function remove(state: ReplicatedState, stored: Stored): void {
   declarations.delete(stored.key);
   noteChangedDemand(state, stored);
   const topic = endedTopicOf(stored);
-  if (declarations.hasEnded(topic)) links.recordEndedTopic(topic);
+  if (declarations.hasEnded(topic)) links.noteEndedTopic(topic);
   if (!definesQueue(stored)) return;
   const queue = state.queues.get(stored.queue);
   while (queue?.list.findFrom(0) === true) state.messages.dropFound(queue, 'deleted');

@@ -122,7 +122,7 @@ export class LinkCommands {
     const history = type === commandType.takeOverWithHistory ? readHistory(input) : null;
     input.skip(1);
     const part = read();
-    this.#links.receivedHistory.record({ series: received.progress.id, broker: series.broker }, number, position);
+    this.#links.receivedHistory.note({ series: received.progress.id, broker: series.broker }, number, position);
     const { destination, size } = part;
     if (routing.to.length === 0) {
       this.#store(part, splitComposite(destination), null, history);
@@ -130,7 +130,7 @@ export class LinkCommands {
     }
     const { self } = this.#links;
     const mine = routing.to.find(([broker]) => broker === self.broker);
-    const isNew = mine !== undefined && this.#links.recordSeen(routing.origin, mine[1]);
+    const isNew = mine !== undefined && this.#links.noteSeen(routing.origin, mine[1]);
     const to = routing.to.filter((addressee) => addressee !== mine);
     const forward = to.length === 0 ? null : { ...routing, topic: readRouteTopic(destination), position, size, to };
     const queues = isTopic(destination) ? boundQueues(this.#state, destination) : [destination];
@@ -182,7 +182,7 @@ export class LinkCommands {
       const isThere = queue?.list.find(position) === true;
       if (isThere && series !== undefined) {
         const { group } = queue.list;
-        if (group !== 0 || type === 'bindExclusive') this.#links.recordOwner({ queue: name, group, link });
+        if (group !== 0 || type === 'bindExclusive') this.#links.noteOwner({ queue: name, group, link });
         series.bind(this.#removeForLink(queue, account));
       } else {
         if (isThere) queue.listener?.onUnchanged();
@@ -241,7 +241,7 @@ export class LinkCommands {
     const transfer = { series: series.id, broker: series.peer.broker };
     for (const { item, number } of gone) {
       if (item.place !== null) this.#state.accounts.leave(item.destination, 'forwarded');
-      if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.record(transfer, number, item.position);
+      if (!isRemovalSeries(series.id) && !isGap(item)) this.#links.sentHistory.note(transfer, number, item.position);
       this.#state.messages.releaseShared(item.position, item.size);
     }
     for (const { item, reason } of back) {

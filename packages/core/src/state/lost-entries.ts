@@ -28,7 +28,7 @@ export class LostEntries {
     if (hasLostEntries && this.#positions.size < lostEntriesMax) this.#positions.add(position);
   }
 
-  /** Records that all entries before this position are lost. */
+  /** Notes that all entries before this position are lost. */
   addBeginning(firstPosition: number): void {
     this.#firstPosition = firstPosition;
   }
@@ -41,7 +41,7 @@ export class LostEntries {
     return position < this.#firstPosition || this.#positions.has(position);
   }
 
-  /** Records that a command removes the entry's message from a queue. Has no effect if the entry is not lost. */
+  /** Notes that a command removes the entry's message from a queue. Has no effect if the entry is not lost. */
   remove(position: number, queue: string): void {
     if (!this.has(position)) return;
     const queues = this.#removedFrom.get(position);

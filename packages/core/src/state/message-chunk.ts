@@ -217,7 +217,7 @@ export class MessageChunk {
       this.append(from.positions[i]!, size, from.counts[i]!, from.traits(i));
       // A message that was never delivered has a holder too while an operator's command or its expiry is in flight.
       if (hasNotes && (notes.holders[i] !== 0 || notes.deliveryNumbers[i] !== 0)) {
-        this.recordDelivery(this.used - 1, notes.mastership, notes.holders[i]!, notes.deliveryNumbers[i]!);
+        this.noteDelivery(this.used - 1, notes.mastership, notes.holders[i]!, notes.deliveryNumbers[i]!);
       }
     }
   }
@@ -247,7 +247,7 @@ export class MessageChunk {
   }
 
   /** The first note of a mastership deletes those of earlier ones. */
-  recordDelivery(slot: number, mastership: number, holder: number, deliveryNumber: number): void {
+  noteDelivery(slot: number, mastership: number, holder: number, deliveryNumber: number): void {
     let notes = this.#notes;
     if (notes === null) {
       notes = new DeliveryNotes(this.capacity, mastership);

@@ -98,13 +98,13 @@ export class MessageCommands {
       const { destination, timestampMs, attributes } = part;
       if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
-        if (stream !== null) this.#recordTopicId(part);
+        if (stream !== null) this.#noteTopicId(part);
       } else this.#state.messages.release(part.position);
     }
     return true;
   }
 
-  #recordTopicId({ destination, position, attributes }: TransactionPart): void {
+  #noteTopicId({ destination, position, attributes }: TransactionPart): void {
     const id = attributes?.duplicateId ?? '';
     if (id === '' || !isTopic(destination) || isJob(destination, attributes)) return;
     const ids = this.#state.committedTopicIds;

@@ -210,9 +210,9 @@ export class MessageList {
     return this.#chunk.deliveryNumber(this.#slot, this.#epochs.mastership);
   }
 
-  /** Records the holder and the delivery number. Not part of the replicated state. */
-  recordDelivery(holder: number, deliveryNumber: number): void {
-    this.#chunk.recordDelivery(this.#slot, this.#epochs.mastership, holder, deliveryNumber);
+  /** Notes the holder and the delivery number. Not part of the replicated state. */
+  noteDelivery(holder: number, deliveryNumber: number): void {
+    this.#chunk.noteDelivery(this.#slot, this.#epochs.mastership, holder, deliveryNumber);
   }
 
   /** `count`: at most `deliveriesMax`. */

@@ -145,9 +145,9 @@ export class QueueMessages {
     return this.#found.deliveryNumber;
   }
 
-  /** Records the holder and the delivery number. Not part of the replicated state. */
-  recordDelivery(holder: number, deliveryNumber: number): void {
-    this.#found.recordDelivery(holder, deliveryNumber);
+  /** Notes the holder and the delivery number. Not part of the replicated state. */
+  noteDelivery(holder: number, deliveryNumber: number): void {
+    this.#found.noteDelivery(holder, deliveryNumber);
   }
 
   /** `count`: at most `deliveriesMax`. */

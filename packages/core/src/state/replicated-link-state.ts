@@ -117,7 +117,7 @@ export class ReplicatedLinkState {
     came.skippedTo(applied);
   }
 
-  recordOwner(owner: OwningLink): void {
+  noteOwner(owner: OwningLink): void {
     const closesGroup = owner.group % 2;
     const key = `${owner.group - closesGroup} ${owner.queue}`;
     this.owningLinks.delete(key);
@@ -179,7 +179,7 @@ export class ReplicatedLinkState {
   }
 
   /** False: this broker has already received the message. */
-  recordSeen(origin: string, number: number): boolean {
+  noteSeen(origin: string, number: number): boolean {
     const seen = this.seen.get(origin) ?? new ReceivedNumbers();
     this.seen.set(origin, seen);
     return seen.add(number);
@@ -191,7 +191,7 @@ export class ReplicatedLinkState {
   }
 
   /** The last durable subscription to the topic was deleted. */
-  recordEndedTopic(topic: string): void {
+  noteEndedTopic(topic: string): void {
     if (this.self.incarnation === 0) return;
     this.endedTopics.delete(topic);
     this.endedTopics.add(topic);

@@ -65,7 +65,7 @@ export class Settler implements SettlementSink {
       return;
     }
     if (this.#refusing !== 'no') {
-      // The client that held it may be gone, and no other record of the delivery exists.
+      // The client that held it may be gone, and no other trace of the delivery exists.
       if (this.#refusing === 'streamed') queue.list.setReturned();
       queue.listener?.onUnchanged();
     } else if (this.#outcome === outcomeCode.return) {

@@ -2,7 +2,7 @@ import { decodeText } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { refusalCodeOf } from '../model/refusals.ts';
-import { removeCompletedRefusals, recordRefused } from '../stream/refused-sessions.ts';
+import { removeCompletedRefusals, noteRefused } from '../stream/refused-sessions.ts';
 import type { StreamListener } from '../stream/stream-listener.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import type { LostEntries } from './lost-entries.ts';
@@ -70,7 +70,7 @@ export class StreamCommands {
     if (stream === null) return;
     stream.number = through;
     removeCompletedRefusals(stream.refused, lastCompleted);
-    recordRefused(stream.refused, session, through);
+    noteRefused(stream.refused, session, through);
     this.#state.transactions.drop(stream);
     // A later version may use unknown codes. The refusal itself still applies.
     const refusal = { code: code ?? 'overloaded', message: decodeText(input.bytes.subarray(input.at, input.end)) };

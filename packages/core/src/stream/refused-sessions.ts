@@ -6,7 +6,7 @@
 export type RefusedSessions = Map<number, number>;
 
 /** Refuses the session's commands up to `through`, which is above all earlier numbers. */
-export function recordRefused(refused: RefusedSessions, session: number, through: number): void {
+export function noteRefused(refused: RefusedSessions, session: number, through: number): void {
   refused.delete(session);
   refused.set(session, through);
 }

@@ -36,7 +36,7 @@ class Pair {
     this.list.insert(position, plain.size, plain.count, deadLetter === null ? null : { ...noTraits, deadLetter });
     if (!this.list.find(position)) throw new Error(`${position} is not there after it was inserted`);
     if (this.list.holder !== 0) throw new Error(`${position} has a holder before its first delivery`);
-    this.list.recordDelivery(position * 2, deliveryNumberOf(position));
+    this.list.noteDelivery(position * 2, deliveryNumberOf(position));
     this.#plain.set(position, plain);
     this.#holders.set(position, position * 2);
   }
@@ -148,10 +148,10 @@ t.test(
       const [left, right] = [600, 1100];
       const [current, earlier] = noted === 'left' ? [left, right] : [right, left];
       list.find(earlier);
-      list.recordDelivery(4, 1);
+      list.noteDelivery(4, 1);
       epochs.mastership++;
       list.find(current);
-      list.recordDelivery(5, 0);
+      list.noteDelivery(5, 0);
       for (let position = 1; position <= 2000; position++)
         if (position % 50 !== 0 && list.find(position)) list.removeFound();
       t.ok(list.chunkCount < chunks, 'chunks were merged');

@@ -202,7 +202,7 @@ export class Client {
       }
       if (refused === 'no-such-message') checker.transactionRefused(this, subscription, positions);
       else checker.refusedByStore(refused);
-      for (const body of bodies) this.#recordRefused(body);
+      for (const body of bodies) this.#noteRefused(body);
       if (subscription !== undefined) subscription.held.push(...positions);
       // The client has unsubscribed meanwhile, so the messages return to their queue.
       if (!this.subscriptions.has(subscription?.number ?? 0)) for (const one of positions) checker.returned(this, one);
@@ -211,7 +211,7 @@ export class Client {
     if (refused !== null) {
       require(pending.type === 'send' || pending.type === 'publish', `a ${pending.type} of ${this.id} was refused`);
       checker.refusedByStore(refused);
-      return this.#recordRefused(pending.body);
+      return this.#noteRefused(pending.body);
     }
     if (pending.type === 'publish') this.#recordAccepted(pending.body);
     if (pending.type === 'send') {
@@ -227,7 +227,7 @@ export class Client {
     require(number < this.#refusedFrom, `${body} was accepted after ${this.#refusedFrom}, which was refused`);
   }
 
-  #recordRefused(body: string): void {
+  #noteRefused(body: string): void {
     this.#refusedFrom = Math.min(this.#refusedFrom, numberOf(body));
     this.#checker.refused(body);
   }

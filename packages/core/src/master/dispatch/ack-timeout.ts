@@ -29,8 +29,8 @@ export class AckTimeout {
     this.#ports = ports;
   }
 
-  /** Records a delivery to the consumer. */
-  recordDelivery(): void {
+  /** Notes a delivery to the consumer. */
+  noteDelivery(): void {
     const nowMs = this.#ports.monotonicMs();
     this.deliveredAtMs.push(nowMs);
     if (this.#cancelTimer === null) this.#startTimer(this.#ms);

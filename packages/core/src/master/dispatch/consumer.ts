@@ -86,15 +86,15 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.lastReported !== 0 && ((this.lastReported - delivery) | 0) >= 0;
   }
 
-  /** Records that this consumer holds the message found by `list`, by the delivery of that number. */
-  recordDelivery(list: QueueMessages, delivery: number): void {
+  /** Notes that this consumer holds the message found by `list`, by the delivery of that number. */
+  noteDelivery(list: QueueMessages, delivery: number): void {
     const { found } = list;
     assert(found.holder === 0 || found.holder === this.holderId + 1, "a consumer takes another one's message");
-    found.recordDelivery(this.holderId, delivery);
+    found.noteDelivery(this.holderId, delivery);
     this.window.add(found.size);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
-    this.ackTimeout?.recordDelivery();
+    this.ackTimeout?.noteDelivery();
     if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(list);
   }
 
@@ -103,7 +103,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     if (!list.find(position)) return false;
     const { found } = list;
     if (found.holder !== this.holderId) return false;
-    found.recordDelivery(this.holderId + 1, found.deliveryNumber);
+    found.noteDelivery(this.holderId + 1, found.deliveryNumber);
     this.window.remove(found.size);
     if (this.#positions[this.#head] === position) this.#head++;
     return true;

@@ -12,8 +12,8 @@ export class DeliveryTimes {
   #numbers: number[] = [];
   #times: number[] = [];
 
-  /** Records that deliveries from `number` on happen at `nowMs` or later. Cheap enough to call in every turn. */
-  record(number: number, nowMs: number): void {
+  /** Notes that deliveries from `number` on happen at `nowMs` or later. Cheap enough to call in every turn. */
+  note(number: number, nowMs: number): void {
     const last = this.#numbers.length - 1;
     if (last >= 0) {
       // The numbers wrapped around, or the clock was set back.

@@ -23,7 +23,7 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   readonly awaitedLinks: AwaitedLinks;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: Queue, dead: DeadLetters, count: number): void;
-  /** Queues that may have room for more messages from other brokers. Null: not recorded. */
+  /** Queues that may have room for more messages from other brokers. Null: not tracked. */
   readonly changedCapacity: Set<string> | null;
   /** The queue may have messages to deliver. */
   wake(queue: Queue): void;

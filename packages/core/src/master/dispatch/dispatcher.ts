@@ -62,9 +62,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   #awakeQueues: QueueDispatch[] = [];
   #lastHolderId = 0;
   #linkConsumers: LinkReceiver | null = null;
-  /** Destinations that gained or lost a consumer; the reader clears the set. Null: not recorded. */
+  /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
-  /** Queues that were created or deleted; the reader clears the set. Null: not recorded. */
+  /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
   changedQueues: Set<string> | null = null;
   changedCapacity: Set<string> | null = null;
   /** Is told of each consumer that leaves a queue. */
@@ -226,9 +226,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#queues.get(destination)?.settling ?? 0;
   }
 
-  /** Records that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
-  recordTime(nowMs: number): void {
-    this.#deliveryTimes.record(this.lastDelivery + 1, nowMs);
+  /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
+  noteTime(nowMs: number): void {
+    this.#deliveryTimes.note(this.lastDelivery + 1, nowMs);
   }
 
   /** Describes the dispatch state of that queue. */

@@ -40,7 +40,7 @@ interface ConsumerGroups {
   readonly leaving: AnnotatedPlaces;
 }
 
-/** Records which consumer owns which groups. */
+/** Notes which consumer owns which groups. */
 export class GroupAssignments {
   readonly #byConsumer = new Map<Consumer, ConsumerGroups>();
 
@@ -56,7 +56,7 @@ export class GroupAssignments {
     if (consumer !== null) this.#getOrCreate(consumer).groups.add(group);
   }
 
-  /** Records the first position that waits for the group's owner. */
+  /** Notes the first position that waits for the group's owner. */
   addWaiting(group: MessageGroup, priority: number, position: number): void {
     const { owner, key } = group;
     if (owner === null) return;

@@ -90,10 +90,10 @@ export class MessageGroups {
   }
 
   /**
-   * Records that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
+   * Notes that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
    * is in flight.
    */
-  recordInFlight(consumer: Consumer | null): void {
+  noteInFlight(consumer: Consumer | null): void {
     const { list } = this.#ports;
     const { position, group: value } = list;
     const key = keyWithoutFlag(value);
@@ -109,13 +109,13 @@ export class MessageGroups {
     this.#returnToAll(group, null);
   }
 
-  /** Records that the message found by the list is being returned. */
-  recordReturning(): void {
+  /** Notes that the message found by the list is being returned. */
+  noteReturning(): void {
     const { group, position } = this.#ports.list;
     this.#groups.get(keyWithoutFlag(group))?.returning.add(position);
   }
 
-  /** Records that the return has ended: the message is ready again or stays with its consumer. Returns its group. */
+  /** Notes that the return has ended: the message is ready again or stays with its consumer. Returns its group. */
   endReturning(): MessageGroup | undefined {
     const { group: value, position } = this.#ports.list;
     const group = this.#groups.get(keyWithoutFlag(value));
@@ -127,7 +127,7 @@ export class MessageGroups {
     return group;
   }
 
-  /** Records that the message found by the list is no longer in flight. The list's position does not change. */
+  /** Notes that the message found by the list is no longer in flight. The list's position does not change. */
   endInFlight(): void {
     const group = this.endReturning();
     if (group === undefined || --group.inFlight > 0) return;
@@ -264,7 +264,7 @@ export class MessageGroups {
     return cursorDecision.take;
   }
 
-  /** Records the first message that waits for the owner in its view. */
+  /** Notes the first message that waits for the owner in its view. */
   #updateFirstWaiting(group: MessageGroup): void {
     const waiting = group.owner?.view.waiting.get(group.key);
     if (waiting !== undefined && waiting.size > 0) this.#shares.addWaiting(group, waiting.priority, waiting.position);

@@ -93,29 +93,29 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   /**
-   * Records that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
+   * Notes that the message found by the list went to the consumer (null: to one that is gone), or that its settlement
    * is in flight.
    */
-  recordInFlight(consumer: Consumer | null): void {
-    if (this.#list.group !== 0) this.#getOrCreateGroups.recordInFlight(consumer);
+  noteInFlight(consumer: Consumer | null): void {
+    if (this.#list.group !== 0) this.#getOrCreateGroups.noteInFlight(consumer);
   }
 
-  /** Records that the message found by the list is being returned. */
-  recordReturning(): void {
-    if (this.#list.group !== 0) this.#groups?.recordReturning();
+  /** Notes that the message found by the list is being returned. */
+  noteReturning(): void {
+    if (this.#list.group !== 0) this.#groups?.noteReturning();
   }
 
-  /** Records that the message found by the list stays with its consumer after all. */
+  /** Notes that the message found by the list stays with its consumer after all. */
   endReturning(): void {
     if (this.#list.group !== 0) this.#groups?.endReturning();
   }
 
-  /** Records that the message found by the list is no longer in flight. The list's position does not change. */
+  /** Notes that the message found by the list is no longer in flight. The list's position does not change. */
   endInFlight(): void {
     if (this.#list.group !== 0) this.#groups?.endInFlight();
   }
 
-  /** Records that the consumer is served from now on. */
+  /** Notes that the consumer is served from now on. */
   addConsumer(consumer: Consumer): void {
     this.#groups?.addConsumer(consumer);
   }
@@ -125,12 +125,12 @@ export class MessagePicker<T extends InspectionClient> {
     this.#getOrCreateGroups.restore(consumer, key);
   }
 
-  /** Records that some consumers are no longer served. */
+  /** Notes that some consumers are no longer served. */
   releaseInactive(): void {
     this.#groups?.releaseInactive();
   }
 
-  /** Records that the consumer is gone. */
+  /** Notes that the consumer is gone. */
   removeConsumer(consumer: Consumer): void {
     this.#groups?.removeConsumer(consumer);
     this.views.leave(consumer.view);

@@ -148,8 +148,8 @@ export class QueueDispatch implements QueueListener {
     }
     for (const position of reported) {
       if (!list.find(position) || list.holder !== 0) continue;
-      this.#recordInFlight(consumer);
-      consumer.recordDelivery(list, this.#context.nextDelivery());
+      this.#noteInFlight(consumer);
+      consumer.noteDelivery(list, this.#context.nextDelivery());
     }
     consumer.lastReported = this.#context.lastDelivery;
     this.#listIfReady(consumer);
@@ -226,8 +226,8 @@ export class QueueDispatch implements QueueListener {
     assert(messages === 0 || messages < messagesMax, 'a delivery exceeds the prefetch window');
     const counts = packDelivery(found.count + 1, queue.foundWasDelivered);
     consumer.receiver.deliver(consumer.key, found.position, found.size, counts);
-    this.#recordInFlight(consumer);
-    consumer.recordDelivery(queue.list, this.#context.nextDelivery());
+    this.#noteInFlight(consumer);
+    consumer.noteDelivery(queue.list, this.#context.nextDelivery());
     this.#readyConsumers.remove(consumer);
     this.#listIfReady(consumer);
   }
@@ -270,7 +270,7 @@ export class QueueDispatch implements QueueListener {
   startSettlement(consumer: Consumer | null, position: number, comesBack: boolean): boolean {
     const { list } = this.queue;
     if (consumer?.startSettlement(list, position) === true) {
-      if (comesBack) this.picker.recordReturning();
+      if (comesBack) this.picker.noteReturning();
       if (consumer.currentPriority !== consumer.attributes.priority)
         this.#readyConsumers.setPriority(consumer, consumer.attributes.priority);
       if (!consumer.isGone) this.#listIfReady(consumer);
@@ -283,8 +283,8 @@ export class QueueDispatch implements QueueListener {
       this.#releaseIfIdle();
       return false;
     }
-    this.#recordInFlight(null);
-    list.recordDelivery(settledByOther, list.deliveryNumber);
+    this.#noteInFlight(null);
+    list.noteDelivery(settledByOther, list.deliveryNumber);
     return true;
   }
 
@@ -317,7 +317,7 @@ export class QueueDispatch implements QueueListener {
   handleUndeliverable(consumer: Consumer, position: number): void {
     const { list } = this.queue;
     if (consumer.isGone || !list.find(position) || list.holder !== consumer.holderId) return;
-    list.recordDelivery(setAside, list.deliveryNumber);
+    list.noteDelivery(setAside, list.deliveryNumber);
     this.#setAside++;
     this.#unreadable ??= new UnreadableMessages(this.#context.timers, (one) => {
       if (this.queue.list.find(one) && this.queue.list.holder === setAside) this.onRequeued();
@@ -346,7 +346,7 @@ export class QueueDispatch implements QueueListener {
       this.#releaseIfIdle();
     } else {
       this.picker.endReturning();
-      consumer.recordDelivery(list, this.#context.nextDelivery());
+      consumer.noteDelivery(list, this.#context.nextDelivery());
     }
   }
 
@@ -374,14 +374,14 @@ export class QueueDispatch implements QueueListener {
     this.#context.wake(this);
   }
 
-  /** Records that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
-  #recordInFlight(consumer: Consumer | null): void {
+  /** Notes that the message found by the list went to the consumer, or (null) that its settlement is in flight. */
+  #noteInFlight(consumer: Consumer | null): void {
     assert(this.queue.list.holder === 0, 'a message gets a second holder');
     this.#inFlight++;
-    this.picker.recordInFlight(consumer);
+    this.picker.noteInFlight(consumer);
   }
 
-  /** Records that the message found by the list is no longer in flight. */
+  /** Notes that the message found by the list is no longer in flight. */
   #endInFlight(): void {
     this.#inFlight--;
     if (this.queue.list.holder === setAside) this.#setAside--;
@@ -393,7 +393,7 @@ export class QueueDispatch implements QueueListener {
     const { list } = this.queue;
     if (list.holder === 0) return;
     this.#endInFlight();
-    list.recordDelivery(0, list.deliveryNumber);
+    list.noteDelivery(0, list.deliveryNumber);
     this.#offer(list.priority, list.position);
   }
 

@@ -51,7 +51,7 @@ export function writeRefusedNumbers(out: ByteWriter, refused: RefusedNumbers, re
   out.raw(encodeText(refusal.message));
 }
 
-/** Records that the stream's node may hold messages of these queues, or (`on` false) no longer does. */
+/** Notes that the stream's node may hold messages of these queues, or (`on` false) no longer does. */
 export function writeConsumerMark(out: ByteWriter, epoch: number, on: boolean, queues: readonly Uint8Array[]): void {
   out.byte(commandVersion);
   out.byte(commandType.mark);

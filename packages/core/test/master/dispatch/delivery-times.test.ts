@@ -4,9 +4,9 @@ import { DeliveryTimes } from '../../../src/master/dispatch/delivery-times.ts';
 t.test('a delivery gets the time of the last sample before it', async (t) => {
   const times = new DeliveryTimes();
   t.equal(times.timeOf(1), null, 'there is no sample yet');
-  times.record(1, 10_000);
-  times.record(5, 10_900);
-  times.record(9, 12_000);
+  times.note(1, 10_000);
+  times.note(5, 10_900);
+  times.note(9, 12_000);
   t.equal(times.timeOf(0), null);
   t.equal(times.timeOf(1), 10_000);
   t.equal(times.timeOf(8), 10_000, 'samples are a second apart');
@@ -16,19 +16,19 @@ t.test('a delivery gets the time of the last sample before it', async (t) => {
 
 t.test('the latest sample for a delivery number replaces earlier ones', async (t) => {
   const times = new DeliveryTimes();
-  times.record(1, 10_000);
-  times.record(7, 20_000);
-  times.record(7, 90_000);
+  times.note(1, 10_000);
+  times.note(7, 20_000);
+  times.note(7, 90_000);
   t.equal(times.timeOf(6), 10_000);
   t.equal(times.timeOf(7), 90_000);
 });
 
 t.test('delivery times are right after the numbers restart or the clock is set back', async (t) => {
   const times = new DeliveryTimes();
-  times.record(100, 10_000);
-  times.record(200, 2_000);
+  times.note(100, 10_000);
+  times.note(200, 2_000);
   t.equal(times.timeOf(200), 2_000);
-  times.record(3, 5_000);
+  times.note(3, 5_000);
   t.equal(times.timeOf(3), 5_000);
   t.equal(times.timeOf(2), null);
 });
@@ -36,7 +36,7 @@ t.test('delivery times are right after the numbers restart or the clock is set b
 t.test('the age of a delivery is accurate to 7 %, with at most 512 samples', async (t) => {
   const times = new DeliveryTimes();
   const count = 100_000;
-  for (let i = 0; i < count; i++) times.record(1 + i * 10, i * 1000);
+  for (let i = 0; i < count; i++) times.note(1 + i * 10, i * 1000);
   const now = (count - 1) * 1000;
   let worst = 0;
   const seen = new Set<number>();
