@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { assert, jobQueue } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { outcomeCode } from '../model/commands/format.ts';
@@ -64,7 +64,7 @@ export class Settler implements SettlementSink {
       return;
     }
     if (this.#refusing !== 'no') {
-      // The client that held it may be gone, and no other record of the delivery exists.
+      // The client that held it may be gone, and no other trace of the delivery exists.
       if (this.#refusing === 'streamed') queue.list.setReturned();
       queue.listener?.onUnchanged();
     } else if (this.#outcome === outcomeCode.return) {
@@ -97,6 +97,7 @@ export class Settler implements SettlementSink {
     }
     const { priority, position, size } = list;
     queue.listener?.onDeadLetter(dead, count);
+    assert(list.position === position, 'a listener has searched the list before a move to the dead letters');
     const counts = withDeliveries(queue.foundCounts, count);
     const { group } = list.found;
     const traits = { ...noTraits, deadLetter: queue.deadLetter(dead.reason), group };

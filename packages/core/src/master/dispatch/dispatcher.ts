@@ -1,4 +1,4 @@
-import { isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
+import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { Advisories } from '../advisories.ts';
 import type { BrokerOptions } from '../../model/options.ts';
@@ -10,6 +10,7 @@ import type { DispatchDetails, HolderDetails } from '../../model/status.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from './awaited-links.ts';
+import { checkDispatch } from './check-dispatch.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { DeliveryTimes } from './delivery-times.ts';
@@ -60,9 +61,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   #awakeQueues: QueueDispatch[] = [];
   #lastHolderId = 0;
   #linkConsumers: LinkReceiver | null = null;
-  /** Destinations that gained or lost a consumer; the reader clears the set. Null: not recorded. */
+  /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
-  /** Queues that were created or deleted; the reader clears the set. Null: not recorded. */
+  /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
   changedQueues: Set<string> | null = null;
   changedCapacity: Set<string> | null = null;
   /** Is told of each consumer that leaves a queue. */
@@ -224,9 +225,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#queues.get(destination)?.settling ?? 0;
   }
 
-  /** Records that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
-  recordTime(nowMs: number): void {
-    this.#deliveryTimes.record(this.lastDelivery + 1, nowMs);
+  /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
+  noteTime(nowMs: number): void {
+    this.#deliveryTimes.note(this.lastDelivery + 1, nowMs);
   }
 
   /** Describes the dispatch state of that queue. */
@@ -296,6 +297,21 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     queue.queue.listener = null;
     queue.close();
     this.#queues.delete(queue.queue.name);
+  }
+
+  /** Costly: see `checkDispatch`. */
+  checkInvariants(): void {
+    for (const queue of this.#state.queues.values()) checkDispatch(queue, this.#queues.get(queue.name));
+    const awake = new Set(this.#awakeQueues);
+    let consumers = 0;
+    for (const [name, dispatch] of this.#queues) {
+      assert(dispatch.queue === this.#state.queues.get(name), 'a queue that is being dispatched was dropped');
+      assert(dispatch.isAwake === awake.has(dispatch), 'the list of queues with work is wrong');
+      for (const one of dispatch.consumers) assert(this.#consumers.get(one.holderId) === one, 'a consumer is unknown');
+      consumers += dispatch.consumers.size;
+    }
+    assert(consumers === this.#consumers.size, 'a consumer has no queue');
+    this.#windows.checkParts(this.#consumers.values());
   }
 
   #onQueueChange(destination: string, event: 'created' | 'destroyed'): void {
