@@ -10,6 +10,22 @@ export { DiskError, isOutOfSpace } from './disk.ts';
 export type { Disk, DiskFile, DiskSpace } from './disk.ts';
 export { ResumedConnection } from './resumed-connection.ts';
 export type { Brand, BrokerId, LogPosition, NodeId, SessionId } from './ids.ts';
+export {
+  arrayOf,
+  either,
+  exactly,
+  isCount,
+  isFlag,
+  isNodeId,
+  isNumber,
+  isObject,
+  isText,
+  orAbsent,
+  orNull,
+  withFields,
+  withSomeFields,
+} from './json-checks.ts';
+export type { JsonCheck } from './json-checks.ts';
 export { silentLogger } from './logger.ts';
 export type { Logger, LogFields } from './logger.ts';
 export {
