@@ -62,6 +62,7 @@ export class ClientListeners {
   }
 
   async #adjust(): Promise<void> {
+    if (this.#options.listeners.length === 0) return;
     while (!this.#closed && this.#isWanted !== this.#open.length > 0) {
       if (!this.#isWanted) {
         await this.#closeAll();
