@@ -113,7 +113,10 @@ export function decodeSample(bytes: Buffer): Sample | null {
   if (bytes.length < headerBytes || bytes.readUInt32LE() !== crc32(bytes.subarray(4)) || bytes[4] !== version)
     return null;
   const rows = new DataView(new Uint8Array(bytes.subarray(headerBytes)).buffer);
-  return { fromMs: bytes.readDoubleLE(8), toMs: bytes.readDoubleLE(16), isComplete: bytes[5] === 1, rows };
+  const [fromMs, toMs] = [bytes.readDoubleLE(8), bytes.readDoubleLE(16)];
+  if (!Number.isFinite(toMs - fromMs) || rows.byteLength % rowBytes !== 0) return null;
+  for (let at = 0; at < rows.byteLength; at += rowBytes) if (!Number.isFinite(keyAt(rows, at))) return null;
+  return { fromMs, toMs, isComplete: bytes[5] === 1, rows };
 }
 
 function keyAt(rows: DataView, at: number): number {
