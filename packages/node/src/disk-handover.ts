@@ -1,7 +1,7 @@
 import type { Clock, Logger, NodeId, Timer } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
 
-import type { AskingNode } from './ask-nodes.ts';
+import type { AskingNode } from './requests/node-requests.ts';
 
 type Pressure = DiskState['pressure'];
 
@@ -9,7 +9,7 @@ type Pressure = DiskState['pressure'];
 const delayMs = 10_000;
 /** Time between two attempts while no other disk has space. */
 const retryMs = 30_000;
-const suitable: readonly unknown[] = ['none', 'soft'] satisfies readonly Pressure[];
+const suitable: readonly string[] = ['none', 'soft'] satisfies readonly Pressure[];
 
 export interface DiskHandoverPorts extends AskingNode {
   readonly clock: Clock;
@@ -31,10 +31,7 @@ export class DiskHandover {
 
   constructor(ports: DiskHandoverPorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question) => {
-      const isOwn = typeof question === 'object' && question !== null && 'diskPressure' in question;
-      return isOwn ? { pressure: ports.pressure() } : null;
-    });
+    ports.requests.diskPressure.serve(() => ({ pressure: ports.pressure() }));
   }
 
   /** Call it when the pressure on this node's disk or the master has changed. */
@@ -47,7 +44,7 @@ export class DiskHandover {
   async leaveSlowDisk(best: NodeId): Promise<void> {
     const { log, transfer } = this.#ports;
     const pressures = await this.#askOthers();
-    // Version 0.1.0 does not know the question.
+    // Version 0.1.0 does not know the request.
     if (suitable.includes(pressures.get(best) ?? 'none')) return transfer(best);
     const other = findSuitable(pressures);
     if (other !== null) return transfer(other);
@@ -78,22 +75,19 @@ export class DiskHandover {
   }
 
   /** Returns the pressure on the disks of the members that could be master, those with the most log entries first. */
-  async #askOthers(): Promise<ReadonlyMap<NodeId, unknown>> {
-    const { node, members, questions } = this.#ports;
+  async #askOthers(): Promise<ReadonlyMap<NodeId, string | undefined>> {
+    const { node, members, requests } = this.#ports;
     const others = members()
       .filter(({ id, part, alive }) => id !== node && part === 'voter' && alive === true)
       .toSorted((a, b) => (a.lag ?? Infinity) - (b.lag ?? Infinity));
     const answers = await Promise.all(
-      others.map(async ({ id }) => {
-        const answer = (await questions.ask(id, { diskPressure: true })) as { readonly pressure?: unknown } | null;
-        return [id, answer?.pressure] as const;
-      }),
+      others.map(async ({ id }) => [id, (await requests.diskPressure.ask(id)).reply?.pressure] as const),
     );
     return new Map(answers);
   }
 }
 
-function findSuitable(pressures: ReadonlyMap<NodeId, unknown>): NodeId | null {
+function findSuitable(pressures: ReadonlyMap<NodeId, string | undefined>): NodeId | null {
   for (const wanted of suitable) for (const [id, pressure] of pressures) if (pressure === wanted) return id;
   return null;
 }

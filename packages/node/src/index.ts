@@ -1,19 +1,23 @@
 /** One node of a logical broker, on the kernel's ports: nothing here is specific to Node.js. */
 export type { Backup } from './admin/backup-service.ts';
-export type { ConnectionView, SubscriptionView, TopicView } from './admin/client-service.ts';
-export type { ClockOutcome, ClockView } from './admin/clock-service.ts';
-export type { ImportOutcome } from './admin/import-service.ts';
-export type { JobOutcome, JobView } from './admin/job-service.ts';
+export type { JobView } from './admin/job-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
 export { sortQueueBy } from './admin/queue-service.ts';
 export type { ListQuery, Page, RowDescription } from './admin/paging.ts';
 export type {
+  ClockOutcome,
+  ClockView,
+  ConnectionView,
+  ImportOutcome,
+  JobOutcome,
   MessageView,
   MessagesPage,
   QueueAdminRefusal,
   QueueAdminRequest,
   QueueAdminResult,
   QueueAdminView,
+  SubscriptionView,
+  TopicView,
 } from './admin/types.ts';
 export { createRefusalCheck } from './alarms/limit-alarms.ts';
 export type { Alarm, AlarmCheck, AlarmCode, AlarmCondition } from './alarms/types.ts';
@@ -37,8 +41,7 @@ export { ExportFileError, ExportFileReader, headLine } from './export/export-fil
 export type { ExportedBinding } from './export/export-file.ts';
 export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
 export { readLines } from './export/decode-file.ts';
-export type { DiscardOutcome, RemoteBacklogView } from './links/backlog-service.ts';
-export type { LinkOutcome, LinkView } from './links/link-service.ts';
+export type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';
 export type { LinkPeer, LinkSettings } from './links/link-settings.ts';
 export {

@@ -1,10 +1,10 @@
 import { alignedDelay } from '@lockstep/kernel';
 import type { Clock, NodeId, Timer } from '@lockstep/kernel';
 
-import type { AskingNode } from './ask-nodes.ts';
+import type { AskingNode } from './requests/node-requests.ts';
 
 /**
- * Interval between the questions to other members. A client without a login is disconnected after at most this time.
+ * Interval between the requests to other members. A client without a login is disconnected after at most this time.
  */
 const everyMs = 10_000;
 
@@ -18,15 +18,10 @@ export interface MemberUsersPorts extends AskingNode {
   readonly hasMaster: () => boolean;
   /**
    * Whether the member refuses clients without a login; null if unknown. Used for members of earlier versions, which do
-   * not know the question.
+   * not know the request.
    */
   readonly asksForLogin: (member: NodeId) => Promise<boolean | null>;
   readonly changed: () => void;
-}
-
-/** Asks a member whether its configuration has users. */
-interface UsersQuestion {
-  readonly hasUsers: true;
 }
 
 /**
@@ -44,11 +39,7 @@ export class MemberUsers {
 
   constructor(ports: MemberUsersPorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question) => {
-      const isOne = typeof question === 'object' && question !== null && 'hasUsers' in question;
-      if (!isOne) return null;
-      return { hasUsers: ports.hasUsers() || (ports.knowsSettings() ? false : null) };
-    });
+    ports.requests.hasUsers.serve(() => ({ hasUsers: ports.hasUsers() || (ports.knowsSettings() ? false : null) }));
   }
 
   /** The members that have users; null: no member has answered. */
@@ -63,7 +54,7 @@ export class MemberUsers {
     return this.#isKnown;
   }
 
-  /** Repeats the questions until `stop`. */
+  /** Repeats the requests until `stop`. */
   start(): void {
     const { clock } = this.#ports;
     this.#timer = clock.setTimer(alignedDelay(clock.monotonicMs(), everyMs), () => {
@@ -108,10 +99,7 @@ export class MemberUsers {
   }
 
   async #hasUsers(member: NodeId): Promise<boolean | null> {
-    const { questions, asksForLogin } = this.#ports;
-    const answer = await questions.ask(member, { hasUsers: true } satisfies UsersQuestion);
-    if (typeof answer !== 'object' || answer === null) return asksForLogin(member);
-    const { hasUsers } = answer as { readonly hasUsers?: unknown };
-    return hasUsers === null ? null : hasUsers === true;
+    const { reply, failure } = await this.#ports.requests.hasUsers.ask(member);
+    return failure === undefined ? reply.hasUsers : this.#ports.asksForLogin(member);
   }
 }

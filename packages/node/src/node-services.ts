@@ -1,12 +1,7 @@
-import type { Broker } from '@lockstep/core';
-import type { Connection, NodeId } from '@lockstep/kernel';
-import type { ReplicatedLog, AnswerQuestion, MemberQuestions } from '@lockstep/raft-log';
-import type { AccessControl } from '@lockstep/stomp-server';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 
-import type { ClientLimitCounters } from './alarms/limit-alarms.ts';
 import { createAdminServices } from './admin/create-admin-services.ts';
 import type { AdminServices } from './admin/create-admin-services.ts';
-import type { AppliedSettings } from './applied-settings.ts';
 import { DiskHandover } from './disk-handover.ts';
 import { createExplainer } from './explain/create-explainer.ts';
 import type { Explainer } from './explain/explainer.ts';
@@ -14,30 +9,11 @@ import { LoginProbe } from './login-probe.ts';
 import { MemberUsers } from './member-users.ts';
 import { createNodeLinking } from './links/links-of.ts';
 import type { NodeLinking } from './links/links-of.ts';
+import type { NodeParts } from './node-parts.ts';
 import { OperatorPublisher } from './publish/operator-publisher.ts';
-import type { SessionHost } from './session-host.ts';
-import type { BrokerNodeOptions } from './node-options.ts';
-import type { NodeStatus, Readiness } from './status-types.ts';
+import { NodeRequests } from './requests/node-requests.ts';
 import { createMonitoring } from './watch/create-monitoring.ts';
 import type { Monitoring } from './watch/create-monitoring.ts';
-import type { TopicDrops } from './watch/topic-drops.ts';
-
-export interface NodeServicesHost {
-  readonly options: BrokerNodeOptions;
-  readonly log: ReplicatedLog;
-  readonly broker: Broker;
-  readonly host: SessionHost;
-  readonly appliedSettings: AppliedSettings;
-  readonly topicDrops: TopicDrops;
-  readonly clientLimits: ClientLimitCounters;
-  readonly status: () => NodeStatus;
-  readonly readiness: () => Readiness;
-  /** The node that this node considers to be the master; null if there is none. */
-  readonly master: () => NodeId | null;
-  /** Serves the connection like that of a client. */
-  readonly serve: (connection: Connection, access: AccessControl) => void;
-  readonly transferMastership: (to: NodeId) => Promise<void>;
-}
 
 /** The node's services for operators, and its links, which belong to the master. */
 export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
@@ -49,18 +25,25 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
 }
 
 /** Creates the services of a node whose log is open. */
-export function createNodeServices(node: NodeServicesHost): NodeServices {
+export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServices {
   const { options, log, serve } = node;
-  const parts = { ...node, questions: new RequestRouter(log.members.questions) };
+  const members = (): readonly LogMemberStatus[] => log.status.members;
+  const requests = new NodeRequests({
+    node: options.node,
+    log: options.log,
+    questions: log.members.questions,
+    members,
+  });
+  const parts = { ...node, requests };
   const linking = createNodeLinking(parts);
-  const watch = createMonitoring({ ...parts, links: linking.links, backlogs: linking.backlogs });
+  const watch = createMonitoring(parts, linking);
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({
     node: options.node,
     clock: options.clock,
     log: options.log,
-    questions: parts.questions,
-    members: () => log.status.members,
+    requests,
+    members,
     isMaster: () => node.broker.isMaster,
     pressure: () => log.disk.state.pressure,
     transfer: node.transferMastership,
@@ -70,7 +53,7 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
     ...watch,
     ...createAdminServices(parts),
     handover,
-    explainer: createExplainer({ ...parts, links: linking.nodeLinks }),
+    explainer: createExplainer(parts, linking.nodeLinks),
     stop() {
       watch.alarms.stop();
       watch.history.stop();
@@ -82,20 +65,14 @@ export function createNodeServices(node: NodeServicesHost): NodeServices {
 }
 
 /** Returns null if the node has no access control. */
-function memberUsersOf({
-  options,
-  log,
-  questions,
-  master,
-  appliedSettings,
-}: NodeServicesHost & { readonly questions: RequestRouter }): MemberUsers | null {
+function memberUsersOf({ options, log, requests, master, appliedSettings }: NodeParts): MemberUsers | null {
   const { node, clock, network, access } = options;
   if (access === undefined) return null;
   const probe = new LoginProbe({ clock, network, listenersOf: (member) => log.aboutMember(member) });
   const users = new MemberUsers({
     node,
     clock,
-    questions,
+    requests,
     members: () => log.status.members,
     hasUsers: () => access.hasUsers,
     knowsSettings: () => appliedSettings.isKnown,
@@ -106,34 +83,4 @@ function memberUsersOf({
   access.compareWith(users);
   users.start();
   return users;
-}
-
-/**
- * Lets several handlers answer the questions that members ask each other. Each handler returns null for questions that
- * it does not know.
- */
-class RequestRouter implements MemberQuestions {
-  readonly #questions: MemberQuestions;
-  readonly #handlers: AnswerQuestion[] = [];
-  readonly askLeader: MemberQuestions['askLeader'];
-  readonly ask: MemberQuestions['ask'];
-
-  constructor(questions: MemberQuestions) {
-    this.#questions = questions;
-    this.askLeader = (question) => questions.askLeader(question);
-    this.ask = (member, question, timeoutMs) => questions.ask(member, question, timeoutMs);
-    this.#questions.onQuestion((question, asLeader) => this.#answer(question, asLeader));
-  }
-
-  onQuestion(answer: AnswerQuestion): void {
-    this.#handlers.push(answer);
-  }
-
-  async #answer(question: unknown, asLeader: boolean): Promise<unknown> {
-    for (const handler of this.#handlers) {
-      const answer = await handler(question, asLeader);
-      if (answer !== null) return answer;
-    }
-    return null;
-  }
 }

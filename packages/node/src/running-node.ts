@@ -10,7 +10,6 @@ import type { ImportService } from './admin/import-service.ts';
 import type { JobService } from './admin/job-service.ts';
 import type { QueueService } from './admin/queue-service.ts';
 import type { SettingsService } from './admin/settings-service.ts';
-import type { TopicDropService } from './admin/topic-drop-service.ts';
 import type { AppliedSettings } from './applied-settings.ts';
 import type { AlarmService } from './alarms/alarm-service.ts';
 import type { Explanation } from './explain/types.ts';
@@ -19,9 +18,11 @@ import type { LinkService } from './links/link-service.ts';
 import type { MembersChange } from './member-request.ts';
 import type { ListenerKind } from './node-options.ts';
 import type { OperatorPublisher } from './publish/operator-publisher.ts';
+import type { NodeAnswers } from './requests/request-router.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';
 import type { EventFeed } from './watch/event-feed.ts';
 import type { BrokerHistory } from './history/broker-history.ts';
+import type { TopicDrops, TopicDropView } from './watch/topic-drops.ts';
 import type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 
 /** One node of a logical broker, as the program uses it. */
@@ -72,7 +73,12 @@ export interface OperatorServices {
   /** The clients of all nodes. */
   readonly clients: Pick<ClientService, 'all' | 'list' | 'local' | 'close' | 'forgetLogins'>;
   /** Topic messages that subscribers have missed. */
-  readonly topicDrops: Pick<TopicDropService, 'local' | 'list'>;
+  readonly topicDrops: {
+    /** The counts of this node. */
+    readonly local: Pick<TopicDrops, 'list' | 'totals'>;
+    /** The counts of all nodes together, the largest first. */
+    list(): Promise<NodeAnswers<TopicDropView>>;
+  };
   /** Backs up all messages of the broker. */
   readonly backups: Pick<BackupService, 'begin'>;
   /** Imports messages into the running broker. */

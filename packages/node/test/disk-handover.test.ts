@@ -1,9 +1,10 @@
 import { silentLogger } from '@lockstep/kernel';
 import type { Clock, NodeId } from '@lockstep/kernel';
-import type { DiskState, LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
+import type { DiskState, LogMemberStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { DiskHandover } from '../src/disk-handover.ts';
+import { RequestNetwork } from './requests/request-network.ts';
 
 type Pressure = DiskState['pressure'];
 
@@ -24,14 +25,14 @@ class Bench {
       this.#timers.push(timer);
       return { cancel: () => void (this.#timers = this.#timers.filter((one) => one !== timer)) };
     };
+    const network = new RequestNetwork();
+    for (const id of ['b', 'c', 'd'])
+      network.nodes.set(id, async () => (id in this.others ? { pressure: this.others[id] } : null));
     this.handover = new DiskHandover({
       node: 'a' as NodeId,
       clock: { setTimer } as unknown as Clock,
       log: silentLogger,
-      questions: {
-        onQuestion() {},
-        ask: async (id: NodeId) => (id in this.others ? { pressure: this.others[id] } : null),
-      } as unknown as MemberQuestions,
+      requests: network.join('a'),
       members: () =>
         Object.entries(lags).map(([id, lag]) => ({ id, part: 'voter', alive: true, lag }) as LogMemberStatus),
       isMaster: () => this.isMaster,

@@ -1,9 +1,10 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus } from '@lockstep/raft-log';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { MemberUsers } from '../src/member-users.ts';
+import { RequestNetwork } from './requests/request-network.ts';
 
 /** Node d, which has no users, and the answers of the other members. */
 class Bench {
@@ -16,26 +17,24 @@ class Bench {
   hasMaster = true;
   hasUsers = false;
   knowsSettings = true;
-  /** Answers the questions of other members. */
-  answer: AnswerQuestion = async () => null;
+  readonly network = new RequestNetwork();
   /** Takes the place of `answers`. */
   other: Bench | null = null;
   readonly users: MemberUsers;
 
   constructor() {
+    for (const member of ['a', 'b']) {
+      this.network.nodes.set(member, async (json) => {
+        if (this.other !== null) return this.other.network.nodes.get('d')!(json, false);
+        const answer = this.answers.get(member);
+        return typeof answer === 'boolean' ? { hasUsers: answer } : answer;
+      });
+    }
     this.users = new MemberUsers({
       node: 'd' as NodeId,
       clock: this.world.host('d').start().clock,
       members: () => this.members as unknown as readonly LogMemberStatus[],
-      questions: {
-        onQuestion: (answer) => (this.answer = answer),
-        askLeader: () => Promise.resolve(null),
-        ask: async (member, question) => {
-          if (this.other !== null) return this.other.answer(question, false);
-          const answer = this.answers.get(member) ?? null;
-          return answer === null ? null : { hasUsers: answer };
-        },
-      },
+      requests: this.network.join('d'),
       hasUsers: () => this.hasUsers,
       knowsSettings: () => this.knowsSettings,
       hasMaster: () => this.hasMaster,

@@ -17,7 +17,7 @@ export type {
 } from './driver/replicated-log-options.ts';
 export { ReplicatedLog } from './driver/replicated-log.ts';
 export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/operator-requests.ts';
-export type { AnswerQuestion, MemberQuestions } from './driver/membership/application-questions.ts';
+export type { AnswerQuestion, MemberQuestions, QuestionOutcome } from './driver/membership/application-questions.ts';
 export { configurationLevel, supportedLevels } from './driver/levels.ts';
 export type { ChannelHandler } from './driver/cluster/cluster.ts';
 export type { LeaderTerm } from './driver/cluster/election-logger.ts';

@@ -1,10 +1,11 @@
 import type { NodeId, Timer, Clock, LogPosition } from '@lockstep/kernel';
 
 import type { ExportBlock } from '../export/export-blocks.ts';
-import type { AskingNode } from '../ask-nodes.ts';
+import type { AskingNode } from '../requests/node-requests.ts';
 import { Replica } from '@lockstep/core';
 import type { PayloadRead } from '@lockstep/raft-log';
 import { exportBlocks } from '../export/export-blocks.ts';
+import type { BackupPage, BackupPageRequest } from './types.ts';
 
 /** A backup of all messages of the broker that is being made. */
 export interface Backup {
@@ -14,31 +15,19 @@ export interface Backup {
   readonly blocks: AsyncIterable<ExportBlock>;
 }
 
-export interface BackupServicePorts extends AskingNode, BackupCopyPorts {
+export interface BackupServicePorts extends AskingNode {
+  readonly clock: Clock;
+  readonly replica: Pick<Replica, 'snapshot' | 'applied'>;
+  /** Id of the logical broker. */
+  readonly id: string;
+  readonly records: { readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]> };
   readonly isMaster: () => boolean;
-}
-
-/** Asks the leader for the index up to which it has applied the log. */
-interface StandingQuestion {
-  readonly backup: 'standing';
-}
-
-/** Asks the node that makes the copy for a page. The same page may be requested again. */
-interface PageQuestion {
-  readonly backup: { readonly id: string; readonly applied: number; readonly page: number };
-}
-
-/** `block` is null after the last page. */
-interface PageAnswer {
-  readonly block: ExportBlock | null;
-  /** Why the copy can't continue. */
-  readonly failed?: string;
 }
 
 interface BackupInProgress {
   readonly blocks: AsyncGenerator<ExportBlock, void>;
   page: number;
-  answer: Promise<PageAnswer>;
+  answer: Promise<BackupPage>;
   timer: Timer;
 }
 
@@ -53,12 +42,8 @@ export class BackupService {
 
   constructor(ports: BackupServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
-      if (typeof question !== 'object' || question === null || !('backup' in question)) return null;
-      const { backup } = question as StandingQuestion | PageQuestion;
-      if (backup !== 'standing') return this.#nextPage(backup);
-      return asLeader ? ports.replica.applied : null;
-    });
+    ports.requests.appliedPosition.serve(() => ports.replica.applied);
+    ports.requests.backupPage.serve((request) => this.#nextPage(request));
   }
 
   /** Cancels the timers. */
@@ -68,10 +53,9 @@ export class BackupService {
 
   /** Returns null if there is no master, because then nobody knows what has been acknowledged. */
   async begin(): Promise<Backup | null> {
-    const { node, questions } = this.#ports;
-    const standing = await questions.askLeader({ backup: 'standing' } satisfies StandingQuestion);
-    if (standing === null) return null;
-    const applied = standing.answer as number;
+    const { node, requests } = this.#ports;
+    const { reply: applied, failure } = await requests.appliedPosition.ask();
+    if (failure !== undefined) return null;
     const slave = this.#ports.isMaster() ? this.#bestSlave() : null;
     if (slave === null) return { from: node, blocks: backupCopy(this.#ports, applied) };
     return { from: slave, blocks: this.#copyFrom(slave, applied) };
@@ -88,19 +72,20 @@ export class BackupService {
     const { node, clock } = this.#ports;
     const id = `${node}-${clock.wallMs()}-${this.#backups++}`;
     for (let page = 0; ; page++) {
-      const { block, failed } = await this.#requestPage(slave, { backup: { id, applied, page } });
+      const { block, failed } = await this.#requestPage(slave, { id, applied, page });
       if (failed !== undefined) throw new Error(failed);
       if (block === null) return;
       yield block;
     }
   }
 
-  async #requestPage(slave: NodeId, question: PageQuestion): Promise<PageAnswer> {
-    const { clock, questions } = this.#ports;
+  async #requestPage(slave: NodeId, request: BackupPageRequest): Promise<BackupPage> {
+    const { clock, requests } = this.#ports;
     const fromMs = clock.monotonicMs();
     do {
-      const answer = (await questions.ask(slave, question)) as PageAnswer | null;
-      if (answer !== null) return answer;
+      const { reply, failure } = await requests.backupPage.ask(slave, request);
+      if (failure === undefined) return reply;
+      if (failure === 'malformed') throw new Error(`node ${slave}, which makes the copy, has sent a malformed page`);
       // A request to an unreachable member fails at once.
       await new Promise<void>((resolve) => void clock.setTimer(100, resolve));
     } while (clock.monotonicMs() - fromMs < silenceMs);
@@ -108,7 +93,7 @@ export class BackupService {
   }
 
   /** Returns a page of a copy that this node makes. */
-  #nextPage({ id, applied, page }: PageQuestion['backup']): Promise<PageAnswer> {
+  #nextPage({ id, applied, page }: BackupPageRequest): Promise<BackupPage> {
     const { clock } = this.#ports;
     let backup = this.#backupsInProgress.get(id);
     if (backup === undefined) {
@@ -132,21 +117,13 @@ export class BackupService {
   }
 }
 
-async function readNext(blocks: AsyncGenerator<ExportBlock, void>): Promise<PageAnswer> {
+async function readNext(blocks: AsyncGenerator<ExportBlock, void>): Promise<BackupPage> {
   try {
     const { value, done } = await blocks.next();
     return { block: done === true ? null : value };
   } catch (error) {
     return { block: null, failed: (error as Error).message };
   }
-}
-
-export interface BackupCopyPorts {
-  readonly clock: Clock;
-  readonly replica: Pick<Replica, 'snapshot' | 'applied'>;
-  /** Id of the logical broker. */
-  readonly id: string;
-  readonly records: { readPayloads(positions: readonly LogPosition[]): Promise<readonly PayloadRead[]> };
 }
 
 const pollMs = 20;
@@ -158,8 +135,8 @@ const catchUpTimeoutMs = 30_000;
  * settled meanwhile may be missing. Needs the memory of a second index of all messages. @throws Error if a message
  * can't be read or the node is too far behind.
  */
-export async function* backupCopy(
-  { clock, replica, id, records }: BackupCopyPorts,
+async function* backupCopy(
+  { clock, replica, id, records }: BackupServicePorts,
   applied: number,
 ): AsyncGenerator<ExportBlock, void> {
   const pause = (ms: number): Promise<void> => new Promise((resolve) => void clock.setTimer(ms, resolve));

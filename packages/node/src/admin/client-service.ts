@@ -2,53 +2,11 @@ import type { SubscriptionDetails } from '@lockstep/core';
 import { isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
-import { askNodes } from '../ask-nodes.ts';
-import type { AskingNode, NodeAnswers } from '../ask-nodes.ts';
+import type { AskingNode, ClientListRequest } from '../requests/node-requests.ts';
+import type { NodeAnswers } from '../requests/request-router.ts';
 import { PageMaker, withCost } from './paging.ts';
 import type { ListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
-
-/** A client's connection to a node. */
-export interface ConnectionView {
-  /** The session id from CONNECTED. */
-  readonly id: string;
-  readonly node: NodeId;
-  /** Address of the client, `host:port`. */
-  readonly client: string;
-  readonly user: string | null;
-  /** The first `groupsMax` groups of the user. A node of an earlier version reports none. */
-  readonly groups?: readonly string[];
-  /** Number of further groups; absent: none. */
-  readonly moreGroups?: number;
-  readonly subscriptions: number;
-  /** Messages delivered to the client and not settled. */
-  readonly unsettled: number;
-  /** Bytes written for the client and not received by it. */
-  readonly unsentBytes: number;
-}
-
-/** A subscription of a client. */
-export interface SubscriptionView {
-  readonly destination: string;
-  /** Id of the session. */
-  readonly connection: string;
-  /** The session's number of the subscription. */
-  readonly subscription: number;
-  readonly node: NodeId;
-  readonly client: string;
-  readonly unsettled: number;
-  /** Only for topics: messages beyond the prefetch limit, and messages dropped because too many waited. */
-  readonly waitingMessages: number;
-  readonly waitingBytes: number;
-  readonly droppedMessages: number;
-}
-
-export interface TopicView {
-  readonly name: string;
-  readonly consumers: number;
-  readonly waitingMessages: number;
-  readonly waitingBytes: number;
-  readonly droppedMessages: number;
-}
+import type { CloseRequest, ConnectionView, SubscriptionView, TopicView } from './types.ts';
 
 /** A page that combines the answers of all nodes. */
 export interface NodePageAnswers<Item> {
@@ -83,18 +41,19 @@ export interface ClientServicePorts extends AskingNode {
 
 type ListKind = 'connections' | 'subscriptions' | 'topics';
 
-/** Earlier versions ask for a list by its name alone, and get its beginning. */
-type ClientQuestion =
-  | 'connections'
-  | 'subscriptions'
-  /** Earlier versions ignore `forget`. */
-  | { readonly close: string; readonly forget?: string | null }
-  | { readonly list: ListKind; readonly wish: ListQuery };
-
 interface RowTypes {
   readonly connections: ConnectionView;
   readonly subscriptions: SubscriptionView;
   readonly topics: TopicView;
+}
+
+/** One of the three lists. */
+interface ClientList<Row> extends RowDescription<Row> {
+  readonly request: ClientListRequest<Row>;
+  /** The rows of this node. */
+  readonly rows: () => RowSource<Row>;
+  /** Combines the rows of all nodes. */
+  readonly merge: (pages: readonly (readonly Row[])[]) => Steps<readonly Row[]>;
 }
 
 /** The cost of a row in the units of `Steps`. */
@@ -102,44 +61,56 @@ const rowCost = 8;
 /** A token can have hundreds of groups, and a page of connections is one message between nodes. */
 const groupsMax = 100;
 const allRows: ListQuery = { limit: 2000, after: null, search: '', sort: '', descending: false, readsAll: true };
-const unpagedRowsMax = 10_000;
-/** A busy node with a long list needs many turns for an answer. */
-const answerMs = 5000;
-
-const clientRowKinds: { readonly [What in ListKind]: RowDescription<RowTypes[What]> } = {
-  connections: { keyOf: ({ id }) => id, textsOf: ({ id, client, user }) => [id, client, user] },
-  subscriptions: {
-    // A subscription to several queues has a row for each.
-    keyOf: ({ connection, subscription, destination }) => `${connection} ${subscription} ${destination}`,
-    textsOf: ({ connection, destination, client }) => [connection, destination, client],
-  },
-  topics: { keyOf: ({ name }) => name, textsOf: ({ name }) => [name] },
-};
+const firstRows: ListQuery = { ...allRows, limit: 10_000 };
 
 /** Shows and closes client connections of all nodes, on whichever node an operator asks. */
 export class ClientService {
   readonly #ports: ClientServicePorts;
+  readonly #lists: { readonly [What in ListKind]: ClientList<RowTypes[What]> };
 
   constructor(ports: ClientServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question) => {
-      const isClientQuestion = typeof question === 'object' && question !== null && 'clients' in question;
-      return isClientQuestion ? this.#answer(question.clients as ClientQuestion) : null;
-    });
+    const { requests } = ports;
+    this.#lists = {
+      connections: this.#serveList({
+        request: requests.listConnections,
+        rows: () => this.#connections(),
+        merge: joinPages,
+        keyOf: ({ id }) => id,
+        textsOf: ({ id, client, user }) => [id, client, user],
+      }),
+      subscriptions: this.#serveList({
+        request: requests.listSubscriptions,
+        rows: () => this.#subscriptions(),
+        merge: joinPages,
+        // A subscription to several queues has a row for each.
+        keyOf: ({ connection, subscription, destination }) => `${connection} ${subscription} ${destination}`,
+        textsOf: ({ connection, destination, client }) => [connection, destination, client],
+      }),
+      topics: this.#serveList({
+        request: requests.listTopics,
+        rows: () => this.#topics(),
+        merge: mergeTopics,
+        keyOf: ({ name }) => name,
+        textsOf: ({ name }) => [name],
+      }),
+    };
+    requests.firstConnections.serve(async () => (await this.#page(this.#lists.connections, firstRows)).items);
+    requests.firstSubscriptions.serve(async () => (await this.#page(this.#lists.subscriptions, firstRows)).items);
+    requests.closeConnection.serve((request) => this.#closeHere(request));
   }
 
   /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
   async all<What extends ListKind>(what: What, search: string = ''): Promise<NodeAnswers<RowTypes[What]>> {
     const { node, members, clock } = this.#ports;
+    const list = this.#lists[what];
     const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
     const asked = [{ id: node, alive: true }, ...others];
     const lists = await Promise.all(
-      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, what, search) : null)),
+      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, search) : null)),
     );
     const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
-    const pages = lists.flatMap((list) => list ?? []);
-    const items = await runInTurns(clock, what === 'topics' ? mergeTopics(pages as TopicView[][]) : joinPages(pages));
-    return { items: items as readonly RowTypes[What][], missing };
+    return { items: await runInTurns(clock, list.merge(lists.flatMap((pages) => pages ?? []))), missing };
   }
 
   /**
@@ -151,20 +122,16 @@ export class ClientService {
     query: ListQuery,
     isVisible?: (row: RowTypes[What]) => boolean,
   ): Promise<NodePageAnswers<RowTypes[What]>> {
-    const kind: RowDescription<RowTypes[What]> = clientRowKinds[what];
+    const list = this.#lists[what];
     // The figures of a topic must be added up over all nodes before the topic can be sorted.
     if (isVisible !== undefined || (what === 'topics' && query.sort !== 'name')) {
       const { items, missing } = await this.all(what, query.search);
-      return { page: await this.#ports.pager.page(query, kind, withCost(items, rowCost, isVisible)), missing };
+      return { page: await this.#ports.pager.page(query, list, withCost(items, rowCost, isVisible)), missing };
     }
-    const { items: pages, missing } = await this.#askAll<Page<RowTypes[What]>>({ list: what, wish: query });
-    const rows = pages.map(({ items }) => items);
-    const merged = await runInTurns(
-      this.#ports.clock,
-      what === 'topics' ? mergeTopics(rows as (readonly TopicView[])[]) : joinPages(rows),
-    );
-    const maker = new PageMaker(query, kind);
-    for (const row of merged) maker.add(row as RowTypes[What]);
+    const { items: pages, missing } = await list.request.collect(query);
+    const merged = await runInTurns(this.#ports.clock, list.merge(pages.map(({ items }) => items)));
+    const maker = new PageMaker(query, list);
+    for (const row of merged) maker.add(row);
     const counts = pages.map(({ matched }) => matched);
     const matched = what === 'topics' ? Math.max(merged.length, ...counts) : counts.reduce((sum, one) => sum + one, 0);
     const page = maker.page(matched);
@@ -175,8 +142,8 @@ export class ClientService {
 
   /** Connections and the requested page of topics of this node only. */
   async local(topics: ListQuery): Promise<LocalClients> {
-    const { items } = await this.#page('connections', { ...allRows, limit: Infinity });
-    return { connections: items as ConnectionView[], topics: (await this.#page('topics', topics)) as Page<TopicView> };
+    const { items } = await this.#page(this.#lists.connections, { ...allRows, limit: Infinity });
+    return { connections: items, topics: await this.#page(this.#lists.topics, topics) };
   }
 
   /**
@@ -187,54 +154,40 @@ export class ClientService {
     // The client may reconnect at once, to any node.
     const user = (await this.all('connections', connection)).items.find(({ id }) => id === connection)?.user ?? null;
     if (user !== null) await this.forgetLogins(user);
-    const { items } = await this.#askAll<true>({ close: connection });
+    const { items } = await this.#ports.requests.closeConnection.collect({ close: connection });
     return items.length > 0;
   }
 
   /** All nodes that answer ask the directory at the next login of this user, or with null of every user. */
   async forgetLogins(user: string | null): Promise<void> {
-    await this.#askAll({ close: '', forget: user });
+    await this.#ports.requests.closeConnection.collect({ close: '', forget: user });
   }
 
-  async #askAll<Item>(question: ClientQuestion): Promise<NodeAnswers<Item>> {
-    const [local, { items, missing }] = await Promise.all([
-      this.#answer(question),
-      askNodes<Item>(this.#ports, { clients: question }, answerMs),
-    ]);
-    return { items: [...(local as readonly Item[]), ...items], missing };
+  #serveList<Row extends object>(list: ClientList<Row>): ClientList<Row> {
+    list.request.serve(async (query) => [await this.#page(list, query)]);
+    return list;
   }
 
   /** Returns the rows of all pages of one node; null if it has not answered. */
-  async #readPages(from: NodeId, list: ListKind, search: string): Promise<(readonly object[])[] | null> {
-    const { node, questions, clock } = this.#ports;
-    const pages: (readonly object[])[] = [];
+  async #readPages<Row>(from: NodeId, list: ClientList<Row>, search: string): Promise<(readonly Row[])[] | null> {
+    const pages: (readonly Row[])[] = [];
     for (let after: string | null = null; ;) {
-      const question: ClientQuestion = { list, wish: { ...allRows, search, after } };
-      const answer: unknown = await (from === node
-        ? this.#answer(question)
-        : questions.ask(from, { clients: question }, answerMs));
-      const page: Page<object> | undefined = Array.isArray(answer)
-        ? (answer[0] as Page<object> | undefined)
-        : undefined;
+      const page: Page<Row> | undefined = (await list.request.ask(from, { ...allRows, search, after })).reply?.[0];
       if (page === undefined) return null;
       pages.push(page.items);
       if (page.next === null) return pages;
       after = page.next;
-      await new Promise<void>((resolve) => clock.atNextTurn(resolve));
+      await new Promise<void>((resolve) => this.#ports.clock.atNextTurn(resolve));
     }
   }
 
-  async #answer(question: ClientQuestion): Promise<readonly (object | true)[]> {
-    if (typeof question === 'string') return (await this.#page(question, { ...allRows, limit: unpagedRowsMax })).items;
-    if ('list' in question) return [await this.#page(question.list, question.wish)];
-    if (question.forget !== undefined) this.#ports.forgetLogins?.(question.forget);
-    return this.#ports.close(question.close as SessionId) ? [true] : [];
+  #closeHere({ close, forget }: CloseRequest): readonly true[] {
+    if (forget !== undefined) this.#ports.forgetLogins?.(forget);
+    return this.#ports.close(close as SessionId) ? [true] : [];
   }
 
-  #page(what: ListKind, query: ListQuery): Promise<Page<object>> {
-    const rows =
-      what === 'topics' ? this.#topics() : what === 'connections' ? this.#connections() : this.#subscriptions();
-    return this.#ports.pager.page<object>(query, clientRowKinds[what] as RowDescription<object>, rows);
+  #page<Row extends object>(list: ClientList<Row>, query: ListQuery): Promise<Page<Row>> {
+    return this.#ports.pager.page(query, list, list.rows());
   }
 
   *#connections(): RowSource<ConnectionView> {
@@ -279,8 +232,8 @@ export class ClientService {
   }
 }
 
-function* joinPages(pages: readonly (readonly object[])[]): Steps<readonly object[]> {
-  const rows: object[] = [];
+function* joinPages<Row>(pages: readonly (readonly Row[])[]): Steps<readonly Row[]> {
+  const rows: Row[] = [];
   for (const page of pages) {
     for (const row of page) rows.push(row);
     yield page.length;
@@ -289,7 +242,7 @@ function* joinPages(pages: readonly (readonly object[])[]): Steps<readonly objec
 }
 
 /** Merges the entries of each topic. */
-function* mergeTopics(pages: readonly (readonly TopicView[])[]): Steps<readonly object[]> {
+function* mergeTopics(pages: readonly (readonly TopicView[])[]): Steps<readonly TopicView[]> {
   const topics = new Map<string, TopicView>();
   for (const page of pages) {
     for (const part of page) addTopic(topics, part);

@@ -1,33 +1,14 @@
 import type { Broker, Replica } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
-import { askNodes } from '../ask-nodes.ts';
-import type { AskingNode, NodeAnswers } from '../ask-nodes.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { NodeAnswers } from '../requests/request-router.ts';
 import { formatQuantity, formatDuration } from '../explain/wording.ts';
+import type { ClockOutcome, ClockRequest, ClockView } from './types.ts';
 
-/** An item of `GET /api/v1/clocks`. */
-export interface ClockView {
+export interface ClockServicePorts {
   readonly node: NodeId;
-  /** Whether the node is the master, whose time is the broker's. The other nodes follow it. */
-  readonly isMaster: boolean;
-  /**
-   * The wall clock of the node's machine and the broker's time as the node knows it, in milliseconds since the epoch.
-   */
-  readonly clockMs: number;
-  readonly brokerMs: number;
-}
-
-export interface ClockRequest {
-  /** Set the time even if messages expire because of it. */
-  readonly force: boolean;
-}
-
-export type ClockOutcome =
-  /** Milliseconds by which the broker's time has moved forwards; negative: backwards. */
-  | { readonly done: true; readonly byMs: number }
-  | { readonly done: false; readonly why: 'refused' | 'busy' | 'no-leader'; readonly reason: string };
-
-export interface ClockServicePorts extends AskingNode {
+  readonly requests: NodeRequests;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly broker: {
     readonly isMaster: boolean;
@@ -45,22 +26,18 @@ export class ClockService {
 
   constructor(ports: ClockServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
-      if (typeof question !== 'object' || question === null) return null;
-      if ('clocks' in question) return [this.#localClock];
-      return asLeader && 'setTime' in question ? this.#setTime(question.setTime as ClockRequest) : null;
-    });
+    ports.requests.clocks.serve(() => [this.#localClock]);
+    ports.requests.setTime.serve((request) => this.#setTime(request));
   }
 
-  async list(): Promise<NodeAnswers<ClockView>> {
-    const { items, missing } = await askNodes<ClockView>(this.#ports, { clocks: true });
-    return { items: [this.#localClock, ...items], missing };
+  list(): Promise<NodeAnswers<ClockView>> {
+    return this.#ports.requests.clocks.collect();
   }
 
   /** Sets the broker's time to the master's wall clock. */
   async set(request: ClockRequest): Promise<ClockOutcome> {
-    const answered = await this.#ports.questions.askLeader({ setTime: request });
-    if (answered !== null && answered.answer !== null) return answered.answer as ClockOutcome;
+    const { reply, failure } = await this.#ports.requests.setTime.ask(request);
+    if (failure === undefined) return reply;
     const reason =
       'no master that can set the time has answered: find the master with `lockstep status`; if its version is older, upgrade it, or transfer mastership with `lockstep transfer`';
     return { done: false, why: 'no-leader', reason };

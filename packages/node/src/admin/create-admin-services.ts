@@ -1,12 +1,9 @@
-import type { Broker } from '@lockstep/core';
-import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import { messageFilter } from '@lockstep/stomp-server';
 
-import type { AppliedSettings } from '../applied-settings.ts';
 import { nodeLimits } from '../node-limits.ts';
-import type { BrokerNodeOptions } from '../node-options.ts';
-import type { SessionHost } from '../session-host.ts';
-import type { TopicDrops } from '../watch/topic-drops.ts';
+import type { NodeParts } from '../node-parts.ts';
+import type { OperatorServices } from '../running-node.ts';
+import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { BackupService } from './backup-service.ts';
 import { ClockService } from './clock-service.ts';
 import { ClientService } from './client-service.ts';
@@ -17,17 +14,6 @@ import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';
 import { SettingsService } from './settings-service.ts';
-import { TopicDropService } from './topic-drop-service.ts';
-
-export interface AdminServicesHost {
-  readonly options: Pick<BrokerNodeOptions, 'broker' | 'node' | 'clock' | 'journal' | 'limits' | 'access'>;
-  readonly log: ReplicatedLog;
-  readonly broker: Broker;
-  readonly questions: MemberQuestions;
-  readonly host: SessionHost;
-  readonly appliedSettings: AppliedSettings;
-  readonly topicDrops: TopicDrops;
-}
 
 /** Services for operators, available on every node. `work` must be notified when entries are applied. */
 export interface AdminServices {
@@ -40,14 +26,14 @@ export interface AdminServices {
   readonly forecasts: ForecastService;
   readonly imports: ImportService;
   readonly settings: SettingsService;
-  readonly topicDrops: TopicDropService;
+  readonly topicDrops: OperatorServices['topicDrops'];
   /** Called after the log has been closed, so no new requests arrive. */
   close(): void;
 }
 
 /** Creates the services of a node. */
-export function createAdminServices(parts: AdminServicesHost): AdminServices {
-  const { options, log: records, broker, questions, host, appliedSettings: applied } = parts;
+export function createAdminServices(parts: NodeParts): AdminServices {
+  const { options, log: records, broker, requests, host, topicDrops, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
   const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
@@ -56,7 +42,7 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
     clock,
     broker,
     records,
-    questions,
+    requests,
     pager,
     work,
     replica: broker.replica,
@@ -81,6 +67,7 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
     },
     sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
   });
+  requests.topicDrops.serve(() => topicDrops.list());
   return {
     work,
     clients,
@@ -88,10 +75,16 @@ export function createAdminServices(parts: AdminServicesHost): AdminServices {
     imports,
     queueAdmin: new QueueService(common),
     clocks: new ClockService(common),
-    forecasts: new ForecastService(common),
+    forecasts: new ForecastService(clock, broker, requests),
     jobs: new JobService(common),
     settings: new SettingsService({ ...common, applied, level: () => records.level }),
-    topicDrops: new TopicDropService(common, parts.topicDrops),
+    topicDrops: {
+      local: topicDrops,
+      async list() {
+        const { items, missing } = await requests.topicDrops.collect();
+        return { items: mergeTopicDrops(items), missing };
+      },
+    },
     close() {
       pager.close();
       backups.close();

@@ -1,36 +1,10 @@
 import type { ImportedMessage, Mastership, MessageImport, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
-import type { MemberQuestions } from '@lockstep/raft-log';
 
 import { ExportFileError, ExportFileReader } from '../export/export-file.ts';
 import type { ExportedBinding } from '../export/export-file.ts';
-
-/** Complete lines of an export. */
-export interface ImportBlock {
-  /** Id of the import, chosen by the client. */
-  readonly id: string;
-  /**
-   * Blocks are numbered from 0. A block can arrive twice, the second time at another master. So that a repeated import
-   * is recognized, the first block is never the last.
-   */
-  readonly number: number;
-  readonly text: string;
-  /** Whether this is the last block, which makes the messages visible. */
-  readonly last: boolean;
-}
-
-export type ImportOutcome =
-  /** `messages`: number of messages received so far. */
-  | { readonly done: true; readonly messages: number }
-  /**
-   * `unknown`: either all messages were imported or none. All other reasons: none. `interrupted`: the client can start
-   * again.
-   */
-  | {
-      readonly done: false;
-      readonly why: 'refused' | 'busy' | 'interrupted' | 'no-leader' | 'unknown';
-      readonly reason: string;
-    };
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { ImportBlock, ImportOutcome } from './types.ts';
 
 export interface ImportServicePorts {
   readonly clock: Clock;
@@ -39,7 +13,7 @@ export interface ImportServicePorts {
     readonly mastershipNumber: number;
     readonly replica: Pick<Replica, 'applied' | 'storeBytes' | 'indexBytes'>;
   };
-  readonly questions: MemberQuestions;
+  readonly requests: NodeRequests;
   /** Bytes; see `BrokerOptions`. */
   readonly limits: {
     readonly commandBytesMax: number;
@@ -101,10 +75,7 @@ export class ImportService {
 
   constructor(ports: ImportServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
-      if (!asLeader || typeof question !== 'object' || question === null || !('import' in question)) return null;
-      return this.#answer(question.import as ImportBlock);
-    });
+    ports.requests.importBlock.serve((block) => this.#answer(block));
   }
 
   /** Cancels the timer. */
@@ -115,11 +86,10 @@ export class ImportService {
   /** Resolves when a majority has stored the block; for the last block, when the messages are visible. */
   async take(block: ImportBlock): Promise<ImportOutcome> {
     for (let tries = 1; ; tries++) {
-      const answered = await this.#ports.questions.askLeader({ import: block });
-      const outcome = (answered?.answer ?? null) as ImportOutcome | null;
+      const { reply: outcome, failure } = await this.#ports.requests.importBlock.ask(block);
       // The new master does not know whether the previous one completed the import.
       if (outcome?.done === false && outcome.why === 'interrupted' && block.last && tries > 1) return unknown;
-      if (outcome !== null) return outcome;
+      if (failure === undefined) return outcome;
       if (tries === triesMax) return block.last ? unknown : noMaster;
       await this.#pause(tryAgainMs);
     }

@@ -2,9 +2,10 @@ import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
 import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
 import { jobQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import type { MemberQuestions } from '@lockstep/raft-log';
 
 import type { DeliveryRecordSource } from '../effect-delivery.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { JobOutcome } from './types.ts';
 
 /** A scheduled message, as an item of `GET /api/v1/jobs`. */
 export interface JobView {
@@ -23,10 +24,6 @@ export interface JobView {
   readonly cron: string;
 }
 
-export type JobOutcome =
-  | { readonly done: true }
-  | { readonly done: false; readonly why: 'not-found' | 'busy' | 'no-leader'; readonly reason: string };
-
 export interface JobServicePorts {
   readonly clock: Clock;
   readonly broker: {
@@ -35,7 +32,7 @@ export interface JobServicePorts {
     readonly replica: Pick<Replica, 'scheduledJobs'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
-  readonly questions: MemberQuestions;
+  readonly requests: NodeRequests;
   /** Schedules a turn. */
   readonly wake: () => void;
 }
@@ -63,10 +60,7 @@ export class JobService {
 
   constructor(ports: JobServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
-      if (!asLeader || typeof question !== 'object' || question === null || !('removeJob' in question)) return null;
-      return this.#remove(String(question.removeJob));
-    });
+    ports.requests.removeJob.serve((id) => this.#remove(id));
   }
 
   /** Sorted by the next time. */
@@ -84,8 +78,7 @@ export class JobService {
   }
 
   async remove(id: string): Promise<JobOutcome> {
-    const answered = await this.#ports.questions.askLeader({ removeJob: id });
-    return (answered?.answer as JobOutcome | null | undefined) ?? notMaster;
+    return (await this.#ports.requests.removeJob.ask(id)).reply ?? notMaster;
   }
 
   async #remove(id: string): Promise<JobOutcome> {

@@ -3,10 +3,12 @@ import type { BrowsedMessage, Mastership, QueueAccount, QueueStatus, Replica, St
 import { isNamedQueue } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
-import type { MemberQuestions } from '@lockstep/raft-log';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import { declined } from '../requests/request-router.ts';
+import type { Declined } from '../requests/request-router.ts';
 import { withCost } from './paging.ts';
 import type { ListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
@@ -33,17 +35,10 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
       'eachQueue' | 'queueNames' | 'queueStatuses' | 'describeQueue' | 'accountNames' | 'accountOf' | 'totalAccount'
     >;
   };
-  readonly questions: MemberQuestions;
+  readonly requests: NodeRequests;
   readonly work: QueueWork;
   readonly pager: Pager;
 }
-
-/** A question from one node to the master. */
-type QueueQuestion =
-  | { readonly order: QueueAdminRequest; readonly cursor: QueueAdminCursor | null }
-  | { readonly page: PageQuery }
-  | { readonly queue: string }
-  | { readonly list: ListQuery };
 
 /** How often, and at which interval, the master is asked. */
 const attemptsMax = 12;
@@ -65,7 +60,11 @@ export class QueueService {
 
   constructor(ports: QueueServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion((question, asLeader) => this.#answer(question, asLeader));
+    const { requests } = ports;
+    requests.changeQueue.serve(this.#afterAnswered(({ order, cursor }) => ports.work.carryOut(order, cursor)));
+    requests.browseQueue.serve(this.#afterAnswered((query) => this.#page(query)));
+    requests.describeQueue.serve(this.#afterAnswered(async (queue) => this.#view(queue, true) ?? 'none'));
+    requests.listQueues.serve(this.#afterAnswered((query) => this.listLocal(query)));
   }
 
   /**
@@ -95,9 +94,9 @@ export class QueueService {
     let messages = 0;
     let withoutOrigin = 0;
     for (let attempts = 1; ;) {
-      const step = (await this.#ask({ order, cursor })) as QueueAdminStep | null;
+      const step: QueueAdminStep | undefined = (await this.#ports.requests.changeQueue.ask({ order, cursor })).reply;
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
-      if (step !== null && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
+      if (step !== undefined && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;
         if (!step.done) return { ...step, messages };
         withoutOrigin += step.withoutOrigin ?? 0;
@@ -114,7 +113,7 @@ export class QueueService {
       // A request with a message count can't be repeated, because it must be known how many messages were moved.
       const isRepeatable = order.type !== 'move' || order.count === null;
       if (attempts++ < attemptsMax && isRepeatable) await this.#pause(retryMs);
-      else if (step !== null) return { ...step, messages };
+      else if (step !== undefined) return { ...step, messages };
       else {
         const reason =
           'no master has answered, and the request may have been carried out in part: check the queue and try again';
@@ -128,33 +127,26 @@ export class QueueService {
    * may know no consumers.
    */
   async list(query: ListQuery): Promise<Page<QueueStatus>> {
-    return ((await this.#ask({ list: query })) as Page<QueueStatus> | null) ?? this.listLocal(query);
+    return (await this.#ports.requests.listQueues.ask(query)).reply ?? this.listLocal(query);
   }
 
   /** Returns null if the queue is unknown. */
   async queue(name: string): Promise<QueueAdminView | null> {
-    const view = (await this.#ask({ queue: name })) as QueueAdminView | 'none' | null;
+    const { reply: view } = await this.#ports.requests.describeQueue.ask(name);
     return view === 'none' ? null : (view ?? this.#view(name, false));
   }
 
   /** Returns null if no master has answered. */
   async page(query: PageQuery): Promise<MessagesPage | null> {
-    return (await this.#ask({ page: query })) as MessagesPage | null;
+    return (await this.#ports.requests.browseQueue.ask(query)).reply ?? null;
   }
 
-  async #ask(question: QueueQuestion): Promise<unknown> {
-    const answered = await this.#ports.questions.askLeader({ care: question });
-    return answered?.answer ?? null;
-  }
-
-  async #answer(request: unknown, asLeader: boolean): Promise<unknown> {
-    if (!asLeader || typeof request !== 'object' || request === null || !('care' in request)) return null;
-    const question = request.care as QueueQuestion;
-    await this.#ports.work.awaitAnswered();
-    if ('order' in question) return this.#ports.work.carryOut(question.order, question.cursor);
-    if ('page' in question) return this.#page(question.page);
-    if ('queue' in question) return this.#view(question.queue, true) ?? 'none';
-    return 'list' in question ? this.listLocal(question.list) : null;
+  /** Lets a handler see all messages whose producers have their RECEIPTs. */
+  #afterAnswered<Request, Reply>(handler: (request: Request) => Promise<Reply>): (request: Request) => Promise<Reply> {
+    return async (request) => {
+      await this.#ports.work.awaitAnswered();
+      return handler(request);
+    };
   }
 
   /** Returns the queues as this node sees them, without asking others. */
@@ -194,10 +186,10 @@ export class QueueService {
     return { ...status, consumers, unsettled: status.depth - ready, ready, by: node, confirmed };
   }
 
-  async #page({ queue, from, limit, bodyBytes }: PageQuery): Promise<MessagesPage | null> {
+  async #page({ queue, from, limit, bodyBytes }: PageQuery): Promise<MessagesPage | Declined> {
     const { broker, records } = this.#ports;
     const found = broker.master?.queueAdmin?.browse(queue, from, limit + 1);
-    if (found === undefined) return null;
+    if (found === undefined) return declined;
     let bytes = 0;
     const pageMessages = found.slice(0, limit).filter(({ size }, i) => {
       bytes += size;

@@ -3,13 +3,13 @@ import type { SettingsRevision } from '@lockstep/core';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { AppliedSettings, SettingsCheck } from '../applied-settings.ts';
-import { askNodes } from '../ask-nodes.ts';
-import type { AskingNode, NodeAnswers } from '../ask-nodes.ts';
+import { settingsMs } from '../requests/node-requests.ts';
+import type { AskingNode } from '../requests/node-requests.ts';
+import { declined } from '../requests/request-router.ts';
+import type { Declined, NodeAnswers } from '../requests/request-router.ts';
 import { formatList } from '../explain/wording.ts';
 import type { QueueWork } from './queue-work.ts';
-
-/** A revision without its document. */
-export type SettingsChange = Omit<SettingsRevision, 'document'>;
+import type { SettingsChange } from './types.ts';
 
 export interface SettingsAnswer<Value> {
   readonly value: Value;
@@ -32,18 +32,10 @@ export interface SettingsServicePorts extends AskingNode {
   readonly level: () => number;
 }
 
-type SettingsQuestion =
-  | { readonly read: number | null }
-  | { readonly history: true }
-  | { readonly add: SettingsRevision }
-  | { readonly check: string }
-  | { readonly confirm: number };
-
 /** How long a request waits for a master, so that it outlasts a fail-over. */
 const masterWaitMs = 6000;
 /** The feature level of a new cluster rises just after its first election. */
 const levelWaitMs = 3000;
-const memberWaitMs = 2000;
 const pollMs = 20;
 
 const outdated = { done: false, why: 'outdated', reason: 'the settings have been changed meanwhile' } as const;
@@ -54,32 +46,35 @@ export class SettingsService {
 
   constructor(ports: SettingsServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question, asLeader) => {
-      if (typeof question !== 'object' || question === null || !('settings' in question)) return null;
-      return this.#answer(question.settings as SettingsQuestion, asLeader);
-    });
+    const { requests, applied, isMaster } = ports;
+    const isReady = (): boolean => isMaster() && applied.isKnown;
+    requests.readSettings.serve((revision) => (isReady() ? this.#find(revision) : declined));
+    requests.settingsHistory.serve(() => (isReady() ? this.#history() : declined));
+    requests.addSettings.serve((revision) => (isReady() ? this.#add(revision) : declined));
+    requests.checkSettings.serve((document) => this.#check(document));
+    requests.confirmSettings.serve((revision) => this.#confirm(revision));
   }
 
   /** Returns that revision, or with null the latest. The value is null if the history does not have it. */
   async read(revision: number | null): Promise<SettingsAnswer<SettingsRevision | null>> {
-    const answer = await this.#askMaster<readonly SettingsRevision[]>({ read: revision });
-    return { value: (answer ?? this.#find(revision))[0] ?? null, confirmed: answer !== null };
+    const { reply, failure } = await this.#ports.requests.readSettings.ask(revision);
+    return { value: (reply ?? this.#find(revision))[0] ?? null, confirmed: failure === undefined };
   }
 
   /** Newest first. */
   async history(): Promise<SettingsAnswer<readonly SettingsChange[]>> {
-    const answer = await this.#askMaster<readonly SettingsChange[]>({ history: true });
-    return { value: answer ?? this.#history(), confirmed: answer !== null };
+    const { reply, failure } = await this.#ports.requests.settingsHistory.ask();
+    return { value: reply ?? this.#history(), confirmed: failure === undefined };
   }
 
   /** Returns the latest revision as the basis of a change, or why the settings can't be changed now. */
   async readForChange(): Promise<
     SettingsRevision | { readonly why: 'refused' | 'no-leader'; readonly reason: string }
   > {
-    const { level, members, node } = this.#ports;
+    const { level, members, node, requests } = this.#ports;
     const latest = await this.#retry(masterWaitMs, async () => {
-      const answer = await this.#askMaster<readonly SettingsRevision[]>({ read: null });
-      return answer?.[0] ?? (level() < featureLevels.settings && members().length > 0 ? 'unsupported' : null);
+      const { reply } = await requests.readSettings.ask(null);
+      return reply?.[0] ?? (level() < featureLevels.settings && members().length > 0 ? 'unsupported' : null);
     });
     const hasLevel = await this.#retry(levelWaitMs, async () => level() >= featureLevels.settings || null);
     if (hasLevel === null) {
@@ -95,57 +90,41 @@ export class SettingsService {
 
   /** Asks each node that serves clients whether it could put the document in force. */
   async check(document: string): Promise<NodeAnswers<SettingsCheck>> {
-    const { node, members } = this.#ports;
-    const question = { settings: { check: document } satisfies SettingsQuestion };
-    const { items, missing } = await askNodes<SettingsCheck>(this.#ports, question, memberWaitMs);
+    const { node, members, requests } = this.#ports;
+    const { items, missing } = await requests.checkSettings.askOthers(document);
     const isWitness = members().some(({ id, part }) => id === node && part === 'witness');
-    return { items: [...(isWitness ? [] : this.#check(document)), ...items], missing };
+    return { items: [...(isWitness ? [] : this.#check(document)), ...items.flat()], missing };
   }
 
   /** Asks the reachable witnesses for their local users, who can administer the broker. A witness gets no document. */
   async checkWitnesses(): Promise<readonly SettingsCheck[]> {
-    const { node, members, questions } = this.#ports;
-    const question = { settings: { check: '{}' } satisfies SettingsQuestion };
+    const { node, members, requests } = this.#ports;
     const witnesses = members().filter(({ id, part, alive }) => part === 'witness' && (alive === true || id === node));
-    const answers = await Promise.all(
-      witnesses.map(async ({ id }) => (id === node ? this.#check('{}') : questions.ask(id, question, memberWaitMs))),
-    );
-    return answers.flatMap((answer) => (Array.isArray(answer) ? (answer as readonly SettingsCheck[]) : []));
+    const outcomes = await Promise.all(witnesses.map(({ id }) => requests.checkSettings.ask(id, '{}')));
+    return outcomes.flatMap(({ reply }) => reply ?? []);
   }
 
   /**
    * Adds the revision unless its number is taken. Resolves when the reachable nodes have put it in force and stored it.
    */
   async add(revision: SettingsRevision): Promise<SettingsOutcome> {
+    const { addSettings, confirmSettings } = this.#ports.requests;
     // A repeated proposal has no effect, so it can be sent to each new master.
-    const isAdded = await this.#retry(masterWaitMs, () => this.#askMaster<boolean>({ add: revision }));
+    const isAdded = await this.#retry(masterWaitMs, async () => (await addSettings.ask(revision)).reply ?? null);
     if (isAdded === false) return outdated;
     if (isAdded === null) {
       const reason = 'no master has confirmed the change, which may still take effect: see `lockstep settings history`';
       return { done: false, why: 'unknown', reason };
     }
-    const question = { settings: { confirm: revision.revision } satisfies SettingsQuestion };
-    const [confirmed, { missing }] = await Promise.all([
-      this.#confirm(revision.revision),
-      askNodes(this.#ports, question, memberWaitMs + 500),
-    ]);
-    return { done: true, pending: confirmed === null ? [this.#ports.node, ...missing] : missing };
+    return { done: true, pending: (await confirmSettings.collect(revision.revision)).missing };
   }
 
-  async #answer(question: SettingsQuestion, asLeader: boolean): Promise<unknown> {
-    if ('check' in question) return this.#check(question.check);
-    if ('confirm' in question) return this.#confirm(question.confirm);
-    if (!asLeader || !this.#ports.isMaster() || !this.#ports.applied.isKnown) return null;
-    if ('read' in question) return this.#find(question.read);
-    return 'history' in question ? this.#history() : this.#add(question.add);
-  }
-
-  /** On the master. Null: the outcome is unknown. */
-  async #add(added: SettingsRevision): Promise<boolean | null> {
+  /** On the master. Declines if the outcome is unknown. */
+  async #add(added: SettingsRevision): Promise<boolean | Declined> {
     const { applied, work, level } = this.#ports;
     if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
       const outcome = await work.proposeAndWait((admin) => admin.addSettings(added));
-      if (typeof outcome !== 'number') return null;
+      if (typeof outcome !== 'number') return declined;
     }
     const [found] = this.#find(added.revision);
     return found?.atMs === added.atMs && found.author === added.author && found.document === added.document;
@@ -156,11 +135,11 @@ export class SettingsService {
     return check === null ? [] : [check];
   }
 
-  #confirm(revision: number): Promise<readonly true[] | null> {
-    return this.#retry(memberWaitMs, async () => (this.#ports.applied.hasStored(revision) ? [true] : null));
+  async #confirm(revision: number): Promise<readonly true[] | Declined> {
+    const isStored = await this.#retry(settingsMs, async () => this.#ports.applied.hasStored(revision) || null);
+    return isStored === null ? declined : [true];
   }
 
-  /** Returns an array, because null means that there is no answer. */
   #find(wanted: number | null): readonly SettingsRevision[] {
     return this.#ports.applied.revisions.filter(
       ({ revision }) => revision === (wanted ?? this.#ports.applied.current.revision),
@@ -170,11 +149,6 @@ export class SettingsService {
   #history(): readonly SettingsChange[] {
     const made = this.#ports.applied.revisions.filter(({ revision }) => revision > 0);
     return made.map(({ revision, atMs, author, changes }) => ({ revision, atMs, author, changes })).reverse();
-  }
-
-  async #askMaster<Answer>(question: SettingsQuestion): Promise<Answer | null> {
-    const answered = await this.#ports.questions.askLeader({ settings: question });
-    return (answered?.answer ?? null) as Answer | null;
   }
 
   /** Repeats the attempt until it has a result. Null: the time is up. */

@@ -1,5 +1,8 @@
-import type { DeadLetter, HolderDetails, QueueStatus } from '@lockstep/core';
+import type { DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
+
+import type { DestinationRule } from '../destination-policies.ts';
+import type { ExportBlock } from '../export/export-blocks.ts';
 
 /** An operator's request that changes queues. Names are canonical: `/queue/NAME`. */
 export type QueueAdminRequest =
@@ -104,3 +107,134 @@ export interface UnknownQueue {
   readonly name: string;
   readonly nearest: string | null;
 }
+
+/** A client's connection to a node. */
+export interface ConnectionView {
+  /** The session id from CONNECTED. */
+  readonly id: string;
+  readonly node: NodeId;
+  /** Address of the client, `host:port`. */
+  readonly client: string;
+  readonly user: string | null;
+  /** The first `groupsMax` groups of the user. A node of an earlier version reports none. */
+  readonly groups?: readonly string[];
+  /** Number of further groups; absent: none. */
+  readonly moreGroups?: number;
+  readonly subscriptions: number;
+  /** Messages delivered to the client and not settled. */
+  readonly unsettled: number;
+  /** Bytes written for the client and not received by it. */
+  readonly unsentBytes: number;
+}
+
+/** A subscription of a client. */
+export interface SubscriptionView {
+  readonly destination: string;
+  /** Id of the session. */
+  readonly connection: string;
+  /** The session's number of the subscription. */
+  readonly subscription: number;
+  readonly node: NodeId;
+  readonly client: string;
+  readonly unsettled: number;
+  /** Only for topics: messages beyond the prefetch limit, and messages dropped because too many waited. */
+  readonly waitingMessages: number;
+  readonly waitingBytes: number;
+  readonly droppedMessages: number;
+}
+
+export interface TopicView {
+  readonly name: string;
+  readonly consumers: number;
+  readonly waitingMessages: number;
+  readonly waitingBytes: number;
+  readonly droppedMessages: number;
+}
+
+/** Closes a connection, if the node has it. */
+export interface CloseRequest {
+  /** Id of the session. */
+  readonly close: string;
+  /** Also drops the cached logins of this user, or with null of all users. Earlier versions ignore it. */
+  readonly forget?: string | null;
+}
+
+/** Asks the node that makes a backup for a page. The same page may be requested again. */
+export interface BackupPageRequest {
+  readonly id: string;
+  /** The backup begins when the node has applied the log up to this position. */
+  readonly applied: number;
+  readonly page: number;
+}
+
+export interface BackupPage {
+  /** Null after the last page. */
+  readonly block: ExportBlock | null;
+  /** Why the copy can't continue. */
+  readonly failed?: string;
+}
+
+/** An item of `GET /api/v1/clocks`. */
+export interface ClockView {
+  readonly node: NodeId;
+  /** Whether the node is the master, whose time is the broker's. The other nodes follow it. */
+  readonly isMaster: boolean;
+  /**
+   * The wall clock of the node's machine and the broker's time as the node knows it, in milliseconds since the epoch.
+   */
+  readonly clockMs: number;
+  readonly brokerMs: number;
+}
+
+export interface ClockRequest {
+  /** Set the time even if messages expire because of it. */
+  readonly force: boolean;
+}
+
+export type ClockOutcome =
+  /** Milliseconds by which the broker's time has moved forwards; negative: backwards. */
+  | { readonly done: true; readonly byMs: number }
+  | { readonly done: false; readonly why: 'refused' | 'busy' | 'no-leader'; readonly reason: string };
+
+/** Complete lines of an export. */
+export interface ImportBlock {
+  /** Id of the import, chosen by the client. */
+  readonly id: string;
+  /**
+   * Blocks are numbered from 0. A block can arrive twice, the second time at another master. So that a repeated import
+   * is recognized, the first block is never the last.
+   */
+  readonly number: number;
+  readonly text: string;
+  /** Whether this is the last block, which makes the messages visible. */
+  readonly last: boolean;
+}
+
+export type ImportOutcome =
+  /** `messages`: number of messages received so far. */
+  | { readonly done: true; readonly messages: number }
+  /**
+   * `unknown`: either all messages were imported or none. All other reasons: none. `interrupted`: the client can start
+   * again.
+   */
+  | {
+      readonly done: false;
+      readonly why: 'refused' | 'busy' | 'interrupted' | 'no-leader' | 'unknown';
+      readonly reason: string;
+    };
+
+export type JobOutcome =
+  | { readonly done: true }
+  | { readonly done: false; readonly why: 'not-found' | 'busy' | 'no-leader'; readonly reason: string };
+
+export interface QueueStepRequest {
+  readonly order: QueueAdminRequest;
+  /** Null for the first step. */
+  readonly cursor: QueueAdminCursor | null;
+}
+
+/** The rules of the policies that are in force, and those that would replace them. */
+export type PolicyChange = readonly [before: readonly DestinationRule[], after: readonly DestinationRule[]];
+
+/** A revision without its document. */
+export type SettingsChange = Omit<SettingsRevision, 'document'>;

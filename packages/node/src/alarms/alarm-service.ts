@@ -1,14 +1,15 @@
 import { alignedDelay } from '@lockstep/kernel';
 import type { Clock, Timer } from '@lockstep/kernel';
 
-import { askNodes } from '../ask-nodes.ts';
-import type { AskingNode, NodeAnswers } from '../ask-nodes.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
+import type { NodeAnswers } from '../requests/request-router.ts';
 import type { AlarmRegistry } from './alarm-registry.ts';
 import type { Alarm, AlarmCheck } from './types.ts';
 
 const checkIntervalMs = 2000;
 
-export interface AlarmServicePorts extends AskingNode {
+export interface AlarmServicePorts {
+  readonly requests: NodeRequests;
   readonly clock: Clock;
   readonly book: AlarmRegistry;
   readonly finders: readonly AlarmCheck[];
@@ -21,10 +22,7 @@ export class AlarmService {
 
   constructor(ports: AlarmServicePorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question) => {
-      const isAlarmsQuestion = typeof question === 'object' && question !== null && 'alarms' in question;
-      return isAlarmsQuestion ? this.local : null;
-    });
+    ports.requests.alarms.serve(() => this.local);
   }
 
   /** The alarms of this node. */
@@ -44,8 +42,7 @@ export class AlarmService {
     this.#timer?.cancel();
   }
 
-  async list(): Promise<NodeAnswers<Alarm>> {
-    const { items, missing } = await askNodes<Alarm>(this.#ports, { alarms: true });
-    return { items: [...this.local, ...items], missing };
+  list(): Promise<NodeAnswers<Alarm>> {
+    return this.#ports.requests.alarms.collect();
   }
 }

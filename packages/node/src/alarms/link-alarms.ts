@@ -4,7 +4,7 @@ import type { LinkRefusal } from '@lockstep/federation';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
-import type { LinkView } from '../links/link-service.ts';
+import type { LinkView } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** A failover on the other side takes less time. */

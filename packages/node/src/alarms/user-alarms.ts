@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 
 import type { NodeId } from '@lockstep/kernel';
 
-import type { AskingNode } from '../ask-nodes.ts';
+import type { AskingNode } from '../requests/node-requests.ts';
 import { formatList } from '../explain/wording.ts';
 import type { NodeAccess } from '../node-options.ts';
 import type { AlarmCondition } from './types.ts';
@@ -15,11 +15,6 @@ export interface UserAlarmPorts extends AskingNode {
   /** The secret that the members share; null: none. */
   readonly secret: Uint8Array | null;
   readonly isMaster: () => boolean;
-}
-
-/** Asks a member for the digest of its users. Members of earlier versions do not know the question. */
-interface DigestQuestion {
-  readonly usersDigest: true;
 }
 
 /**
@@ -43,10 +38,7 @@ export class UserAlarms {
 
   constructor(ports: UserAlarmPorts) {
     this.#ports = ports;
-    ports.questions.onQuestion(async (question) => {
-      const isOne = typeof question === 'object' && question !== null && 'usersDigest' in question;
-      return isOne ? { usersDigest: this.#localDigest() } : null;
-    });
+    ports.requests.usersDigest.serve(() => ({ usersDigest: this.#localDigest() }));
   }
 
   /** Returns the alarm by the answers so far, and asks the members again. */
@@ -87,16 +79,15 @@ export class UserAlarms {
   async #ask(): Promise<void> {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    const { node, members, questions } = this.#ports;
+    const { node, members, requests } = this.#ports;
     const others = members().filter(({ id, part, alive }) => id !== node && part !== 'witness' && alive === true);
     for (const id of this.#digests.keys()) if (!others.some((other) => other.id === id)) this.#digests.delete(id);
     await Promise.all(
       others.map(async ({ id }) => {
-        const answer = await questions.ask(id, { usersDigest: true } satisfies DigestQuestion);
-        if (typeof answer !== 'object' || answer === null) return;
-        const { usersDigest: digest } = answer as { readonly usersDigest?: unknown };
-        if (typeof digest === 'string') this.#digests.set(id, digest);
-        else this.#digests.delete(id);
+        const { reply, failure } = await requests.usersDigest.ask(id);
+        if (failure !== undefined) return;
+        if (reply.usersDigest === null) this.#digests.delete(id);
+        else this.#digests.set(id, reply.usersDigest);
       }),
     );
     this.#isAsking = false;

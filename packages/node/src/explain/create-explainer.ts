@@ -1,42 +1,24 @@
 import { defaultPolicy } from '@lockstep/core';
-import type { Broker } from '@lockstep/core';
-import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 
+import type { NodeParts } from '../node-parts.ts';
 import { reachableVoters } from '../node-status.ts';
-import type { SessionHost } from '../session-host.ts';
-import type { BrokerNodeOptions } from '../node-options.ts';
-import type { NodeStatus, Readiness } from '../status-types.ts';
-import type { TopicDrops } from '../watch/topic-drops.ts';
 import { Explainer } from './explainer.ts';
 import type { AskableLinks } from './explain-input.ts';
 
-export interface ExplainerHost {
-  readonly options: BrokerNodeOptions;
-  readonly log: ReplicatedLog;
-  readonly questions: MemberQuestions;
-  readonly broker: Broker;
-  readonly host: SessionHost;
-  readonly links: AskableLinks;
-  readonly topicDrops: TopicDrops;
-  readonly status: () => NodeStatus;
-  readonly readiness: () => Readiness;
-}
-
 /** Creates the explainer of a node. */
-export function createExplainer(explained: ExplainerHost): Explainer {
-  const { options, log, questions, broker, host, links, status, readiness } = explained;
+export function createExplainer(parts: NodeParts, links: AskableLinks): Explainer {
+  const { options, log, requests, broker, host, status, readiness } = parts;
   const { node, clock, journal, limits } = options;
   return new Explainer({
     node,
     clock,
     broker,
-    questions,
+    requests,
     links,
     topicBacklogBytes: limits.topicBacklogBytes,
-    topicDrops: () => explained.topicDrops.list(),
+    topicDrops: () => parts.topicDrops.list(),
     readRecords: (positions) => log.readPayloads(positions),
     policyOf: (destination) => options.destinations?.policyOf(destination) ?? defaultPolicy,
-    members: () => log.status.members,
     master: () => status().master,
     whyNoMaster: () => {
       const { reached, missing, needed } = reachableVoters(log.status);

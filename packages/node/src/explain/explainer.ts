@@ -2,8 +2,9 @@ import { DestinationPattern, policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
 import { isNamedTopic, jobQueue, topicOfRetained } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
-import type { LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 
+import type { NodeRequests } from '../requests/node-requests.ts';
+import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
 import { destroyedReasons } from './account-reasons.ts';
 import {
@@ -15,7 +16,6 @@ import {
   unknownDestinationReason,
 } from './queue-reasons.ts';
 import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
-import type { DeparturePorts } from './link-reasons.ts';
 import {
   readMessageTrace,
   departureReasons,
@@ -43,9 +43,7 @@ export interface ExplainerPorts {
     readonly status: Pick<StatusReader, 'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames'>;
   };
   readonly readRecords: JobPorts['readRecords'];
-  readonly questions: MemberQuestions;
-  /** All members of the cluster, this node included. */
-  readonly members: () => readonly LogMemberStatus[];
+  readonly requests: NodeRequests;
   /** The node that this node considers to be the master; null if there is none. */
   readonly master: () => NodeId | null;
   /** Why this node has no master, as text and as data. */
@@ -63,12 +61,6 @@ export interface ExplainerPorts {
   readonly policyOf: (destination: string) => DestinationPolicy;
 }
 
-/**
- * A question from one node to another: the master is asked for an explanation, any node for its view of its clients or
- * for the links by which a message has left.
- */
-type ExplainQuestion = { readonly explain: string } | { readonly view: string } | { readonly left: number };
-
 /** Maximum number of subscriptions in a node's view. Those with the largest backlog come first. */
 const subscriptionsMax = 1000;
 /** Expected size of a message if the queue has none from which to estimate it. */
@@ -84,16 +76,20 @@ export class Explainer {
 
   constructor(ports: ExplainerPorts) {
     this.#ports = ports;
-    ports.questions.onQuestion((question, asLeader) => this.#answerQuestion(question, asLeader));
+    ports.requests.explain.serve((text) => {
+      const subject = parseSubject(text);
+      return subject === null ? declined : this.#explainAsMaster(subject);
+    });
+    ports.requests.clientsView.serve((destination) => this.#localView(destination));
+    ports.requests.departures.serve((position) => ports.broker.replica.transfersOf(position));
   }
 
   /** Returns null if the subject is invalid. `isVisible` tells which other queues the answer may suggest. */
   async explain(text: string, isVisible: (queue: string) => boolean = anyQueue): Promise<Explanation | null> {
     const subject = parseSubject(text);
     if (subject === null) return null;
-    const question: ExplainQuestion = { explain: subject.name };
-    const answered = await this.#ports.questions.askLeader(question);
-    const explanation = parseExplanation(answered?.answer) ?? (await this.#explainWithoutMaster(subject));
+    const { reply } = await this.#ports.requests.explain.ask(subject.name);
+    const explanation = reply ?? (await this.#explainWithoutMaster(subject));
     const visible = explanation.reasons.filter(({ code, queue }) => code !== 'collects' || isVisible(String(queue)));
     const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
@@ -104,26 +100,14 @@ export class Explainer {
     return { ...explanation, reasons };
   }
 
-  /** Answers another member or this node itself. Never rejects, whatever the question is. */
-  async #answerQuestion(question: unknown, asLeader: boolean): Promise<unknown> {
-    if (typeof question !== 'object' || question === null) return null;
-    if (asLeader && 'explain' in question && typeof question.explain === 'string') {
-      const subject = parseSubject(question.explain);
-      return subject === null ? null : this.#explainAsMaster(subject);
-    }
-    if ('left' in question && typeof question.left === 'number')
-      return this.#ports.broker.replica.transfersOf(question.left);
-    return 'view' in question && typeof question.view === 'string' ? this.#localView(question.view) : null;
-  }
-
   async #explainAsMaster(subject: Subject): Promise<Explanation> {
-    const { broker } = this.#ports;
+    const { broker, links, requests } = this.#ports;
     const position = subject.kind === 'message' ? subject.position : null;
     const message = position === null ? null : broker.status.describeMessage(position);
     const at = message?.destination ?? null;
     const input = await this.#gatherInput(subject.kind === 'message' ? at : subject.name);
     const scheduled = subject.kind === 'message' ? [] : await scheduledReason(subject.name, this.#ports, input.nowMs);
-    const left = position === null ? notLeft : await findDeparture(position, this.#departurePorts);
+    const left = position === null ? notLeft : await findDeparture(position, broker.replica, links, requests);
     const { reasons, ...rest } = this.#describeSubject(subject, { ...input, left }, '');
     // Scheduled messages show that the name is not misspelt.
     const others = scheduled.length === 0 ? reasons : reasons.filter(({ code }) => code !== 'unknown-destination');
@@ -245,25 +229,10 @@ export class Explainer {
     // Read before the other nodes are asked, because they continue to apply entries meanwhile.
     const { applied } = broker.replica;
     const view = destination ?? '';
-    const answers = await this.#askOthers({ view });
-    const views = answers.map(([id, answer]) => parseView(answer, id)).filter((one) => one !== null);
+    const { items: views } = await this.#ports.requests.clientsView.askOthers(view);
     const nodes = [this.#localView(view), ...views];
     const { links } = this.#ports;
     return { nowMs: clock.wallMs(), applied, nodes, leaseLeftMs, intake: intake(), links, left: notLeft };
-  }
-
-  /** Asks all reachable members that have a state. */
-  #askOthers(question: ExplainQuestion): Promise<readonly (readonly [NodeId, unknown])[]> {
-    const { node, members, questions } = this.#ports;
-    const others = members().filter(({ id, alive, part }) => id !== node && alive && part !== 'witness');
-    return Promise.all(others.map(async ({ id }) => [id, await questions.ask(id, question)] as const));
-  }
-
-  get #departurePorts(): DeparturePorts {
-    const { broker, links } = this.#ports;
-    const askOthers: DeparturePorts['askOthers'] = async (question) =>
-      (await this.#askOthers(question)).map(([, answer]) => answer);
-    return { replica: broker.replica, links, askOthers };
   }
 
   #localView(destination: string): NodeClientsView {
@@ -314,23 +283,4 @@ function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDe
 
 function backlogOf({ unsentBytes, waitingBytes, unsettled }: NodeSubscription): number {
   return unsentBytes + waitingBytes + unsettled;
-}
-
-/** Validates the answer, because a member of another version may send anything. */
-function parseExplanation(answer: unknown): Explanation | null {
-  const value = answer as Partial<Explanation> | null | undefined;
-  const isValid =
-    typeof value === 'object' &&
-    value !== null &&
-    typeof value.summary === 'string' &&
-    Array.isArray(value.reasons) &&
-    value.reasons.every((reason) => typeof reason?.code === 'string' && typeof reason?.text === 'string');
-  return isValid ? (value as Explanation) : null;
-}
-
-function parseView(answer: unknown, node: NodeId): NodeClientsView | null {
-  const value = answer as Partial<NodeClientsView> | null;
-  const isValid =
-    typeof value === 'object' && value !== null && value.node === node && Array.isArray(value.subscriptions);
-  return isValid ? (value as NodeClientsView) : null;
 }

@@ -1,4 +1,4 @@
-import type { MessageOrigin, QueueAccount } from '@lockstep/core';
+import type { MessageOrigin, QueueAccount, Replica } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 
 import type { TopicDropView } from '../watch/topic-drops.ts';
@@ -141,3 +141,6 @@ export interface NodeClientsView {
   /** Messages of the topic that the node has dropped; absent in the answers of older nodes. */
   readonly drops?: readonly TopicDropView[];
 }
+
+/** What a node knows about the links by which a message has left (`Replica.transfersOf`). */
+export type Departures = ReturnType<Replica['transfersOf']>;

@@ -1,8 +1,8 @@
 import type { QueueCounters } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { Clock, Disk, Timer } from '@lockstep/kernel';
-import type { MemberQuestions } from '@lockstep/raft-log';
 
+import type { NodeRequests } from '../requests/node-requests.ts';
 import type { FiguresEvent } from '../watch/events.ts';
 import { SampleStore } from './sample-store.ts';
 import type { StoredSample } from './sample-store.ts';
@@ -26,7 +26,7 @@ export interface QueueSample extends StoredSample {
 export interface BrokerHistoryPorts {
   readonly clock: Clock;
   readonly disk: Disk;
-  readonly questions: MemberQuestions;
+  readonly requests: NodeRequests;
   readonly isMaster: () => boolean;
   readonly eachQueue: () => Iterable<QueueCounters>;
   /** The rates are those since the previous call. Must not reject. */
@@ -73,10 +73,7 @@ export class BrokerHistory {
   constructor(ports: BrokerHistoryPorts) {
     this.#ports = ports;
     this.#store = new SampleStore(ports.disk, bytesMax);
-    ports.questions.onQuestion(async (question, asLeader) => {
-      const afterMs = (question as { readonly historyAfterMs?: unknown } | null)?.historyAfterMs;
-      return asLeader && typeof afterMs === 'number' ? this.#encodeSamplesAfter(afterMs) : null;
-    });
+    ports.requests.samplesAfter.serve((afterMs) => this.#encodeSamplesAfter(afterMs));
   }
 
   start(): void {
@@ -186,9 +183,9 @@ export class BrokerHistory {
   async #copySamples(): Promise<number> {
     this.#scannedAt = null;
     this.#seen.clear();
-    const asked = await this.#ports.questions.askLeader({ historyAfterMs: this.#store.samples.at(-1)?.toMs ?? 0 });
-    if (!Array.isArray(asked?.answer) || this.#ports.isMaster()) return delayMs;
-    const samples = asked.answer.flatMap((text) => decodeSample(Buffer.from(String(text), 'base64')) ?? []);
+    const { reply, failure } = await this.#ports.requests.samplesAfter.ask(this.#store.samples.at(-1)?.toMs ?? 0);
+    if (failure !== undefined || this.#ports.isMaster()) return delayMs;
+    const samples = reply.flatMap((text) => decodeSample(Buffer.from(text, 'base64')) ?? []);
     for (const sample of samples) await runInTurns(this.#ports.clock, this.#store.add(sample));
     const bytes = samples.reduce((sum, { rows }) => sum + rows.byteLength, 0);
     return bytes > answerBytes ? 0 : this.#untilNextMs(delayMs);

@@ -2,19 +2,8 @@ import { readMessage } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
 
 import type { LinkedNode } from './link-listener.ts';
+import type { DiscardOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
-
-/** What this broker keeps for another one that can't be reached. */
-export interface RemoteBacklogView extends RemoteBacklog {
-  /** When the oldest of the messages was sent, in milliseconds since the epoch; null: there are none. */
-  readonly sinceMs: number | null;
-}
-
-export type DiscardOutcome =
-  | { readonly done: true; readonly messages: number }
-  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
-
-type BacklogQuestion = 'list' | { readonly discard: string };
 
 const noLeader: DiscardOutcome = {
   done: false,
@@ -31,11 +20,8 @@ export class BacklogService {
   constructor(node: LinkedNode, links: NodeLinks) {
     this.#node = node;
     this.#links = links;
-    node.questions.onQuestion(async (question, asLeader) => {
-      if (!asLeader || typeof question !== 'object' || question === null || !('backlogs' in question)) return null;
-      const asked = question.backlogs as BacklogQuestion;
-      return asked === 'list' ? this.#views() : this.#discard(asked.discard);
-    });
+    node.requests.listBacklogs.serve(() => this.#views());
+    node.requests.discardBacklog.serve((broker) => this.#discard(broker));
   }
 
   /** The backlogs as this node knows them. Only the master knows any. */
@@ -45,16 +31,12 @@ export class BacklogService {
 
   /** null: no master has answered. */
   async list(): Promise<readonly RemoteBacklogView[] | null> {
-    return (await this.#askMaster('list')) as readonly RemoteBacklogView[] | null;
+    return (await this.#node.requests.listBacklogs.ask()).reply ?? null;
   }
 
   /** Deletes the messages that are kept for a broker, and ends its subscriptions. */
   async discard(broker: string): Promise<DiscardOutcome> {
-    return ((await this.#askMaster({ discard: broker })) as DiscardOutcome | null) ?? noLeader;
-  }
-
-  async #askMaster(question: BacklogQuestion): Promise<unknown> {
-    return (await this.#node.questions.askLeader({ backlogs: question }))?.answer ?? null;
+    return (await this.#node.requests.discardBacklog.ask(broker)).reply ?? noLeader;
   }
 
   #views(): Promise<readonly RemoteBacklogView[]> {

@@ -1,9 +1,10 @@
 import type { Broker } from '@lockstep/core';
 import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
-import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
+import type { ReplicatedLog } from '@lockstep/raft-log';
 import type { IncomingLink } from '@lockstep/stomp-server';
 
 import type { BrokerNodeOptions } from '../node-options.ts';
+import type { NodeRequests } from '../requests/node-requests.ts';
 import type { SessionHost } from '../session-host.ts';
 import type { NodeLinks } from './node-links.ts';
 
@@ -11,7 +12,7 @@ export interface LinkedNode {
   readonly options: BrokerNodeOptions;
   readonly log: ReplicatedLog;
   readonly broker: Broker;
-  readonly questions: MemberQuestions;
+  readonly requests: NodeRequests;
   readonly host: SessionHost;
   /** The master as this node knows it; null: none. */
   readonly master: () => NodeId | null;

@@ -1,5 +1,5 @@
 import { isIncomingLink } from '@lockstep/federation';
-import type { DrainedQueue, LinkDetails, LinkRefusal } from '@lockstep/federation';
+import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { withoutCredentials } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
@@ -7,32 +7,8 @@ import type { LinkedNode } from './link-listener.ts';
 import { describeObstacle } from './link-obstacle.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
+import type { LinkCommandRequest, LinkOutcome, LinkView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
-
-/** A link between this broker and another one, as operators see it. */
-export interface LinkView extends LinkDetails {
-  /**
-   * `here`: this broker's configuration has the link. `there`: the other broker opens it. `nowhere`: it was removed
-   * from this broker's configuration, but messages are bound to it.
-   */
-  readonly configured: 'here' | 'there' | 'nowhere';
-  /** The URI that this broker connects to, without login and passcode; null: the other broker connects. */
-  readonly uri: string | null;
-  /** Messages pass in both directions. */
-  readonly duplex: boolean | null;
-  /** Set if the link drains queues of the other broker. */
-  readonly drained?: readonly DrainedQueue[];
-  /** Set if a link to another product leaves messages where they are. */
-  readonly obstacles?: readonly { readonly destination: string; readonly reason: string; readonly remedy: string }[];
-}
-
-export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
-
-export type LinkOutcome =
-  | { readonly done: true }
-  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
-
-type LinkQuestion = 'list' | LinkCommandRequest;
 
 const noLeader: LinkOutcome = { done: false, why: 'no-leader', reason: 'no master has answered; try again' };
 
@@ -46,10 +22,9 @@ export class LinkService {
     this.#node = node;
     this.#links = links;
     this.#connector = connector;
-    node.questions.onQuestion(async (question, asLeader) => {
-      if (typeof question !== 'object' || question === null || !('links' in question)) return null;
-      return this.#answer(question.links as LinkQuestion, asLeader);
-    });
+    node.requests.listLinks.serve(() => this.local);
+    node.requests.commandLink.serve((order) => this.#executeAsMaster(order));
+    node.requests.noteLinkCommand.serve((order) => this.#applyPause(order));
   }
 
   /** The links as this node knows them. Only the master has any. */
@@ -97,35 +72,29 @@ export class LinkService {
 
   /** null: no master has answered. */
   async list(): Promise<readonly LinkView[] | null> {
-    return (await this.#askMaster('list')) as readonly LinkView[] | null;
+    return (await this.#node.requests.listLinks.ask()).reply ?? null;
   }
 
   async execute(order: LinkCommandRequest): Promise<LinkOutcome> {
-    const outcome = ((await this.#askMaster(order)) as LinkOutcome | null) ?? noLeader;
+    const { options, log, requests } = this.#node;
+    const outcome = (await requests.commandLink.ask(order)).reply ?? noLeader;
     if (!outcome.done || order.type === 'release') return outcome;
     // Every member must know about it, because any of them may become the master.
-    const { options, log, questions } = this.#node;
     const others = log.status.members.filter(({ id, alive }) => id !== options.node && alive);
-    await Promise.all(others.map(({ id }) => questions.ask(id, { links: order })));
+    await Promise.all(others.map(({ id }) => requests.noteLinkCommand.ask(id, order)));
     this.#applyPause(order);
     return outcome;
   }
 
-  async #askMaster(question: LinkQuestion): Promise<unknown> {
-    return (await this.#node.questions.askLeader({ links: question }))?.answer ?? null;
-  }
-
-  #answer(question: LinkQuestion, asLeader: boolean): readonly LinkView[] | LinkOutcome | null {
-    if (question === 'list') return asLeader ? this.local : null;
-    if (!asLeader) return this.#applyPause(question);
-    const { type, link } = question;
+  #executeAsMaster(order: LinkCommandRequest): LinkOutcome {
+    const { type, link } = order;
     const known = this.local.find(({ name }) => name === link);
     if (known === undefined) {
       const names = this.local.map(({ name }) => name);
       const hint = names.length === 0 ? 'this broker has no links' : `the links are: ${names.join(', ')}`;
       return { done: false, why: 'not-found', reason: `there is no link ${link.slice(0, 200)}; ${hint}` };
     }
-    if (type !== 'release') return this.#applyPause(question);
+    if (type !== 'release') return this.#applyPause(order);
     if (known.state === 'open') {
       const reason = `link ${link} is up and sends the messages that are bound to it, so there is nothing to release`;
       return { done: false, why: 'refused', reason };

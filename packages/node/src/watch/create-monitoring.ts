@@ -1,55 +1,23 @@
-import type { Broker } from '@lockstep/core';
 import { isDefaultDeadLetterQueue } from '@lockstep/kernel';
-import type { MemberQuestions, ReplicatedLog } from '@lockstep/raft-log';
 import type { Clock } from '@lockstep/kernel';
 
 import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
-import type { ClientLimitCounters } from '../alarms/limit-alarms.ts';
 import { backlogAlarms, linkAlarms, obstacleAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
-import type { AskingNode } from '../ask-nodes.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
-import type { BacklogService } from '../links/backlog-service.ts';
-import type { LinkService } from '../links/link-service.ts';
-import type { SessionHost } from '../session-host.ts';
-import type { BrokerNodeOptions } from '../node-options.ts';
-import type { NodeStatus } from '../status-types.ts';
+import type { NodeLinking } from '../links/links-of.ts';
+import type { NodeParts } from '../node-parts.ts';
 import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';
 import { figuresEvent, nodesEvent } from './events.ts';
 import type { FiguresEvent } from './events.ts';
 import { RateMeter } from './rates.ts';
 import { AccountAlarms } from '../alarms/account-alarms.ts';
-
-export interface MonitoringHost {
-  readonly options: Pick<
-    BrokerNodeOptions,
-    | 'node'
-    | 'clock'
-    | 'disk'
-    | 'log'
-    | 'access'
-    | 'alarms'
-    | 'cluster'
-    | 'destinations'
-    | 'journal'
-    | 'limits'
-    | 'version'
-  >;
-  readonly log: ReplicatedLog;
-  readonly broker: Broker;
-  readonly questions: MemberQuestions;
-  readonly host: SessionHost;
-  readonly clientLimits: ClientLimitCounters;
-  readonly links: LinkService;
-  readonly backlogs: BacklogService;
-  readonly status: () => NodeStatus;
-}
 
 /** Monitoring for operators, available on every node. */
 export interface Monitoring {
@@ -60,29 +28,28 @@ export interface Monitoring {
 }
 
 /** Creates the monitoring of a node. */
-export function createMonitoring(watched: MonitoringHost): Monitoring {
-  const { options, log, broker, questions, host, links, status } = watched;
+export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monitoring {
+  const { options, log, broker, requests, host, status } = parts;
   const { node, clock } = options;
   const isMaster = (): boolean => broker.isMaster;
-  const asking = { node, questions, members: () => log.status.members };
   const overview = new BrokerOverview({
-    ...asking,
+    requests,
     version: options.version,
     own: () => ({ node, connections: status().connections, disk: log.disk.usage, ...host.traffic.counts }),
     amounts: () => broker.status.messageTotals,
     isMaster,
   });
-  const alarms = createAlarms(watched, asking);
+  const alarms = createAlarms(parts, linking);
   const events = new EventFeed(clock, [
     { event: 'nodes', always: false, read: async () => nodesEvent(status()) },
     { event: 'figures', always: true, read: createFiguresReader(overview, clock) },
-    { event: 'links', always: false, read: () => links.list() },
+    { event: 'links', always: false, read: () => linking.links.list() },
     { event: 'alarms', always: false, read: async () => (await alarms.list()).items },
   ]);
   const history = new BrokerHistory({
     clock,
     disk: options.disk,
-    questions,
+    requests,
     isMaster,
     eachQueue: () => broker.status.eachQueueCounters(),
     readFigures: createFiguresReader(overview, clock),
@@ -90,8 +57,8 @@ export function createMonitoring(watched: MonitoringHost): Monitoring {
   return { alarms, events, history, overview };
 }
 
-function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService {
-  const { options, log, broker, host, clientLimits, links, backlogs, status } = watched;
+function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): AlarmService {
+  const { options, log, broker, requests, host, clientLimits, status } = parts;
   const { node, clock, limits, journal, access, cluster } = options;
   const isMaster = (): boolean => broker.isMaster;
   const queues = new QueueAlarms({
@@ -103,10 +70,11 @@ function createAlarms(watched: MonitoringHost, asking: AskingNode): AlarmService
   });
   const accounts = new AccountAlarms(clock, () => broker.status.checkAccounts());
   const clocks = new ClockAlarms(clock);
+  const asking = { node, requests, members: () => log.status.members };
   const users = access === undefined ? null : new UserAlarms({ ...asking, access, secret: cluster.secret, isMaster });
   const lookups = options.alarms?.lookups ?? (() => []);
   return new AlarmService({
-    ...asking,
+    requests,
     clock,
     book: new AlarmRegistry({
       node,

@@ -1,8 +1,37 @@
+import type { MessageTotals } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
+import type { DiskUsage } from '@lockstep/raft-log';
 
 import type { ClusterMemberStatus, NodeStatus } from '../status-types.ts';
-import type { BrokerFigures, NodeFigures } from './broker-overview.ts';
-import type { Rates } from './rates.ts';
+import type { TrafficCounts } from './traffic.ts';
+
+/** Counters of a node's own clients. */
+export interface NodeFigures extends TrafficCounts {
+  readonly node: NodeId;
+  /** Current client connections. */
+  readonly connections: number;
+  /** Null before the first check. */
+  readonly disk: DiskUsage | null;
+}
+
+/** All nodes of the broker at one time. */
+export interface BrokerFigures extends MessageTotals {
+  readonly nodes: readonly NodeFigures[];
+  /** Members that serve clients and have not answered. */
+  readonly missing: readonly NodeId[];
+}
+
+/** A node's reply to the request `figures`. */
+export interface NodeFiguresReply extends NodeFigures, MessageTotals {
+  readonly isMaster: boolean;
+  /** The node's program. Absent in the answers of version 0.1.0. */
+  readonly version?: string;
+}
+
+export interface Rates {
+  readonly receivedPerSecond: number;
+  readonly deliveredPerSecond: number;
+}
 
 /** Event `figures`: the whole broker, once per second. */
 export interface FiguresEvent extends Omit<BrokerFigures, 'nodes'>, Omit<NodeFigures, 'node' | 'disk'>, Rates {

@@ -1,11 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 
-import type { NodeFigures } from './broker-overview.ts';
-
-export interface Rates {
-  readonly receivedPerSecond: number;
-  readonly deliveredPerSecond: number;
-}
+import type { NodeFigures, Rates } from './events.ts';
 
 interface Sample extends NodeFigures {
   readonly atMs: number;

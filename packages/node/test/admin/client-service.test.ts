@@ -1,10 +1,11 @@
 import type { NodeId, SessionId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus } from '@lockstep/raft-log';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { ClientService } from '../../src/admin/client-service.ts';
 import { Pager } from '../../src/admin/paging.ts';
 import { HostBench } from '../host-bench.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
 
@@ -15,7 +16,13 @@ function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatu
 
 /** Starts the services of two hosts, which ask each other. The other members are a dead node and a witness. */
 async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly service: ClientService }> {
-  const answers = new Map<NodeId, AnswerQuestion>();
+  const network = new RequestNetwork();
+  const members = (): LogMemberStatus[] => [
+    member(a),
+    member(b),
+    member(c, { alive: false }),
+    member(d, { part: 'witness' }),
+  ];
   const hosts: HostBench[] = [];
   const services: ClientService[] = [];
   for (const node of [a, b]) {
@@ -26,12 +33,8 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
       node,
       clock,
       pager: new Pager(clock),
-      questions: {
-        onQuestion: (answer) => void answers.set(node, answer),
-        askLeader: async () => null,
-        ask: async (to, question) => (await answers.get(to)?.(question, false)) ?? null,
-      },
-      members: () => [member(a), member(b), member(c, { alive: false }), member(d, { part: 'witness' })],
+      requests: network.join(node, members),
+      members,
       connections: () => bench.host.sessions.connections(),
       subscriptions: () => bench.broker.edge.eachSubscription(null),
       close: (session) => bench.host.sessions.close(session),

@@ -1,9 +1,9 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { clockDifferenceAlarms } from '../../src/alarms/clock-alarms.ts';
 import { ClockService } from '../../src/admin/clock-service.ts';
+import { RequestNetwork, voters } from '../requests/request-network.ts';
 
 const hour = 3_600_000;
 
@@ -28,32 +28,27 @@ class FakeBroker {
 function bench(aheadMs: number): {
   readonly broker: FakeBroker;
   readonly slave: ClockService;
-  readonly leads: { by: NodeId | null; isOld: boolean };
+  readonly network: RequestNetwork;
 } {
-  const answers = new Map<NodeId, AnswerQuestion>();
-  const leads: { by: NodeId | null; isOld: boolean } = { by: 'a' as NodeId, isOld: false };
-  const questionsOf = (node: NodeId): MemberQuestions => ({
-    onQuestion: (answer) => void answers.set(node, answer),
-    ask: async (member, question) => answers.get(member)!(question, false),
-    askLeader: async (question) => {
-      const { by, isOld } = leads;
-      return by === null ? null : { by, answer: isOld ? null : await answers.get(by)!(question, true) };
-    },
-  });
-  const members = (): readonly LogMemberStatus[] =>
-    ['a', 'b'].map((id) => ({ id, alive: true, part: 'voter' }) as unknown as LogMemberStatus);
+  const network = new RequestNetwork();
   const serviceOf = (name: string, broker: FakeBroker): ClockService => {
     const node = name as NodeId;
-    return new ClockService({ node, questions: questionsOf(node), members, broker, clock, wake: () => {} });
+    return new ClockService({
+      node,
+      requests: network.join(node, () => voters('a', 'b')),
+      broker,
+      clock,
+      wake: () => {},
+    });
   };
   const clock = { wallMs: (): number => 100 * hour };
   const broker = new FakeBroker(true, aheadMs);
   serviceOf('a', broker);
-  return { broker, slave: serviceOf('b', new FakeBroker(false, aheadMs)), leads };
+  return { broker, slave: serviceOf('b', new FakeBroker(false, aheadMs)), network };
 }
 
 t.test('a slave lists the clocks of all nodes and has the master set the brokerâ€™s time', async (t) => {
-  const { broker, slave, leads } = bench(2 * hour);
+  const { broker, slave, network } = bench(2 * hour);
   t.same(await slave.list(), {
     items: [
       { node: 'b', isMaster: false, clockMs: 100 * hour, brokerMs: 102 * hour },
@@ -65,9 +60,9 @@ t.test('a slave lists the clocks of all nodes and has the master set the brokerâ
   t.equal(broker.time.aheadMs, 0);
   broker.isBusy = true;
   t.match(await slave.set({ force: false }), { done: false, why: 'busy' });
-  leads.isOld = true;
+  network.replyWith('a', null);
   t.match(await slave.set({ force: false }), { why: 'no-leader', reason: /if its version is older, upgrade it/ });
-  leads.by = null;
+  network.master = null;
   t.match(await slave.set({ force: false }), {
     why: 'no-leader',
     reason: /^no master that can set the time has answered/,

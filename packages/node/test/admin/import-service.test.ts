@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 
 import { Broker, defaultBrokerOptions } from '@lockstep/core';
-import type { Clock, LogPosition, NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion } from '@lockstep/raft-log';
+import type { Clock, LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
 import { ImportService } from '../../src/admin/import-service.ts';
-import type { ImportOutcome } from '../../src/admin/import-service.ts';
+import type { ImportOutcome } from '../../src/admin/types.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const silenceMs = 60_000;
 
@@ -15,12 +15,10 @@ class Bench {
   #nowMs = 0;
   readonly broker = new Broker({ ...defaultBrokerOptions, wallMs: () => 1, monotonicMs: () => this.#nowMs });
   readonly service: ImportService;
-  /** The number of the master's next answers that get lost. */
-  lost = 0;
+  readonly network = new RequestNetwork();
   refused: string | null = null;
   readonly #log: Uint8Array[] = [];
   readonly #silences = new Set<() => void>();
-  #answer: AnswerQuestion = async () => null;
 
   constructor() {
     this.lead();
@@ -36,14 +34,7 @@ class Bench {
       broker: this.broker,
       limits: { commandBytesMax: 10_000, storeBytesMax: Infinity, indexBytesMax: Infinity },
       sendsRefused: () => this.refused,
-      questions: {
-        onQuestion: (answer) => (this.#answer = answer),
-        ask: async () => null,
-        askLeader: async (question) => {
-          const answer = await this.#answer(question, true);
-          return this.lost-- > 0 ? null : { by: 'a' as NodeId, answer };
-        },
-      },
+      requests: this.network.join('a'),
     });
   }
 
@@ -98,11 +89,11 @@ const end = `${JSON.stringify({ lockstep: 'end', messages: 1, sha256 })}\n`;
 t.test('a repeated block of an import counts once, and the messages appear with the last block', async (t) => {
   const bench = new Bench();
   t.same(await bench.take(0, ''), { done: true, messages: 0 });
-  bench.lost = 1;
+  bench.network.lost = 1;
   t.same(await bench.take(1, begin), { done: true, messages: 1 });
   t.equal(bench.messages, 0);
   t.match(await bench.take(0, '', false, 'second'), { why: 'busy' });
-  bench.lost = 1;
+  bench.network.lost = 1;
   t.same(await bench.take(2, end, true), { done: true, messages: 1 });
   t.equal(bench.messages, 1);
   t.match(await bench.take(0, '', false, 'second'), { done: true }, 'the next import can start');
@@ -135,7 +126,7 @@ t.test('a failed import leaves no messages behind and lets the next one start', 
 
 t.test('the outcome of an import is unknown if the answer to its last block is lost', async (t) => {
   const bench = new Bench();
-  bench.lost = 1;
+  bench.network.lost = 1;
   t.match(await bench.take(1, end, true), { why: 'unknown', reason: /either all messages were imported or none/ });
 });
 

@@ -1,13 +1,12 @@
 import type { JobRemoval, Mastership, ScheduledJob } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import type { AnswerQuestion } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { JobService } from '../../src/admin/job-service.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 /** The service of a master with job 17, whose removal takes that many turns. Infinity: it never finishes. */
 function serviceOf(turns: number): JobService {
-  let answer: AnswerQuestion = async () => null;
   let nowMs = 0;
   const clock = {
     monotonicMs: () => nowMs,
@@ -28,13 +27,7 @@ function serviceOf(turns: number): JobService {
     broker,
     records: { readPayloads: async () => [] },
     wake: () => {},
-    questions: {
-      onQuestion: (one) => {
-        answer = one;
-      },
-      ask: async () => null,
-      askLeader: async (question) => ({ by: 'a' as never, answer: await answer(question, true) }),
-    },
+    requests: new RequestNetwork().join('a'),
   });
 }
 
@@ -45,12 +38,14 @@ t.test('the master removes a job and answers when the removal is complete', asyn
 });
 
 t.test('a job cannot be removed without a master, and a job with an unreadable record is not listed', async (t) => {
+  const network = new RequestNetwork();
+  network.master = null;
   const without = new JobService({
     clock: {} as Clock,
     broker: { master: { queueAdmin: null } } as never,
     records: { readPayloads: async () => [] },
     wake: () => {},
-    questions: { onQuestion: () => {}, ask: async () => null, askLeader: async () => null },
+    requests: network.join('a'),
   });
   t.match(await without.remove('17'), { done: false, why: 'no-leader' });
   t.same(await serviceOf(0).list(), [], 'the record of job 17 cannot be read');

@@ -1,5 +1,4 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion } from '@lockstep/raft-log';
 import { messageFilter } from '@lockstep/stomp-server';
 import t from 'tap';
 
@@ -8,12 +7,12 @@ import { QueueService } from '../../src/admin/queue-service.ts';
 import { QueueWork } from '../../src/admin/queue-work.ts';
 import type { QueueAdminRequest, QueueAdminResult } from '../../src/admin/types.ts';
 import { HostBench } from '../host-bench.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 interface Set {
   readonly bench: HostBench;
   readonly service: QueueService;
-  /** Whether a master answers. */
-  readonly master: { isThere: boolean };
+  readonly network: RequestNetwork;
   /** Carries out the request, and calls `meanwhile` in each turn. */
   carryOut(request: QueueAdminRequest, meanwhile?: (turn: number) => void): Promise<QueueAdminResult>;
   send(count: number, colour?: string, destination?: string): Promise<void>;
@@ -23,24 +22,14 @@ async function start(): Promise<Set> {
   const bench = await HostBench.start(1e9);
   const { broker } = bench;
   const { clock } = bench.world.host('care').start();
-  const master = { isThere: true };
-  let answer: AnswerQuestion = async () => null;
-  const questions = {
-    onQuestion: (given: AnswerQuestion) => void (answer = given),
-    ask: async () => null,
-    askLeader: async (question: unknown) => {
-      // Questions and answers are sent to other nodes as JSON.
-      const told = master.isThere ? await answer(JSON.parse(JSON.stringify(question)), true) : null;
-      return told === null ? null : { by: 'a' as NodeId, answer: JSON.parse(JSON.stringify(told)) as unknown };
-    },
-  };
+  const network = new RequestNetwork();
   const work = new QueueWork({ clock, broker, records: bench, filterOf: messageFilter });
   const service = new QueueService({
     node: 'a' as NodeId,
     clock,
     broker,
     records: bench,
-    questions,
+    requests: network.join('a'),
     work,
     pager: new Pager(clock),
   });
@@ -49,7 +38,7 @@ async function start(): Promise<Set> {
   return {
     bench,
     service,
-    master,
+    network,
     async carryOut(request, meanwhile = () => {}) {
       let outcome: QueueAdminResult | null = null;
       void service.carryOut(request).then((one) => (outcome = one));
@@ -121,11 +110,11 @@ t.test('a move continues after the last chosen message if another one is gone by
 });
 
 t.test('a list of thousands of queues is built over several turns and starts with the deepest', async (t) => {
-  const { bench, service, master, send } = await start();
+  const { bench, service, network, send } = await start();
   for (let i = 0; i < 5000; i++) bench.send('p', 1e6 + i, 10, `/queue/${i}`);
   await send(2, '', '/queue/4711');
   for (const isThere of [true, false]) {
-    master.isThere = isThere;
+    network.master = isThere ? 'a' : null;
     let page: Awaited<ReturnType<typeof service.list>> | null = null;
     void service
       .list({ limit: 2, after: null, search: '47', sort: 'depth', descending: true })
@@ -187,23 +176,26 @@ t.test('a queue with consumers is deleted only by force', async (t) => {
 });
 
 t.test('a purge continues when the log or the master is available again, but a move with a count fails', async (t) => {
-  const { bench, master, carryOut, send } = await start();
+  const { bench, network, carryOut, send } = await start();
   await send(2);
   bench.refusing = true;
   const purged = await carryOut({ type: 'purge', queue: '/queue/q' }, (turn) => (bench.refusing = turn < 5));
   t.same(purged, { done: true, messages: 2 });
   await send(2);
-  master.isThere = false;
-  const again = await carryOut({ type: 'purge', queue: '/queue/q' }, (turn) => (master.isThere = turn > 5));
+  network.master = null;
+  const again = await carryOut(
+    { type: 'purge', queue: '/queue/q' },
+    (turn) => (network.master = turn > 5 ? 'a' : null),
+  );
   t.same(again, { done: true, messages: 2 });
-  master.isThere = false;
+  network.master = null;
   const move = { type: 'move', queue: '/queue/q', to: '/queue/r', selector: null, count: 1 } as const;
   t.match(await carryOut(move), { done: false, why: 'unknown', messages: 0 });
   t.match(await carryOut({ type: 'pause', queue: '/queue/q' }), { done: false, why: 'no-leader' });
 });
 
 t.test('a queue is shown with its depth and state, and its messages with headers and truncated bodies', async (t) => {
-  const { bench, service, master, carryOut, send } = await start();
+  const { bench, service, network, carryOut, send } = await start();
   t.equal(await service.queue('/queue/q'), null);
   await send(3, 'red');
   await carryOut({ type: 'pause', queue: '/queue/q' });
@@ -230,7 +222,7 @@ t.test('a queue is shown with its depth and state, and its messages with headers
     ],
     next: third,
   });
-  master.isThere = false;
+  network.master = null;
   t.match(await service.queue('/queue/q'), { depth: 3, confirmed: false });
   t.equal(await service.page({ queue: '/queue/q', from: 0, limit: 2, bodyBytes: 2 }), null);
 });

@@ -1,10 +1,11 @@
 import type { NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { AlarmRegistry } from '../../src/alarms/alarm-registry.ts';
 import { UserAlarms } from '../../src/alarms/user-alarms.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const names = ['a', 'b', 'c'] as const;
 type Name = (typeof names)[number];
@@ -16,9 +17,8 @@ class Bench {
   readonly digests: Record<Name, string | null | undefined> = { a: 'old', b: 'old', c: 'old' };
   readonly secrets: Partial<Record<Name, Uint8Array>> = {};
   readonly members = names.map((id) => ({ id, part: 'voter', alive: true }));
-  readonly sent: unknown[] = [];
+  readonly network = new RequestNetwork();
   master: Name = 'a';
-  readonly #handlers = new Map<string, AnswerQuestion>();
   readonly #clock = this.world.host('a').start().clock;
   readonly #nodes = names.map((name) => ({ name, alarms: this.#alarmsOf(name), registry: this.#registryOf(name) }));
 
@@ -34,19 +34,14 @@ class Bench {
 
   #alarmsOf(name: Name): UserAlarms {
     const digests = this.digests;
-    const questions: MemberQuestions = {
-      onQuestion: (answer) => void this.#handlers.set(name, answer),
-      askLeader: () => Promise.resolve(null),
-      ask: async (member, question) => {
-        const answer =
-          digests[member as string as Name] === undefined ? null : await this.#handlers.get(member)?.(question, false);
-        this.sent.push(answer);
-        return answer ?? null;
-      },
-    };
+    const requests = this.network.join(name);
+    const answer = this.network.nodes.get(name)!;
+    this.network.nodes.set(name, async (json, asMaster) =>
+      digests[name] === undefined ? null : answer(json, asMaster),
+    );
     return new UserAlarms({
       node: name as string as NodeId,
-      questions,
+      requests,
       members: () => this.members as unknown as readonly LogMemberStatus[],
       access: {
         get usersDigest() {
@@ -109,6 +104,6 @@ t.test('the alarm moves to a new master', async (t) => {
 t.test('the digest of the configuration itself is not sent', async (t) => {
   const bench = new Bench();
   await bench.after(1);
-  t.match(bench.sent[0], { usersDigest: /^[\w+/]{43}=$/ });
-  t.notMatch(JSON.stringify(bench.sent), /old/);
+  t.match(bench.network.replies[0], { usersDigest: /^[\w+/]{43}=$/ });
+  t.notMatch(JSON.stringify(bench.network.replies), /old/);
 });

@@ -1,44 +1,15 @@
 import { defaultPolicy, persistentAttributes } from '@lockstep/core';
 import type { NodeId, SessionId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus, MemberQuestions } from '@lockstep/raft-log';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { Explainer } from '../../src/explain/explainer.ts';
 import type { ExplainerPorts } from '../../src/explain/explainer.ts';
 import { HostBench } from '../host-bench.ts';
 import { codes, subscription, view } from './bench.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
-
-/** Members that ask each other. At first, the host's node is the master. */
-class Members {
-  leader: NodeId | null = a;
-  /** The answers of the other members to every question. */
-  readonly answers = new Map<NodeId, unknown>();
-  readonly asked: [NodeId, unknown][] = [];
-  #answer: AnswerQuestion = async () => null;
-
-  get questions(): MemberQuestions {
-    return {
-      onQuestion: (answer) => void (this.#answer = answer),
-      askLeader: async (question) => {
-        const by = this.leader;
-        if (by === null) return null;
-        const answer = by === a ? await this.#answer(question, true) : this.answers.get(by);
-        return answer === null || answer === undefined ? null : { by, answer };
-      },
-      ask: async (member, question) => {
-        this.asked.push([member, question]);
-        return this.answers.get(member) ?? null;
-      },
-    };
-  }
-
-  /** Asks this node as another member does. */
-  ask(question: unknown, asLeader: boolean): Promise<unknown> {
-    return this.#answer(question, asLeader);
-  }
-}
 
 function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatus {
   const known = { address: null, part: 'voter', reachable: true, alive: true, standing: 'voter' } as const;
@@ -47,19 +18,24 @@ function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatu
 
 interface Set {
   readonly bench: HostBench;
-  readonly members: Members;
+  readonly network: RequestNetwork;
   readonly explainer: Explainer;
 }
 
 async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
   const bench = await HostBench.start();
-  const members = new Members();
+  const network = new RequestNetwork();
   const { clock } = bench.world.host('explainer').start();
   const explainer = new Explainer({
     node: a,
     clock,
     broker: bench.broker,
-    questions: members.questions,
+    requests: network.join(a, () => [
+      member(a),
+      member(b),
+      member(c, { alive: false }),
+      member(d, { part: 'witness' }),
+    ]),
     topicDrops: () => [],
     topicBacklogBytes: 1000,
     readRecords: (positions) => {
@@ -68,8 +44,7 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
       return read;
     },
     policyOf: () => defaultPolicy,
-    members: () => [member(a), member(b), member(c, { alive: false }), member(d, { part: 'witness' })],
-    master: () => members.leader,
+    master: () => network.master as NodeId | null,
     whyNoMaster: () => ({ text: 'no master is known', details: { needed: 2 } }),
     clients: () => 1,
     waiting: () => null,
@@ -86,11 +61,11 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
     }),
     ...more,
   });
-  return { bench, members, explainer };
+  return { bench, network, explainer };
 }
 
 t.test('the master asks all reachable nodes for their clients', async (t) => {
-  const { bench, members, explainer } = await start();
+  const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.subscribe('s', 1, 1);
   await bench.settle();
@@ -106,7 +81,8 @@ t.test('the master asks all reachable nodes for their clients', async (t) => {
     summary: '2 messages (20 bytes), 1 ready, 1 unacknowledged or being settled; 1 consumer',
     reasons: [{ code: 'windows-full', consumers: [{ node: a, session: 's', client: '127.0.0.1:5000' }] }],
   });
-  t.same(members.asked, [[b, { view: '/queue/q' }]], 'the master does not ask dead nodes, witnesses and itself');
+  const views = network.sent.filter(([, json]) => json.includes('view'));
+  t.same(views, [[b, '{"view":"/queue/q"}']], 'the master does not ask dead nodes, witnesses and itself');
 });
 
 t.test('scheduled messages are reported for each destination that they will be sent to', async (t) => {
@@ -138,7 +114,7 @@ t.test('scheduled messages are reported for each destination that they will be s
 });
 
 t.test('a message is reported as held, as waiting like its queue, as unknown, or as never stored', async (t) => {
-  const { bench, members, explainer } = await start();
+  const { bench, network, explainer } = await start();
   const endpoint = bench.attach('s');
   bench.subscribe('s', 1, 1);
   await bench.settle();
@@ -160,7 +136,7 @@ t.test('a message is reported as held, as waiting like its queue, as unknown, or
   bench.attach('u').unsentBytes = 1 << 20;
   bench.subscribe('u', 1, 1);
   await bench.settle();
-  members.answers.set(b, view({ waiting: { clients: 1, forMs: 1, closedInMs: null } }));
+  network.replyWith(b, view({ waiting: { clients: 1, forMs: 1, closedInMs: null } }));
   const others = await explainer.explain(`${held}`);
   t.same(codes(others!.reasons), ['held', 'slow-socket'], 'problems of other clients and nodes are left out');
   bench.ack('s', 4, [2]);
@@ -170,9 +146,9 @@ t.test('a message is reported as held, as waiting like its queue, as unknown, or
 });
 
 t.test('a topic is reported with the slow subscribers of other nodes', async (t) => {
-  const { members, explainer } = await start();
+  const { network, explainer } = await start();
   const behind = subscription({ consumer: null, waitingMessages: 3, waitingBytes: 300 });
-  members.answers.set(b, view({ subscriptions: [behind] }));
+  network.replyWith(b, view({ subscriptions: [behind] }));
   t.match(await explainer.explain('/topic/t'), {
     kind: 'topic',
     summary: '1 subscriber, 3 messages waiting',
@@ -193,8 +169,8 @@ t.test('the nearest queue name is suggested for an unknown name, unless it is hi
 });
 
 t.test('a slave passes on the explanation of the master unchanged', async (t) => {
-  const { members, explainer } = await start();
-  members.leader = b;
+  const { network, explainer } = await start();
+  network.master = b;
   const explanation = {
     subject: '/queue/q',
     by: b,
@@ -202,27 +178,27 @@ t.test('a slave passes on the explanation of the master unchanged', async (t) =>
     summary: 'x',
     reasons: [{ code: 'later', text: 'new' }],
   };
-  members.answers.set(b, explanation);
+  network.replyWith(b, explanation);
   t.same(await explainer.explain('q'), explanation, 'a reason that this version does not know is kept');
 });
 
 t.test('a node explains a queue by itself if the master is missing, silent or sends an invalid answer', async (t) => {
-  const { bench, members, explainer } = await start();
+  const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.send('s', 1);
   await bench.settle();
   await bench.follow();
-  members.leader = null;
+  network.master = null;
   t.match(await explainer.explain('q'), {
     by: a,
     confirmed: false,
     summary: '1 message (10 bytes)',
     reasons: [{ code: 'no-master', text: 'no master is known', needed: 2 }],
   });
-  members.leader = b;
+  network.master = b;
   const answers = [null, 5, 'x', [], {}, { summary: 'x', reasons: 1 }, { summary: 'x', reasons: [null] }];
   for (const answer of answers) {
-    members.answers.set(b, answer);
+    network.replyWith(b, answer);
     const explanation = await explainer.explain('q');
     t.match(explanation, { by: a, confirmed: false, reasons: [{ code: 'master-silent', master: b }] });
     t.equal(explanation?.reasons.length, 1);
@@ -230,11 +206,11 @@ t.test('a node explains a queue by itself if the master is missing, silent or se
 });
 
 t.test('a node without a master reports its own subscribers', async (t) => {
-  const { bench, members, explainer } = await start();
+  const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.subscribe('s', 1, 1, '/topic/t');
   await bench.settle();
-  members.leader = null;
+  network.master = null;
   const explanation = await explainer.explain('/topic/t');
   t.match(explanation, { summary: '1 subscriber on this node, 0 messages waiting' });
   t.same(codes(explanation!.reasons), ['no-master']);
@@ -242,19 +218,19 @@ t.test('a node without a master reports its own subscribers', async (t) => {
 
 t.test('nodes whose clients wait for a master are the first reason of an explanation', async (t) => {
   const waiting = { clients: 2, forMs: 1000, closedInMs: 19_000 };
-  const { members, explainer } = await start();
-  members.answers.set(b, view({ waiting }));
+  const { network, explainer } = await start();
+  network.replyWith(b, view({ waiting }));
   t.match(await explainer.explain('q'), {
     reasons: [{ code: 'node-waits', node: b }, { code: 'unknown-destination' }],
   });
 });
 
 t.test('valid questions of other members are answered, and invalid ones get null', async (t) => {
-  const { bench, members } = await start({ waiting: () => ({ clients: 1, forMs: 5, closedInMs: null }) });
+  const { bench, network } = await start({ waiting: () => ({ clients: 1, forMs: 5, closedInMs: null }) });
   bench.attach('s');
   bench.subscribe('s', 1);
   await bench.settle();
-  t.match(await members.ask({ view: '/queue/q' }, false), {
+  t.match(await network.nodes.get(a)!({ view: '/queue/q' }, false), {
     node: a,
     clients: 1,
     waiting: { forMs: 5 },
@@ -264,12 +240,12 @@ t.test('valid questions of other members are answered, and invalid ones get null
     standsStill: false,
     subscriptions: [{ session: 's', client: '127.0.0.1:5000', consumer: 1, unsettled: 0, unsentBytes: 0 }],
   });
-  t.match(await members.ask({ explain: '/queue/q' }, true), { by: a, confirmed: true });
+  t.match(await network.nodes.get(a)!({ explain: '/queue/q' }, true), { by: a, confirmed: true });
   for (const question of [null, 1, 'x', {}, { view: 1 }, { explain: 1 }, { explain: '/queue/' }]) {
-    t.equal(await members.ask(question, true), null, JSON.stringify(question));
+    t.equal(await network.nodes.get(a)!(question, true), null, JSON.stringify(question));
   }
   t.equal(
-    await members.ask({ explain: '/queue/q' }, false),
+    await network.nodes.get(a)!({ explain: '/queue/q' }, false),
     null,
     'a node that is not asked as the master does not explain a queue',
   );

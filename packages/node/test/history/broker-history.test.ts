@@ -1,7 +1,5 @@
 import type { QueueCounters } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
-import type { NodeId } from '@lockstep/kernel';
-import type { AnswerQuestion } from '@lockstep/raft-log';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -9,6 +7,7 @@ import { BrokerHistory } from '../../src/history/broker-history.ts';
 import { SampleStore } from '../../src/history/sample-store.ts';
 import { encodeRows, noFigures } from '../../src/history/sample.ts';
 import type { FiguresEvent } from '../../src/watch/events.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -16,34 +15,26 @@ const dayMs = 24 * hourMs;
 /** Nodes that have only their histories. */
 class Nodes {
   readonly world = new SimWorld(1);
-  master = 'a';
+  readonly network = new RequestNetwork();
   /** Returns the queues at a time since the start. */
   queues: (seconds: number) => readonly QueueCounters[] = () => [];
-  readonly #answers = new Map<string, AnswerQuestion>();
 
   start(name: string): BrokerHistory {
     const { clock, disk } = this.world.host(name).start();
     const history = new BrokerHistory({
       clock,
       disk,
-      isMaster: () => this.master === name,
+      isMaster: () => this.network.master === name,
       eachQueue: () => this.queues(this.world.simulation.nowMs / 1000),
       readFigures: async () => ({ messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 }) as FiguresEvent,
-      questions: {
-        onQuestion: (answer) => void this.#answers.set(name, answer),
-        ask: async () => null,
-        askLeader: async (question) => {
-          const answer = await this.#answers.get(this.master)?.(question, true);
-          return answer === undefined ? null : { by: this.master as NodeId, answer };
-        },
-      },
+      requests: this.network.join(name),
     });
     history.start();
     return history;
   }
 
   kill(name: string): void {
-    this.#answers.delete(name);
+    this.network.nodes.delete(name);
     this.world.host(name).kill();
   }
 
@@ -99,7 +90,7 @@ t.test('the history outlives its master and a restart, and a node that returns f
   await nodes.pass(605_000);
   const before = a.ofQueue('busy', dayMs);
   nodes.kill('a');
-  nodes.master = 'b';
+  nodes.network.master = 'b';
   await nodes.pass(300_000);
   t.same(b.ofQueue('busy', dayMs).slice(0, before.length), before);
   t.match(b.ofQueue('idle', dayMs).at(-1), { depth: 0 }, 'a queue that the new master never saw is empty');

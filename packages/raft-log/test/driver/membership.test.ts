@@ -457,20 +457,35 @@ t.test('application questions reach the leader, or a given member, from any memb
   const [by, dead] = cluster.names.filter((name) => name !== master) as [string, string];
   const questionsOf = (name: string): MemberQuestions => cluster.member(name).log!.members.questions;
   const within = <T>(work: () => Promise<T>): Promise<T> => cluster.world.simulation.run(work);
-  t.equal(await within(() => questionsOf(by).askLeader('why')), null, 'no member answers questions yet');
+  t.equal(await within(() => questionsOf(by).askLeader('why')), 'declined', 'no member answers questions yet');
   for (const name of cluster.names) {
     questionsOf(name).onQuestion(async (question, asLeader) => ({ question, asLeader, by: name }));
   }
   for (const name of [master, by]) {
     const answer = { question: { why: 1 }, asLeader: true, by: master };
-    t.same(await within(() => questionsOf(name).askLeader({ why: 1 })), { by: master, answer });
+    t.same(await within(() => questionsOf(name).askLeader({ why: 1 })), { answer });
   }
-  t.same(await within(() => questionsOf(master).ask(nodeId(by), 'here')), { question: 'here', asLeader: false, by });
+  t.same(await within(() => questionsOf(master).ask(nodeId(by), 'here')), {
+    answer: { question: 'here', asLeader: false, by },
+  });
   cluster.kill(dead);
-  t.equal(await within(() => questionsOf(master).ask(nodeId(dead), 'here')), null, 'a dead member does not answer');
+  t.equal(await within(() => questionsOf(master).ask(nodeId(dead), 'here')), 'silent', 'a dead member does not answer');
   cluster.kill(by);
-  t.equal(await within(() => questionsOf(master).askLeader('why')), null, 'the leader has lost its majority');
-  t.equal(await within(() => questionsOf(master).askLeader('why')), null, 'there is no leader');
+  t.equal(await within(() => questionsOf(master).askLeader('why')), 'declined', 'the leader has lost its majority');
+  t.equal(await within(() => questionsOf(master).askLeader('why')), 'no-leader', 'there is no leader');
+});
+
+t.test('the leader refuses malformed requests of another member, and goes on', async (t) => {
+  const cluster = foundedByThree('malformed', []);
+  const master = await cluster.untilLed();
+  const { members } = cluster.member(cluster.names.find((name) => name !== master)!).log!;
+  const within = <T>(work: () => Promise<T>): Promise<T> => cluster.world.simulation.run(work);
+  const added = { id: 'x', role: 'voter', witness: false, address: 5 };
+  const changes = [{ remove: 5 }, { promote: null }, { addresses: { [master]: 5 } }, { add: [added] }, { level: 999 }];
+  const refused = { why: 'refused', reason: 'this node does not know this request' };
+  for (const change of changes) t.match(await within(() => members.change(change as never)), refused);
+  t.match(await within(() => members.transfer({} as never)), refused);
+  t.match(await within(() => members.view()), { by: master, confirmed: true });
 });
 
 t.test('any member accepts a request to transfer leadership', async (t) => {

@@ -4,25 +4,18 @@ import type { DriverContext } from '../context.ts';
 import type { PeerRequests } from './peer-requests.ts';
 
 /**
- * Answers the application's questions on this member. `asLeader`: this member leads, and a majority has confirmed it
- * since the question arrived.
+ * Answers the application's questions on this member; null declines one. `asLeader`: this member leads, and a majority
+ * has confirmed it since the question arrived. A rejection ends the process.
  */
 export type AnswerQuestion = (question: unknown, asLeader: boolean) => Promise<unknown>;
 
 /**
- * Questions that the application sends between members as JSON: infrequent ones, for operators. This package does not
- * interpret them. No promise rejects.
+ * The answer, or why there is none. `no-leader`: no leader is known. `silent`: the member has not replied in time.
+ * `declined`: it has replied that it has no answer, or that it does not lead.
  */
-export interface MemberQuestions {
-  /**
-   * Sets the function that answers questions on this member; it must not reject. Without one, questions get no answer.
-   */
-  onQuestion(answer: AnswerQuestion): void;
-  /** Asks the leader, which may be this member. Null: no leader has answered. */
-  askLeader(question: unknown): Promise<{ readonly by: NodeId; readonly answer: unknown } | null>;
-  /** Asks another member, whether or not it leads. Null: it has not answered in time, by default a second. */
-  ask(member: NodeId, question: unknown, timeoutMs?: number): Promise<unknown>;
-}
+export type QuestionOutcome = { readonly answer: unknown } | 'no-leader' | 'silent' | 'declined';
+
+export type MemberQuestions = Pick<ApplicationQuestions, 'onQuestion' | 'askLeader' | 'ask'>;
 
 /** A question as it is sent between members. */
 export interface ApplicationQuestion {
@@ -36,8 +29,11 @@ export interface ApplicationQuestion {
 const leaderMs = 3000;
 const memberMs = 1000;
 
-/** Sends the application's questions to the leader or to any member, and answers those of other members. */
-export class ApplicationQuestions implements MemberQuestions {
+/**
+ * Questions that the application sends between members as JSON: infrequent ones, for operators. This package does not
+ * interpret them.
+ */
+export class ApplicationQuestions {
   readonly #context: DriverContext;
   readonly #requests: PeerRequests;
   readonly #reads: PendingReads;
@@ -49,33 +45,34 @@ export class ApplicationQuestions implements MemberQuestions {
     this.#reads = reads;
   }
 
+  /** Sets the function that answers questions on this member. Without one, it declines all. */
   onQuestion(answer: AnswerQuestion): void {
     this.#answer = answer;
   }
 
-  async askLeader(question: unknown): Promise<{ readonly by: NodeId; readonly answer: unknown } | null> {
-    const { node } = this.#context.options;
+  /** Asks the leader, which may be this member. */
+  async askLeader(question: unknown): Promise<QuestionOutcome> {
     const leader = this.#context.raft?.leader ?? null;
-    if (leader === null) return null;
+    if (leader === null) return 'no-leader';
     const asked: ApplicationQuestion = { type: 'own', question, leader: true };
-    const answer = leader === node ? await this.serve(asked) : await this.#ask(leader, asked, leaderMs);
-    return answer === null ? null : { by: leader, answer };
+    const isLocal = leader === this.#context.options.node;
+    return outcomeOf(await (isLocal ? this.serve(asked) : this.#requests.ask(leader, asked, leaderMs)));
   }
 
-  ask(member: NodeId, question: unknown, timeoutMs: number = memberMs): Promise<unknown> {
-    return this.#ask(member, { type: 'own', question, leader: false }, timeoutMs);
+  /** Asks another member, whether or not it leads. */
+  async ask(member: NodeId, question: unknown, timeoutMs: number = memberMs): Promise<QuestionOutcome> {
+    const asked: ApplicationQuestion = { type: 'own', question, leader: false };
+    return outcomeOf(await this.#requests.ask(member, asked, timeoutMs));
   }
 
-  /**
-   * Answers another member's question. Null: the question is for the leader and this member does not lead, or there is
-   * no answer.
-   */
+  /** Returns the reply to a question as it is sent: null declines it. */
   async serve({ question, leader }: ApplicationQuestion): Promise<unknown> {
     if (leader && !(await this.#reads.confirm())) return null;
     return (await this.#answer?.(question, leader)) ?? null;
   }
+}
 
-  async #ask(to: NodeId, question: ApplicationQuestion, timeoutMs: number): Promise<unknown> {
-    return (await this.#requests.ask(to, question, timeoutMs)) ?? null;
-  }
+function outcomeOf(reply: unknown): QuestionOutcome {
+  if (reply === undefined) return 'silent';
+  return reply === null ? 'declined' : { answer: reply };
 }

@@ -1,11 +1,24 @@
-import type { NodeId } from '@lockstep/kernel';
+import {
+  arrayOf,
+  either,
+  exactly,
+  isCount,
+  isFlag,
+  isNodeId,
+  isObject,
+  isText,
+  orAbsent,
+  orNull,
+  withFields,
+  withSomeFields,
+} from '@lockstep/kernel';
+import type { Address, NodeId } from '@lockstep/kernel';
 import type { MembershipChange } from '../../node/index.ts';
 import type { PendingReads } from '../cluster/pending-reads.ts';
 import type { DriverContext } from '../context.ts';
 import { configurationLevel } from '../levels.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
-import type { MemberQuestions, ApplicationQuestion } from './application-questions.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import { PeerRequests } from './peer-requests.ts';
 import type { RequestMessage } from '../peers/messages.ts';
@@ -36,13 +49,8 @@ interface Pending {
   readonly resolve: (outcome: MemberChangeResult) => void;
 }
 
-interface MembershipQuestion {
-  readonly type: 'change' | 'transfer' | 'members' | 'ping';
-  readonly change?: MembershipChange;
-  readonly to?: NodeId | null;
-}
-
-type Question = MembershipQuestion | ApplicationQuestion;
+type ChangeRequest = { readonly type: 'change'; readonly change: MembershipChange };
+type TransferRequest = { readonly type: 'transfer'; readonly to: NodeId | null };
 
 const answerMs = 10_000;
 const readMs = 2000;
@@ -63,24 +71,42 @@ const outcomeUnknown: Failure = {
   reason: 'the master changed meanwhile, so the outcome is unknown: check the list of members',
 };
 
+const isChange = withFields<MembershipChange>({
+  add: orAbsent(
+    arrayOf(
+      withFields<NonNullable<MembershipChange['add']>[number]>({
+        id: isNodeId,
+        role: either(exactly('voter'), exactly('learner')),
+        witness: isFlag,
+        address: isText,
+      }),
+    ),
+  ),
+  remove: orAbsent(arrayOf(isNodeId)),
+  promote: orAbsent(arrayOf(isNodeId)),
+  addresses: orAbsent((json): json is Record<string, string> => isObject(json) && Object.values(json).every(isText)),
+  // Only the leader knows which level all members support.
+  level: (json) => json === undefined,
+});
+const isChangeResult = either(
+  withFields<{ done: true }>({ done: exactly(true) }),
+  withSomeFields<Failure>({ done: exactly(false), reason: isText }),
+);
+const isAddress = withFields<Address>({ host: isText, port: isCount });
+const isView = withFields<MembersView>({
+  by: isNodeId,
+  confirmed: isFlag,
+  members: arrayOf(withSomeFields<MemberStatus>({ id: isNodeId, address: orNull(isAddress) })),
+});
+
 /** The public part of `OperatorRequests`. No promise rejects. */
-export interface MemberControl {
-  /**
-   * Resolves when the change's first step is committed; see `MembershipChange` for the steps that follow automatically.
-   */
-  change(change: MembershipChange): Promise<MemberChangeResult>;
-  /** Transfers leadership to that member, or to the most up-to-date one. */
-  transfer(to: NodeId | null): Promise<MemberChangeResult>;
-  /** Returns the leader's view of the members if it can be reached, otherwise this member's. */
-  view(): Promise<MembersView>;
-  readonly questions: MemberQuestions;
-}
+export type MemberControl = Pick<OperatorRequests, 'change' | 'transfer' | 'view' | 'questions'>;
 
 /**
  * Changes membership and leadership, and provides linearizable views of the members. Works on any member: requests are
  * forwarded to the leader.
  */
-export class OperatorRequests implements MemberControl {
+export class OperatorRequests {
   readonly questions: ApplicationQuestions;
   readonly #context: DriverContext;
   readonly #membership: MembershipDriver;
@@ -100,10 +126,13 @@ export class OperatorRequests implements MemberControl {
     this.#membership = membership;
     this.#reads = reads;
     this.#transfer = transfer;
-    this.#requests = new PeerRequests(context, (question) => this.#serve(question as Question | null));
+    this.#requests = new PeerRequests(context, (request) => this.#serve(request));
     this.questions = new ApplicationQuestions(context, this.#requests, reads);
   }
 
+  /**
+   * Resolves when the change's first step is committed; see `MembershipChange` for the steps that follow automatically.
+   */
   change(change: MembershipChange): Promise<MemberChangeResult> {
     // Which nodes a member has connected to is random, so the requested member checks for obstacles, and the leader
     // checks again.
@@ -114,6 +143,7 @@ export class OperatorRequests implements MemberControl {
     );
   }
 
+  /** Transfers leadership to that member, or to the most up-to-date one. */
   transfer(to: NodeId | null): Promise<MemberChangeResult> {
     return this.#retryWithoutLeader(() =>
       this.#leads ? this.#transferHere(to) : this.#forwardToLeader({ type: 'transfer', to }),
@@ -132,11 +162,12 @@ export class OperatorRequests implements MemberControl {
     }
   }
 
+  /** Returns the leader's view of the members if it can be reached, otherwise this member's. */
   async view(): Promise<MembersView> {
     if (this.#leads) return this.#viewHere();
     const leader = this.#context.raft?.leader ?? null;
     const answer = leader === null ? null : await this.#requests.ask(leader, { type: 'members' }, readMs);
-    if (answer !== null && answer !== undefined) return answer as MembersView;
+    if (isView(answer)) return answer;
     return { by: this.#context.options.node, confirmed: false, members: this.#membership.statuses };
   }
 
@@ -170,25 +201,27 @@ export class OperatorRequests implements MemberControl {
     return this.#context.raft?.role === 'leader';
   }
 
-  async #forwardToLeader(question: Question): Promise<MemberChangeResult> {
+  async #forwardToLeader(request: ChangeRequest | TransferRequest): Promise<MemberChangeResult> {
     const leader = this.#context.raft?.leader ?? null;
     if (leader === null || leader === this.#context.options.node) return noLeader;
-    const answer = await this.#requests.ask(leader, question, answerMs);
-    if (answer !== undefined) return (answer as MemberChangeResult | null) ?? noLeader;
-    const reason = `node ${leader} did not reply within ${answerMs} ms, so the outcome is unknown: check the list of members`;
+    const answer = await this.#requests.ask(leader, request, answerMs);
+    if (isChangeResult(answer)) return answer;
+    const problem = answer === undefined ? `did not reply within ${answerMs} ms` : 'sent a malformed reply';
+    const reason = `node ${leader} ${problem}, so the outcome is unknown: check the list of members`;
     return { ...outcomeUnknown, reason };
   }
 
   /**
    * Handles another member's request; never rejects. It is not forwarded again: a member that does not lead says so.
    */
-  async #serve(question: Question | null): Promise<unknown> {
-    if (question?.type === 'ping') return true;
-    if (question?.type === 'members') return this.#viewHere();
-    if (question?.type === 'own') return this.questions.serve(question);
+  async #serve(request: unknown): Promise<unknown> {
+    const { type, question, leader, to = null, change } = isObject(request) ? request : {};
+    if (type === 'ping') return true;
+    if (type === 'members') return this.#viewHere();
+    if (type === 'own') return this.questions.serve({ type, question, leader: leader === true });
     if (!this.#leads) return noLeader;
-    if (question?.type === 'transfer') return this.#transferHere(question.to ?? null);
-    if (question?.type === 'change' && question.change !== undefined) return this.#changeHere(question.change);
+    if (type === 'transfer' && (to === null || isNodeId(to))) return this.#transferHere(to);
+    if (type === 'change' && isChange(change)) return this.#changeHere(change);
     return refusal('this node does not know this request');
   }
 

@@ -1,0 +1,35 @@
+import type { RemoteBacklog } from '@lockstep/core';
+import type { DrainedQueue, LinkDetails } from '@lockstep/federation';
+
+/** A link between this broker and another one, as operators see it. */
+export interface LinkView extends LinkDetails {
+  /**
+   * `here`: this broker's configuration has the link. `there`: the other broker opens it. `nowhere`: it was removed
+   * from this broker's configuration, but messages are bound to it.
+   */
+  readonly configured: 'here' | 'there' | 'nowhere';
+  /** The URI that this broker connects to, without login and passcode; null: the other broker connects. */
+  readonly uri: string | null;
+  /** Messages pass in both directions. */
+  readonly duplex: boolean | null;
+  /** Set if the link drains queues of the other broker. */
+  readonly drained?: readonly DrainedQueue[];
+  /** Set if a link to another product leaves messages where they are. */
+  readonly obstacles?: readonly { readonly destination: string; readonly reason: string; readonly remedy: string }[];
+}
+
+export type LinkCommandRequest = { readonly type: 'pause' | 'resume' | 'release'; readonly link: string };
+
+export type LinkOutcome =
+  | { readonly done: true }
+  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
+
+/** What this broker keeps for another one that can't be reached. */
+export interface RemoteBacklogView extends RemoteBacklog {
+  /** When the oldest of the messages was sent, in milliseconds since the epoch; null: there are none. */
+  readonly sinceMs: number | null;
+}
+
+export type DiscardOutcome =
+  | { readonly done: true; readonly messages: number }
+  | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };

@@ -1,0 +1,237 @@
+import type { LossForecast, QueueStatus, SettingsRevision } from '@lockstep/core';
+import { arrayOf, either, exactly, isCount, isFlag, isNumber, isText, orNull } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
+import type { LogMemberStatus } from '@lockstep/raft-log';
+
+import type { ListQuery, Page } from '../admin/paging.ts';
+import type * as admin from '../admin/types.ts';
+import type { Alarm } from '../alarms/types.ts';
+import type { SettingsCheck } from '../applied-settings.ts';
+import type { Departures, Explanation, NodeClientsView } from '../explain/types.ts';
+import type {
+  DiscardOutcome,
+  LinkCommandRequest,
+  LinkOutcome,
+  LinkView,
+  RemoteBacklogView,
+} from '../links/link-views.ts';
+import type { NodeFiguresReply } from '../watch/events.ts';
+import type { TopicDropView } from '../watch/topic-drops.ts';
+import * as check from './request-checks.ts';
+import { fixedAt, RequestRouter, valueAt } from './request-router.ts';
+import type { MasterRequest, NodeRequest, RequestForm } from './request-router.ts';
+
+/** A node that sends requests to members of its choice. */
+export interface AskingNode {
+  readonly node: NodeId;
+  readonly requests: NodeRequests;
+  /** All members of the cluster, this node included. */
+  readonly members: () => readonly LogMemberStatus[];
+}
+
+/** A busy node with a long list of clients needs many turns for a reply. */
+const clientsMs = 5000;
+/** How long a node may take to check a document of settings, or to store it. */
+export const settingsMs = 2000;
+
+/**
+ * The requests between the nodes of a broker. Each row gives the server (`MasterRequest` or `NodeRequest`), the types
+ * of the arguments and of the reply, the JSON of the request, and the check of the reply.
+ *
+ * Released versions send and expect this JSON, so a row can only gain optional fields. They decline a new row. A reply
+ * is never `null`, which declines: a reply that says "there is none" is `'none'` or an empty list.
+ */
+export class NodeRequests extends RequestRouter {
+  // Queues and jobs
+
+  /** Carries out an operator's request for some time, and returns where to continue. */
+  readonly changeQueue: MasterRequest<[admin.QueueStepRequest], admin.QueueAdminStep> = this.toMaster(
+    valueAt('care', check.isQueueStepRequest),
+    check.isQueueStep,
+  );
+  readonly browseQueue: MasterRequest<[admin.PageQuery], admin.MessagesPage> = this.toMaster(
+    valueAt('care.page', check.isPageQuery),
+    check.isMessagesPage,
+  );
+  readonly describeQueue: MasterRequest<[queue: string], admin.QueueAdminView | 'none'> = this.toMaster(
+    valueAt('care.queue', isText),
+    either(check.isQueueView, exactly('none')),
+  );
+  readonly listQueues: MasterRequest<[ListQuery], Page<QueueStatus>> = this.toMaster(
+    valueAt('care.list', check.isListQuery),
+    check.pageOf(check.isQueueStatus),
+  );
+  readonly removeJob: MasterRequest<[id: string], admin.JobOutcome> = this.toMaster(
+    valueAt('removeJob', isText),
+    check.isJobOutcome,
+  );
+
+  // Clients
+
+  readonly listConnections: ClientListRequest<admin.ConnectionView> = this.toNode(
+    clientList('connections'),
+    arrayOf(check.pageOf(check.isConnection)),
+    clientsMs,
+  );
+  readonly listSubscriptions: ClientListRequest<admin.SubscriptionView> = this.toNode(
+    clientList('subscriptions'),
+    arrayOf(check.pageOf(check.isSubscription)),
+    clientsMs,
+  );
+  readonly listTopics: ClientListRequest<admin.TopicView> = this.toNode(
+    clientList('topics'),
+    arrayOf(check.pageOf(check.isTopic)),
+    clientsMs,
+  );
+  /** The beginning of the list. Only earlier versions ask for it. */
+  readonly firstConnections: NodeRequest<[], readonly admin.ConnectionView[]> = this.toNode(
+    fixedAt('clients', 'connections'),
+    arrayOf(check.isConnection),
+  );
+  readonly firstSubscriptions: NodeRequest<[], readonly admin.SubscriptionView[]> = this.toNode(
+    fixedAt('clients', 'subscriptions'),
+    arrayOf(check.isSubscription),
+  );
+  /** The reply has an item if the node had the connection. */
+  readonly closeConnection: NodeRequest<[admin.CloseRequest], readonly true[]> = this.toNode(
+    valueAt('clients', check.isCloseRequest),
+    arrayOf(exactly(true)),
+    clientsMs,
+  );
+
+  // Backups and imports
+
+  /** The position up to which the master has applied the log. */
+  readonly appliedPosition: MasterRequest<[], number> = this.toMaster(fixedAt('backup', 'standing'), isCount);
+  readonly backupPage: NodeRequest<[admin.BackupPageRequest], admin.BackupPage> = this.toNode(
+    valueAt('backup', check.isBackupPageRequest),
+    check.isBackupPage,
+  );
+  readonly importBlock: MasterRequest<[admin.ImportBlock], admin.ImportOutcome> = this.toMaster(
+    valueAt('import', check.isImportBlock),
+    check.isImportOutcome,
+  );
+
+  // Settings
+
+  /** That revision, or with null the latest. The reply is empty if the history does not have it. */
+  readonly readSettings: MasterRequest<[revision: number | null], readonly SettingsRevision[]> = this.toMaster(
+    valueAt('settings.read', orNull(isNumber)),
+    arrayOf(check.isRevision),
+  );
+  readonly settingsHistory: MasterRequest<[], readonly admin.SettingsChange[]> = this.toMaster(
+    fixedAt('settings.history'),
+    arrayOf(check.isSettingsChange),
+  );
+  /** False: another change has taken the number of the revision. */
+  readonly addSettings: MasterRequest<[SettingsRevision], boolean> = this.toMaster(
+    valueAt('settings.add', check.isRevision),
+    isFlag,
+  );
+  readonly checkSettings: NodeRequest<[document: string], readonly SettingsCheck[]> = this.toNode(
+    valueAt('settings.check', isText),
+    arrayOf(check.isSettingsCheck),
+    settingsMs,
+  );
+  /** The node replies when it has stored the revision. */
+  readonly confirmSettings: NodeRequest<[revision: number], readonly true[]> = this.toNode(
+    valueAt('settings.confirm', isCount),
+    arrayOf(exactly(true)),
+    settingsMs + 500,
+  );
+  readonly forecastLosses: MasterRequest<[admin.PolicyChange], LossForecast> = this.toMaster(
+    valueAt('forecast', check.isPolicyChange),
+    check.isForecast,
+  );
+
+  // Links
+
+  readonly listLinks: MasterRequest<[], readonly LinkView[]> = this.toMaster(
+    fixedAt('links', 'list'),
+    arrayOf(check.isLinkView),
+  );
+  readonly commandLink: MasterRequest<[LinkCommandRequest], LinkOutcome> = this.toMaster(
+    valueAt('links', check.isLinkCommand),
+    check.isLinkOutcome,
+  );
+  /** Tells a node that the master has paused or resumed a link. */
+  readonly noteLinkCommand: NodeRequest<[LinkCommandRequest], LinkOutcome> = this.toNode(
+    valueAt('links', check.isLinkCommand),
+    check.isLinkOutcome,
+  );
+  readonly listBacklogs: MasterRequest<[], readonly RemoteBacklogView[]> = this.toMaster(
+    fixedAt('backlogs', 'list'),
+    arrayOf(check.isBacklog),
+  );
+  readonly discardBacklog: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
+    valueAt('backlogs.discard', isText),
+    check.isDiscardOutcome,
+  );
+
+  // Explanations
+
+  readonly explain: MasterRequest<[subject: string], Explanation> = this.toMaster(
+    valueAt('explain', isText),
+    check.isExplanation,
+  );
+  readonly clientsView: NodeRequest<[destination: string], NodeClientsView> = this.toNode(
+    valueAt('view', isText),
+    check.isClientsView,
+  );
+  readonly departures: NodeRequest<[position: number], Departures> = this.toNode(
+    valueAt('left', isCount),
+    check.isDepartures,
+  );
+
+  // Monitoring
+
+  readonly alarms: NodeRequest<[], readonly Alarm[]> = this.toNode(fixedAt('alarms'), arrayOf(check.isAlarm));
+  readonly figures: NodeRequest<[], readonly NodeFiguresReply[]> = this.toNode(
+    fixedAt('figures'),
+    arrayOf(check.isFigures),
+  );
+  readonly topicDrops: NodeRequest<[], readonly TopicDropView[]> = this.toNode(
+    fixedAt('topicDrops'),
+    arrayOf(check.isTopicDrop),
+  );
+  /** The samples of the history that end after a time, in base64. */
+  readonly samplesAfter: MasterRequest<[afterMs: number], readonly string[]> = this.toMaster(
+    valueAt('historyAfterMs', isNumber),
+    arrayOf(isText),
+  );
+
+  // Clocks, disks and users
+
+  readonly clocks: NodeRequest<[], readonly admin.ClockView[]> = this.toNode(fixedAt('clocks'), arrayOf(check.isClock));
+  readonly setTime: MasterRequest<[admin.ClockRequest], admin.ClockOutcome> = this.toMaster(
+    valueAt('setTime', check.isClockRequest),
+    check.isClockOutcome,
+  );
+  readonly diskPressure: NodeRequest<[], { readonly pressure: string }> = this.toNode(
+    fixedAt('diskPressure'),
+    check.isDiskPressure,
+  );
+  /** Null: the node does not know the broker's settings yet, which may bring it users. */
+  readonly hasUsers: NodeRequest<[], { readonly hasUsers: boolean | null }> = this.toNode(
+    fixedAt('hasUsers'),
+    check.isHasUsers,
+  );
+  /** Null: the node has no users. */
+  readonly usersDigest: NodeRequest<[], { readonly usersDigest: string | null }> = this.toNode(
+    fixedAt('usersDigest'),
+    check.isUsersDigest,
+  );
+}
+
+/** The reply has one page. */
+export type ClientListRequest<Row> = NodeRequest<[ListQuery], readonly Page<Row>[]>;
+
+/** `{ clients: { list, wish: query } }` */
+function clientList(list: string): RequestForm<[ListQuery]> {
+  const [kind, query] = [fixedAt('clients.list', list), valueAt('clients.wish', check.isListQuery)];
+  return {
+    name: `clients.${list}`,
+    encode: (wish) => ({ clients: { list, wish } }),
+    decode: (json) => kind.decode(json) && query.decode(json),
+  };
+}

@@ -1,0 +1,287 @@
+/**
+ * Checks of the arguments and replies in `NodeRequests`. Of a reply, they check the fields that this node computes
+ * with, and only require those that all released versions send.
+ */
+import { parseSelector, Selector } from '@lockstep/core';
+import type { LossForecast, QueueLoss, QueueStatus, SettingsRevision, Transfer } from '@lockstep/core';
+import {
+  arrayOf,
+  either,
+  exactly,
+  isCount,
+  isFlag,
+  isNodeId,
+  isNumber,
+  isObject,
+  isText,
+  orAbsent,
+  orNull,
+  withFields,
+  withSomeFields,
+} from '@lockstep/kernel';
+import type { JsonCheck } from '@lockstep/kernel';
+
+import type { ListQuery, Page } from '../admin/paging.ts';
+import type * as admin from '../admin/types.ts';
+import type { Alarm } from '../alarms/types.ts';
+import type { SettingsCheck } from '../applied-settings.ts';
+import type { DestinationRule } from '../destination-policies.ts';
+import { parseDestination } from '../explain/subject.ts';
+import type {
+  Departures,
+  Explanation,
+  MasterWait,
+  NodeClientsView,
+  NodeSubscription,
+  Reason,
+} from '../explain/types.ts';
+import type { ExportBlock } from '../export/export-blocks.ts';
+import type {
+  DiscardOutcome,
+  LinkCommandRequest,
+  LinkOutcome,
+  LinkView,
+  RemoteBacklogView,
+} from '../links/link-views.ts';
+import type { NodeFiguresReply } from '../watch/events.ts';
+import type { TopicDropView } from '../watch/topic-drops.ts';
+
+const isTexts = arrayOf(isText);
+
+/** One of several names, of which a newer version may have more. */
+function isName<Name extends string>(json: unknown): json is Name {
+  return isText(json);
+}
+
+/** Checks the outcome of a change. A newer version may have further values of `why`. */
+function outcomeWith<Outcome extends { readonly done: boolean }>(numberField?: string): JsonCheck<Outcome> {
+  const isDone = withFields({ done: exactly(true), ...(numberField === undefined ? {} : { [numberField]: isNumber }) });
+  const isRefusal = withFields({ done: exactly(false), why: isText, reason: isText });
+  return (json): json is Outcome => isDone(json) || isRefusal(json);
+}
+
+export const isListQuery: JsonCheck<ListQuery> = withFields<ListQuery>({
+  limit: (json): json is number => isCount(json) && json > 0,
+  after: orNull(isText),
+  search: isText,
+  sort: isText,
+  descending: isFlag,
+  readsAll: orAbsent(isFlag),
+  prefixes: orAbsent(isTexts),
+});
+
+export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
+  return withFields<Page<Row>>({ items: arrayOf(isRow), matched: isCount, next: orNull(isText) });
+}
+
+// Queues and jobs
+
+/** The name goes into the log, where all nodes rely on it. */
+function isQueueName(json: unknown): json is string {
+  const parsed = isText(json) ? parseDestination(json) : null;
+  return parsed?.kind === 'queue' && parsed.name === json;
+}
+
+function isSelector(json: unknown): json is string {
+  return isText(json) && parseSelector(json) instanceof Selector;
+}
+
+const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<unknown>>> = {
+  purge: withFields({ queue: isQueueName }),
+  move: withFields({ queue: isQueueName, to: isQueueName, selector: orNull(isSelector), count: orNull(isCount) }),
+  retry: withFields({ queue: orNull(isQueueName) }),
+  pause: withFields({ queue: isQueueName }),
+  resume: withFields({ queue: isQueueName }),
+  delete: withFields({ queue: isQueueName, forced: isFlag }),
+};
+const isCursor = withFields<admin.QueueAdminCursor>({
+  queue: isText,
+  from: isCount,
+  through: isCount,
+  left: orNull(isCount),
+});
+export const isQueueStepRequest: JsonCheck<admin.QueueStepRequest> = withFields<admin.QueueStepRequest>({
+  order: (json): json is admin.QueueAdminRequest =>
+    isObject(json) && Object.entries(isQueueOrder).some(([type, check]) => json['type'] === type && check(json)),
+  cursor: orNull(isCursor),
+});
+
+const unknownQueue = orAbsent(withFields<admin.UnknownQueue>({ name: isText, nearest: orNull(isText) }));
+export const isQueueStep: JsonCheck<admin.QueueAdminStep> = either(
+  withSomeFields<admin.QueueAdminStep & { done: true }>({
+    done: exactly(true),
+    messages: isCount,
+    next: orNull(isCursor),
+    withoutOrigin: orAbsent(isCount),
+    unknownQueue,
+  }),
+  withSomeFields<admin.QueueAdminStep & { done: false }>({
+    done: exactly(false),
+    messages: isCount,
+    reason: isText,
+    unknownQueue,
+  }),
+);
+
+export const isPageQuery: JsonCheck<admin.PageQuery> = withFields({
+  queue: isText,
+  from: isCount,
+  limit: isNumber,
+  bodyBytes: isCount,
+});
+export const isMessagesPage: JsonCheck<admin.MessagesPage> = withFields({
+  queue: isText,
+  messages: arrayOf(
+    withSomeFields<admin.MessageView>({ id: isText, body: orAbsent(isText), bodyBase64: orAbsent(isText) }),
+  ),
+  next: orNull(isCount),
+});
+export const isQueueStatus: JsonCheck<QueueStatus> = withSomeFields<QueueStatus>({
+  name: isText,
+  depth: isNumber,
+  topic: orNull(isText),
+});
+export const isQueueView: JsonCheck<admin.QueueAdminView> = withSomeFields<admin.QueueAdminView>({
+  name: isText,
+  depth: isNumber,
+  topic: orNull(isText),
+});
+export const isJobOutcome: JsonCheck<admin.JobOutcome> = outcomeWith();
+
+// Clients
+
+const waitingFields = { waitingMessages: isNumber, waitingBytes: isNumber, droppedMessages: isNumber };
+export const isConnection: JsonCheck<admin.ConnectionView> = withSomeFields<admin.ConnectionView>({
+  id: isText,
+  client: isText,
+  user: orNull(isText),
+  groups: orAbsent(isTexts),
+});
+export const isSubscription: JsonCheck<admin.SubscriptionView> = withSomeFields<admin.SubscriptionView>({
+  destination: isText,
+  connection: isText,
+  subscription: isNumber,
+  client: isText,
+});
+export const isTopic: JsonCheck<admin.TopicView> = withFields({ name: isText, consumers: isNumber, ...waitingFields });
+export const isCloseRequest: JsonCheck<admin.CloseRequest> = withFields<admin.CloseRequest>({
+  close: isText,
+  forget: orAbsent(orNull(isText)),
+});
+
+// Backups and imports
+
+export const isBackupPageRequest: JsonCheck<admin.BackupPageRequest> = withFields({
+  id: isText,
+  applied: isCount,
+  page: isCount,
+});
+export const isBackupPage: JsonCheck<admin.BackupPage> = withFields<admin.BackupPage>({
+  block: orNull(withFields<ExportBlock>({ text: isText, messages: isCount })),
+  failed: orAbsent(isText),
+});
+export const isImportBlock: JsonCheck<admin.ImportBlock> = withFields({
+  id: isText,
+  number: isCount,
+  text: isText,
+  last: isFlag,
+});
+export const isImportOutcome: JsonCheck<admin.ImportOutcome> = outcomeWith('messages');
+
+// Settings
+
+const changeFields = { revision: isCount, atMs: isCount, author: isText, changes: isText };
+export const isSettingsChange: JsonCheck<admin.SettingsChange> = withFields(changeFields);
+export const isRevision: JsonCheck<SettingsRevision> = withFields({ ...changeFields, document: isText });
+export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsCheck>({
+  node: isNodeId,
+  problems: isTexts,
+  localKeys: isTexts,
+  hasLocalLogins: orAbsent(isFlag),
+  prevailingUsers: orAbsent(isTexts),
+});
+
+const isRuleLists = arrayOf(arrayOf(withSomeFields<DestinationRule>({ match: isText })));
+export function isPolicyChange(json: unknown): json is admin.PolicyChange {
+  return isRuleLists(json) && json.length === 2;
+}
+export const isForecast: JsonCheck<LossForecast> = withFields({
+  losses: arrayOf(withSomeFields<QueueLoss>({ queue: isText })),
+  count: isNumber,
+  destroyed: isNumber,
+  deadLettered: isNumber,
+  isEstimate: isFlag,
+});
+
+// Links
+
+export const isLinkCommand: JsonCheck<LinkCommandRequest> = withFields({
+  type: either(exactly('pause'), either(exactly('resume'), exactly('release'))),
+  link: isText,
+});
+export const isLinkOutcome: JsonCheck<LinkOutcome> = outcomeWith();
+export const isLinkView: JsonCheck<LinkView> = withSomeFields<LinkView>({ name: isText });
+export const isBacklog: JsonCheck<RemoteBacklogView> = withSomeFields<RemoteBacklogView>({ broker: isText });
+export const isDiscardOutcome: JsonCheck<DiscardOutcome> = outcomeWith('messages');
+
+// Monitoring
+
+export const isAlarm: JsonCheck<Alarm> = withSomeFields<Alarm>({ node: isNodeId, reason: isText });
+export const isFigures: JsonCheck<NodeFiguresReply> = withSomeFields<NodeFiguresReply>({
+  node: isNodeId,
+  connections: isNumber,
+  received: isNumber,
+  delivered: isNumber,
+  messages: isNumber,
+  bytes: isNumber,
+  isMaster: isFlag,
+  version: orAbsent(isText),
+});
+export const isTopicDrop: JsonCheck<TopicDropView> = withSomeFields<TopicDropView>({
+  topic: isText,
+  cause: isName,
+  messages: isNumber,
+  lastMs: isNumber,
+  text: isText,
+});
+
+// Explanations
+
+export const isExplanation: JsonCheck<Explanation> = withSomeFields<Explanation>({
+  summary: isText,
+  reasons: arrayOf(withSomeFields<Reason>({ code: isName, text: isText })),
+});
+export const isClientsView: JsonCheck<NodeClientsView> = withSomeFields<NodeClientsView>({
+  node: isNodeId,
+  waiting: orNull(withSomeFields<MasterWait>({ clients: isNumber, forMs: isNumber })),
+  subscriptions: arrayOf(
+    withSomeFields<NodeSubscription>({ session: isText, unsentBytes: isNumber, ...waitingFields }),
+  ),
+  drops: orAbsent(arrayOf(isTopicDrop)),
+});
+export const isDepartures: JsonCheck<Departures> = withFields({
+  links: arrayOf(
+    withSomeFields<Transfer>({
+      series: withFields({ broker: isText, link: isText, incarnation: isNumber, opened: isCount }),
+      broker: isText,
+      number: isCount,
+    }),
+  ),
+  mayHaveForgotten: isFlag,
+});
+
+// Clocks, disks and users
+
+export const isClock: JsonCheck<admin.ClockView> = withFields({
+  node: isNodeId,
+  isMaster: isFlag,
+  clockMs: isNumber,
+  brokerMs: isNumber,
+});
+export const isClockRequest: JsonCheck<admin.ClockRequest> = withFields({ force: isFlag });
+export const isClockOutcome: JsonCheck<admin.ClockOutcome> = outcomeWith('byMs');
+export const isDiskPressure: JsonCheck<{ readonly pressure: string }> = withFields({ pressure: isText });
+export const isHasUsers: JsonCheck<{ readonly hasUsers: boolean | null }> = withFields({ hasUsers: orNull(isFlag) });
+export const isUsersDigest: JsonCheck<{ readonly usersDigest: string | null }> = withFields({
+  usersDigest: orNull(isText),
+});
