@@ -22,7 +22,7 @@ export class ActiveNodes {
   }
 
   /** The time goes to all nodes each second, so it does not show that a node has clients. */
-  recordSent(node: NodeId, messages: readonly Pick<MasterMessage, 'type'>[]): void {
+  noteSent(node: NodeId, messages: readonly Pick<MasterMessage, 'type'>[]): void {
     if (messages.some(({ type }) => type !== 'time')) this.add(node);
   }
 

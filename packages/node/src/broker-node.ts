@@ -273,7 +273,7 @@ export class BrokerNode implements RunningNode {
       about: cluster.witness === true ? '' : listenerUris(this.listeners),
       machine: this.#createStateMachine(),
       program: this.#options.version,
-      onReplicated: (member, tookMs) => this.#host.traffic.recordReplication(member, tookMs),
+      onReplicated: (member, tookMs) => this.#host.traffic.countReplication(member, tookMs),
       observeRaft: this.#options.observeRaft,
       settings: {
         electionMs: cluster.electionMs,

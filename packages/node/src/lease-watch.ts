@@ -44,7 +44,7 @@ export class LeaseWatch {
   }
 
   /** A message has come from a master on another node. `isAcceptance`: it answers the attachment. */
-  recordMessage(isAcceptance: boolean): void {
+  noteMessage(isAcceptance: boolean): void {
     if (this.#heardAtMs === null && !isAcceptance) return;
     const nowMs = this.#clock.monotonicMs();
     const silentMs = nowMs - (this.#heardAtMs ?? nowMs);
@@ -55,12 +55,12 @@ export class LeaseWatch {
   /** Returns true if the lease may have expired since the connection opened. */
   mayHaveExpired(): boolean {
     if (this.#timer === null) return false;
-    const nowMs = this.#recordRunning();
+    const nowMs = this.#noteRunning();
     return this.#hadGap || nowMs - (this.#heardAtMs ?? nowMs) > silenceShare * this.#leaseMs;
   }
 
   /** Returns the present time. */
-  #recordRunning(): number {
+  #noteRunning(): number {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#ranAtMs > suspensionShare * this.#leaseMs) this.#hadGap = true;
     return (this.#ranAtMs = nowMs);
@@ -70,7 +70,7 @@ export class LeaseWatch {
     // An aligned delay is up to one and a half intervals long.
     const delayMs = alignedDelay(this.#ranAtMs, this.#leaseMs / 5);
     this.#timer = this.#clock.setTimer(delayMs, () => {
-      this.#recordRunning();
+      this.#noteRunning();
       this.#scheduleCheck();
     });
   }

@@ -177,7 +177,7 @@ export class MasterConnection {
       limits,
       {
         onMessage: (message) => {
-          this.#lease.recordMessage(message.type === 'attached');
+          this.#lease.noteMessage(message.type === 'attached');
           this.#handlers.onMessage(message);
           return true;
         },

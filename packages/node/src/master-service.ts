@@ -133,7 +133,7 @@ export class MasterService {
   }
 
   send(node: string, messages: readonly MasterMessage[]): void {
-    this.#activeNodes.recordSent(node as NodeId, messages);
+    this.#activeNodes.noteSent(node as NodeId, messages);
     this.#channels.send(node as NodeId, messages);
   }
 

@@ -6,9 +6,9 @@ import { ActiveNodes } from '../src/active-nodes.ts';
 t.test('a message with only the time does not make a node active', async (t) => {
   const changes: string[] = [];
   const nodes = new ActiveNodes((active) => void changes.push([...active].join('')));
-  nodes.recordSent('b' as NodeId, [{ type: 'time' }]);
+  nodes.noteSent('b' as NodeId, [{ type: 'time' }]);
   t.same(changes, []);
-  nodes.recordSent('b' as NodeId, [{ type: 'time' }, { type: 'window' }]);
+  nodes.noteSent('b' as NodeId, [{ type: 'time' }, { type: 'window' }]);
   t.same(changes, ['b']);
 });
 

@@ -11,7 +11,7 @@ import { SessionHost } from '../src/session-host.ts';
 import { defaultStoredDeliveriesOptions } from '../src/effect-delivery.ts';
 import type { StoredDeliveriesOptions } from '../src/effect-delivery.ts';
 
-/** A session's connection that records its effects and calls. */
+/** A session's connection that lists its effects and calls. */
 export class Endpoint implements SessionEndpoint {
   readonly effects: Effect[] = [];
   flushes = 0;
@@ -146,7 +146,7 @@ export class HostBench {
 
   async lead(): Promise<void> {
     this.host.leadershipChanged({ leading: true, leader: 'a' as NodeId });
-    await this.settle();
+    await this.commitAll();
   }
 
   /** Makes another node the master. */
@@ -156,7 +156,7 @@ export class HostBench {
   }
 
   /** Commits until there are no more proposals. */
-  async settle(): Promise<void> {
+  async commitAll(): Promise<void> {
     await this.turn();
     while (this.proposed.length > 0) await this.commit();
   }

@@ -15,13 +15,13 @@ function startWatch(leaseMs: number): { readonly watch: LeaseWatch; readonly pas
 t.test('the lease is in doubt after a silence of the master, also when old messages arrive then', async (t) => {
   const { watch, pass } = startWatch(10_000);
   await pass(20_000);
-  watch.recordMessage(true);
+  watch.noteMessage(true);
   t.equal(watch.mayHaveExpired(), false, 'the attachment may take long');
   await pass(8000);
   t.equal(watch.mayHaveExpired(), false);
   await pass(1500);
   t.equal(watch.mayHaveExpired(), true);
-  watch.recordMessage(false);
+  watch.noteMessage(false);
   t.equal(watch.mayHaveExpired(), true);
   watch.start();
   t.equal(watch.mayHaveExpired(), false, 'until the next connection');
@@ -29,10 +29,10 @@ t.test('the lease is in doubt after a silence of the master, also when old messa
 
 t.test('with the shortest lease, a new delivery on an idle channel is valid', async (t) => {
   const { watch, pass } = startWatch(1000);
-  watch.recordMessage(true);
+  watch.noteMessage(true);
   await pass(999);
   t.equal(watch.mayHaveExpired(), true);
-  watch.recordMessage(false);
+  watch.noteMessage(false);
   t.equal(watch.mayHaveExpired(), false);
 });
 
@@ -44,7 +44,7 @@ for (const others of [['b' as NodeId], []]) {
     const consumer = bench.attach('c');
     bench.subscribe('c', 1);
     bench.send('c', 2);
-    await bench.settle();
+    await bench.commitAll();
     const [process] = bench.world.host('node').processes;
     process!.pause();
     await bench.pass(11_000);

@@ -10,10 +10,10 @@ async function awayNode(): Promise<HostBench> {
   const bench = await HostBench.start();
   const epoch = bench.log([2, 7, 1, ...encodeText('b'), 1, ...encodeText('r')]);
   bench.log([2, 8, epoch, 1, 16, 1, ...encodeText('asker')]);
-  await bench.settle();
+  await bench.commitAll();
   bench.attach('responder');
   bench.send('responder', 1, 10, replies);
-  await bench.settle();
+  await bench.commitAll();
   await bench.follow();
   await bench.lead();
   return bench;
@@ -22,7 +22,7 @@ async function awayNode(): Promise<HostBench> {
 async function pass(bench: HostBench, seconds: number): Promise<void> {
   for (let i = 0; i < 4 * seconds; i++) {
     await bench.pass(250);
-    await bench.settle();
+    await bench.commitAll();
   }
 }
 
@@ -35,7 +35,7 @@ t.test('the temporary queues of a removed node are deleted', async (t) => {
   t.equal(bench.broker.status.describeQueue(replies).depth, 0);
   t.same(bench.broker.replica.nodesWithClients, []);
   bench.send('responder', 2, 10, replies);
-  await bench.settle();
+  await bench.commitAll();
   t.equal(bench.broker.replica.droppedReplies, 1, 'a later reply is dropped');
 });
 

@@ -100,7 +100,7 @@ t.test('deliveries and reading stop without a majority and continue when it is b
     options: null,
   };
   bench.host.submit({ type: 'subscribe', session: 's' as SessionId, ...subscribe });
-  await bench.settle();
+  await bench.commitAll();
   bench.send('s', 2);
   await bench.turn();
   bench.leading = false;
@@ -148,7 +148,7 @@ t.test('a settlement that the log refuses is proposed again later', async (t) =>
   };
   bench.host.submit({ type: 'subscribe', session: 's' as SessionId, ...subscribe });
   bench.send('s', 2);
-  await bench.settle();
+  await bench.commitAll();
   const [delivery] = endpoint.effects.filter((effect) => effect.type === 'deliver');
   bench.leading = false;
   bench.refusing = true;
@@ -194,7 +194,7 @@ t.test('clients are disconnected after 30 s without a master, and their messages
   const endpoint = bench.attach('s');
   bench.send('s', 1);
   bench.subscribe('s', 2);
-  await bench.settle();
+  await bench.commitAll();
   t.same(endpoint.seen, ['r1', 'r2', 'd2']);
   await bench.follow();
   await bench.pass(29_000);
@@ -205,7 +205,7 @@ t.test('clients are disconnected after 30 s without a master, and their messages
   await bench.lead();
   const next = bench.attach('n');
   bench.subscribe('n', 1);
-  await bench.settle();
+  await bench.commitAll();
   t.same(next.seen, ['r1', 'd2']);
   t.match(next.effects.at(-1), { redelivered: true, deliveryCount: 1 });
 });
@@ -243,7 +243,7 @@ t.test('a shutdown waits for replies and for the return of unacknowledged messag
   const endpoint = bench.attach('s');
   bench.send('s', 1);
   bench.subscribe('s', 2);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('s', 3);
   bench.host.stopReading();
   t.notOk(bench.host.isAccepting);

@@ -20,7 +20,7 @@ t.test('messages in memory are delivered at once, and the others are read togeth
   bench.inMemory = (position) => position <= 3;
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
-  await bench.settle();
+  await bench.commitAll();
   t.same(endpoint.seen, ['r1', 'd2', 'd3']);
   t.same(
     bench.reads.map(({ messages }) => messages),
@@ -37,12 +37,12 @@ t.test('a pending read delays later effects of its session, but not other sessio
   bench.inMemory = (position) => position !== 2;
   const slow = bench.attach('c');
   bench.subscribe('c', 1, 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.subscribe('c', 2, 1000, '/queue/r', 2);
   bench.send('c', 3, 10, '/queue/r');
   const other = bench.attach('o');
   bench.subscribe('o', 1);
-  await bench.settle();
+  await bench.commitAll();
   t.same(slow.seen, ['r1']);
   t.same(other.seen, ['r1', 'd3']);
   await bench.answer();
@@ -53,7 +53,7 @@ t.test('messages are delivered in order even if their reads finish out of order'
   const bench = await backlog(4, 400 * kib);
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
-  await bench.settle();
+  await bench.commitAll();
   t.same(
     bench.reads.map(({ messages }) => messages),
     [
@@ -73,7 +73,7 @@ t.test('a message with a lost record is logged once and frees its place in the p
   const bench = await backlog(5);
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1, 2);
-  await bench.settle();
+  await bench.commitAll();
   t.same(bench.reads[0]?.messages, [2, 3]);
   await bench.answer({ 2: 'lost' });
   t.same(endpoint.seen, ['r1', 'd3']);
@@ -92,7 +92,7 @@ t.test('a message with a lost record is logged once and frees its place in the p
   bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   const next = bench.attach('n');
   bench.subscribe('n', 1);
-  await bench.settle();
+  await bench.commitAll();
   await bench.answer();
   t.same(next.seen, ['r1', 'd5', 'd6'], 'the other consumer does not get the lost message');
   await bench.follow();
@@ -106,11 +106,11 @@ t.test('a session that ends while its messages are read gets none of them', asyn
   const bench = await backlog(2);
   const gone = bench.attach('c');
   bench.subscribe('c', 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   const next = bench.attach('n');
   bench.subscribe('n', 1);
-  await bench.settle();
+  await bench.commitAll();
   await bench.answer();
   t.same(gone.seen, ['r1']);
   await bench.answer();
@@ -132,7 +132,7 @@ t.test('the session of a slow topic subscriber is closed without waiting for its
     attributes: null,
     options: null,
   });
-  await bench.settle();
+  await bench.commitAll();
   for (let token = 1; token <= 20; token++) bench.send('p', token, kib * kib, '/topic/t');
   await bench.turn();
   t.same(endpoint.seen, ['r1', 'r2', 'closeSession']);
@@ -144,7 +144,7 @@ t.test('a message whose read outlasts the mastership is delivered by the next ma
   const bench = await backlog(2);
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
-  await bench.settle();
+  await bench.commitAll();
   await bench.follow();
   await bench.answer();
   t.same(endpoint.seen, ['r1']);
@@ -157,7 +157,7 @@ t.test('messages that were dispatched before the majority was lost are still del
   const bench = await backlog(2);
   const endpoint = bench.attach('c');
   bench.subscribe('c', 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.leading = false;
   await bench.answer();
   t.same(endpoint.seen, ['r1', 'd2', 'd3']);
@@ -170,12 +170,12 @@ t.test('unsent deliveries of all sessions have a common limit, with a guaranteed
   const stalled = bench.attach('a');
   stalled.stalled = true;
   bench.subscribe('a', 1, 40);
-  await bench.settle();
+  await bench.commitAll();
   t.equal(stalled.seen.length - 1, 10, 'the first session uses the whole limit');
   const other = bench.attach('b');
   other.stalled = true;
   bench.subscribe('b', 1, 20);
-  await bench.settle();
+  await bench.commitAll();
   t.equal(other.seen.length - 1, 2, 'the second session gets its guaranteed share');
   // The first client reads everything that was sent to it.
   stalled.stalled = false;
@@ -200,7 +200,7 @@ t.test('the number of bytes that are read at the same time is limited', async (t
   const bench = await backlog(20, 10 * kib, limits);
   const endpoint = bench.attach('a');
   bench.subscribe('a', 1);
-  await bench.settle();
+  await bench.commitAll();
   let read = 0;
   while (bench.reads.length > 0) {
     const asked = bench.reads.reduce((sum, { messages }) => sum + messages.length, 0);
@@ -222,10 +222,10 @@ t.test('a session can acknowledge messages and end while it receives deliveries'
     if (message === 4) bench.host.submit({ type: 'endSession', session: 'c' as SessionId, how: 'clean' });
   };
   bench.subscribe('c', 1, 4);
-  await bench.settle();
+  await bench.commitAll();
   await bench.answer();
   t.same(endpoint.seen, ['r1', 'd2', 'd3', 'd4']);
-  await bench.settle();
+  await bench.commitAll();
   t.match(bench.broker.status.queues(), [{ depth: 2 }]);
 });
 
@@ -241,7 +241,7 @@ t.test('a session that ends while it receives deliveries frees its capacity for 
       bench.host.submit({ type: 'endSession', session: name as SessionId, how: 'clean' });
     };
     bench.subscribe(name, 1);
-    await bench.settle();
+    await bench.commitAll();
     t.equal(endpoint.seen.length, 6, name);
   }
 });
@@ -251,13 +251,13 @@ t.test('a client that leaves, and any client of a node that stops, gets no more 
     const bench = await backlog(2);
     const endpoint = bench.attach('c');
     bench.subscribe('c', 1);
-    await bench.settle();
+    await bench.commitAll();
     if (isStopping) bench.host.stopReading();
     else endpoint.isReceiving = false;
     await bench.answer();
     bench.inMemory = () => true;
     bench.send('p', 3);
-    await bench.settle();
+    await bench.commitAll();
     t.same(endpoint.seen, ['r1']);
   }
 });

@@ -20,7 +20,7 @@ async function startFanOut(consume: boolean): Promise<{ bench: HostBench; receiv
     };
     bench.subscribe(`c${i}`, 1, consume ? 1000 : 1, `/queue/Consumer.${i}.VirtualTopic.t`);
   }
-  await bench.settle();
+  await bench.commitAll();
   bench.attach('s');
   for (let i = 0; i < messages; i++) bench.send('s', i, 10, '/topic/VirtualTopic.t');
   await bench.turn();
@@ -87,10 +87,10 @@ t.test('a new master attaches the consumers of a node over several turns, and th
   const consumers = 5000;
   const endpoint = bench.attach('c');
   for (let i = 0; i < consumers; i++) bench.subscribe('c', i, 1, '/queue/q', i);
-  await bench.settle();
+  await bench.commitAll();
   bench.attach('p');
   bench.send('p', 1);
-  await bench.settle();
+  await bench.commitAll();
   await bench.follow();
   const count = (): number => bench.broker.status.queues()[0]!.consumers;
   t.equal(count(), 0);
@@ -102,9 +102,9 @@ t.test('a new master attaches the consumers of a node over several turns, and th
     seen = count();
   }
   t.ok(most <= 500, `${most} in one turn`);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('p', 2, 10);
-  await bench.settle();
+  await bench.commitAll();
   t.same(endpoint.seen.slice(consumers), ['d2', 'd3']);
   t.equal(bench.broker.status.queues()[0]!.consumers, consumers);
 });
@@ -114,7 +114,7 @@ t.test('changes of access and the end of all sessions are spread over turns', as
   const { simulation } = bench.world;
   const sessions = 1000;
   const endpoints = Array.from({ length: sessions }, (_, i) => bench.attach(`c${i}`));
-  await bench.settle();
+  await bench.commitAll();
   const count = (of: 'accessChanges' | 'abandoned'): number => endpoints.reduce((sum, one) => sum + one[of], 0);
   const most = async (of: 'accessChanges' | 'abandoned', act: () => void): Promise<number> => {
     act();
@@ -138,6 +138,6 @@ t.test('changes of access and the end of all sessions are spread over turns', as
   t.ok(closed <= 128, `${closed} were closed in one turn`);
   t.equal(bench.host.sessions.outboxes.size, 0);
   t.ok(endpoints.every(({ accessChanges, abandoned }) => accessChanges === 1 && abandoned === 1));
-  await bench.settle();
+  await bench.commitAll();
   t.ok(isClosed);
 });

@@ -33,20 +33,20 @@ export interface AdminServices {
 
 /** Creates the services of a node. */
 export function createAdminServices(parts: NodeParts): AdminServices {
-  const { options, log: records, broker, requests, host, topicDrops, appliedSettings: applied } = parts;
+  const { options, log, broker, requests, host, topicDrops, appliedSettings: applied } = parts;
   const { node, clock } = options;
   const pager = new Pager(clock);
-  const work = new QueueWork({ clock, broker, records, filterOf: messageFilter });
+  const work = new QueueWork({ clock, broker, records: log, filterOf: messageFilter });
   const common = {
     node,
     clock,
     broker,
-    records,
+    records: log,
     requests,
     pager,
     work,
     replica: broker.replica,
-    members: () => records.status.members,
+    members: () => log.status.members,
     isMaster: () => broker.isMaster,
     wake: () => host.wake(),
   };
@@ -65,7 +65,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
       storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
       indexBytesMax: options.limits.indexBytes,
     },
-    sendsRefused: () => (records.disk.state.pressure === 'hard' ? records.disk.state.reason : null),
+    sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
   requests.topicDrops.serve(() => topicDrops.list());
   return {
@@ -77,7 +77,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     clocks: new ClockService(common),
     forecasts: new ForecastService(clock, broker, requests),
     jobs: new JobService(common),
-    settings: new SettingsService({ ...common, applied, level: () => records.level }),
+    settings: new SettingsService({ ...common, applied, level: () => log.level }),
     topicDrops: {
       local: topicDrops,
       async list() {

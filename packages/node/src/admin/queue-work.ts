@@ -26,7 +26,7 @@ const stepMs = 1000;
 /** How long to wait until a command has been applied. */
 const applyTimeoutMs = 1500;
 /** How long a request waits for earlier commands before it begins. Part of its first step. */
-const settlingMs = 900;
+const earlierCommandsMs = 900;
 /** Maximum duration of a turn, so that other work is not delayed longer. */
 const turnMs = 5;
 /** Maximum numbers of messages in one command and of messages checked in one search of a queue. */
@@ -91,17 +91,17 @@ export class QueueWork {
     const { master, replica, mastershipNumber } = this.#ports.broker;
     const through = master?.queueAdmin?.answeredThrough;
     if (through !== undefined && through > replica.applied)
-      await this.#waitUntilApplied(through, mastershipNumber, settlingMs);
+      await this.#waitUntilApplied(through, mastershipNumber, earlierCommandsMs);
   }
 
   /** Lets messages arrive that clients have just returned or rejected. A failure shows in the step that follows. */
-  async #awaitSettlements(): Promise<void> {
+  async #awaitEarlierCommands(): Promise<void> {
     const { clock, broker } = this.#ports;
-    const endMs = clock.monotonicMs() + settlingMs;
+    const endMs = clock.monotonicMs() + earlierCommandsMs;
     const { mastershipNumber } = broker;
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return;
-    await this.#waitUntilApplied(queueAdmin.inFlight.through, mastershipNumber, settlingMs);
+    await this.#waitUntilApplied(queueAdmin.inFlight.through, mastershipNumber, earlierCommandsMs);
     while (queueAdmin.isCopying && clock.monotonicMs() < endMs) await this.#pause(retryMs);
   }
 
@@ -113,7 +113,7 @@ export class QueueWork {
       return this.#runFinalStep((queueAdmin) => queueAdmin.pause(order.queue, order.type === 'pause'), 0);
     }
     const endMs = clock.monotonicMs() + stepMs;
-    if (cursor === null) await this.#awaitSettlements();
+    if (cursor === null) await this.#awaitEarlierCommands();
     this.#turnSinceMs = clock.monotonicMs();
     const { through, left } = cursor ?? {
       through: broker.replica.applied,

@@ -95,7 +95,7 @@ export class Traffic {
     }
   }
 
-  recordReplication(member: NodeId, tookMs: number): void {
+  countReplication(member: NodeId, tookMs: number): void {
     let counts = this.#replication.get(member);
     if (counts === undefined) this.#replication.set(member, (counts = new DurationCounts()));
     counts.add(tookMs);

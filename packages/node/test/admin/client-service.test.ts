@@ -52,10 +52,10 @@ t.test('connections, subscriptions and topics are listed for all nodes that answ
   here.subscribe('a-1', 1, 10, '/topic/t');
   there.subscribe('b-1', 1, 10, '/queue/q', 1);
   there.subscribe('b-1', 2, 10, '/topic/t', 2);
-  await there.settle();
+  await there.commitAll();
   there.send('b-1', 3);
-  await there.settle();
-  await here.settle();
+  await there.commitAll();
+  await here.commitAll();
   t.match(await service.all('connections'), {
     items: [
       { id: 'a-1', node: a, client: '127.0.0.1:5000', user: null, subscriptions: 1, unsettled: 0, unsentBytes: 0 },
@@ -78,7 +78,7 @@ t.test('a page of connections, subscriptions or topics is sorted and filtered ac
     for (const number of [1, 2, 3]) host.attach(`${name}-${number}`);
     host.subscribe(`${name}-1`, 1, 10, '/topic/both', 1);
     host.subscribe(`${name}-1`, 2, 10, `/topic/${name}`, 2);
-    await host.settle();
+    await host.commitAll();
   }
   const usual = { limit: 2, after: null, search: '', descending: false };
   const first = await service.list('connections', { ...usual, sort: 'node' });
@@ -116,13 +116,13 @@ t.test('closing a connection on another node returns its unacknowledged messages
   const there = hosts[1]!;
   const client = there.attach('b-1');
   there.subscribe('b-1', 1);
-  await there.settle();
+  await there.commitAll();
   there.send('b-1', 2);
-  await there.settle();
+  await there.commitAll();
   t.equal(there.broker.status.describeQueue('/queue/q').dispatch?.ready, 0);
   t.equal(await service.close('b-2'), false);
   t.equal(await service.close('b-1'), true);
-  await there.settle();
+  await there.commitAll();
   t.equal(client.abandoned, 1);
   t.equal(there.host.sessions.client('b-1' as SessionId), null);
   t.match(there.broker.status.describeQueue('/queue/q'), {

@@ -44,7 +44,7 @@ async function start(): Promise<Set> {
       void service.carryOut(request).then((one) => (outcome = one));
       for (let turn = 0; outcome === null; turn++) {
         meanwhile(turn);
-        await bench.settle();
+        await bench.commitAll();
         work.notifyProgress();
       }
       return outcome;
@@ -55,7 +55,7 @@ async function start(): Promise<Set> {
       for (let i = 0; i < count; i++) {
         bench.host.submit({ type: 'send', session: 'p' as never, token: ++token, destination, message });
       }
-      await bench.settle();
+      await bench.commitAll();
     },
   };
 }
@@ -135,7 +135,7 @@ t.test('a list of thousands of queues is built over several turns and starts wit
 t.test('consecutive pages list all queues in the order of their names', async (t) => {
   const { bench, service } = await start();
   for (let i = 0; i < 250; i++) bench.send('p', 1e6 + i, 10, `/queue/${i}`);
-  await bench.settle();
+  await bench.commitAll();
   const names: string[] = [];
   for (let after: string | null = null, isFirst = true; isFirst || after !== null; isFirst = false) {
     const page = await service.list({ limit: 100, after, search: '', sort: 'name', descending: false });
@@ -164,7 +164,7 @@ t.test('a queue with consumers is deleted only by force', async (t) => {
   await send(3);
   bench.attach('c');
   bench.subscribe('c', 1, 1);
-  await bench.settle();
+  await bench.commitAll();
   const refused = await carryOut({ type: 'delete', queue: '/queue/q', forced: false });
   t.match(refused, { done: false, why: 'busy', reason: /^1 consumer has subscribed to \/queue\/q: / });
   t.same(
@@ -251,7 +251,7 @@ t.test('a purge includes the messages that a client has just returned', async (t
   const session = 'p' as never;
   const window = { prefetchMessages: 9, prefetchBytes: 1e6, attributes: null, options: null };
   bench.host.submit({ type: 'subscribe', session, token: 1e6, subscription: 1, destination: '/queue/q', ...window });
-  await bench.settle();
+  await bench.commitAll();
   t.match(bench.broker.status.queues(), [{ unsettled: 3 }]);
   bench.host.submit({ type: 'endSession', session, how: 'clean' });
   await bench.turn();
@@ -261,14 +261,14 @@ t.test('a purge includes the messages that a client has just returned', async (t
 t.test('a retry warns of the dead letters that it leaves', async (t) => {
   const { bench, carryOut } = await start();
   const running = bench.broker.master!.queueAdmin!.beginImport(100_000)!;
-  await bench.settle();
+  await bench.commitAll();
   const content = { envelope: 0, headerBlock: new Uint8Array(0), body: new Uint8Array(1), attributes: null };
   for (const originalDestination of ['/topic/t', '/queue/Consumer.A.VirtualTopic.v', '/queue/q']) {
     const deadLetter = { reason: 'rejected', originalDestination };
     running.add({ queue: '/queue/dead', topic: null, timestampMs: 1, count: 1, deadLetter, ...content });
   }
-  await bench.settle();
+  await bench.commitAll();
   t.type(running.end(), 'number');
-  await bench.settle();
+  await bench.commitAll();
   t.match(await carryOut({ type: 'retry', queue: null }), { messages: 1, warning: /^left 2 dead letters whose / });
 });

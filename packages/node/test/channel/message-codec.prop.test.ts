@@ -30,7 +30,7 @@ const bytes = fc.oneof(
 );
 const floats = fc.array(fc.double({ noNaN: true }), { maxLength: 8 });
 const naturals = fc.array(natural, { maxLength: 8 });
-const consumerAttributes = record<ConsumerAttributes>({
+const consumerAttributes = objectOf<ConsumerAttributes>({
   priority: fc.integer(),
   exclusive: fc.boolean(),
   maxDeliveries: fc.option(fc.nat()),
@@ -46,13 +46,13 @@ const subscription = {
   prefetchBytes: natural,
   window: natural,
   attributes: fc.option(consumerAttributes),
-  binding: fc.option(record({ topic: text, selector: text, notFrom: text })),
+  binding: fc.option(objectOf({ topic: text, selector: text, notFrom: text })),
 };
 const group = { consumer: natural, destination: text, positions: naturals };
 const groups = fc.array(
   fc.oneof(
-    record({ ...group, outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return') }),
-    record({ ...group, outcome: fc.constant('delay' as const), delayMs: natural }),
+    objectOf({ ...group, outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return') }),
+    objectOf({ ...group, outcome: fc.constant('delay' as const), delayMs: natural }),
   ),
   { maxLength: 4 },
 );
@@ -61,8 +61,8 @@ const sent = fc.array(fc.tuple(bytes, natural), { maxLength: 5 }).map((rows) => 
   commands: rows.map(([command]) => command),
   sessions: rows.map(([, session]) => session),
 }));
-const topics = fc.array(record({ topic: text, consumers: natural }), { maxLength: 3 });
-const attributes = record<MessageAttributes>({
+const topics = fc.array(objectOf({ topic: text, consumers: natural }), { maxLength: 3 });
+const attributes = objectOf<MessageAttributes>({
   priority: fc.option(fc.nat({ max: priorityMax })),
   expiresAtMs: natural,
   ttlMs: fc.constant(0),
@@ -70,14 +70,14 @@ const attributes = record<MessageAttributes>({
   groupSequence: fc.integer(),
   duplicateId: text,
   persistence: fc.constantFrom('yes', 'no', 'unsaid'),
-  schedule: fc.option(record({ delayMs: natural, periodMs: natural, repeat: natural, cron: text })),
+  schedule: fc.option(objectOf({ delayMs: natural, periodMs: natural, repeat: natural, cron: text })),
 });
 const published = {
   number: natural,
   stored: natural,
   destination: text,
   timestampMs: fc.double({ noNaN: true }),
-  message: record({
+  message: objectOf({
     envelope: fc.nat({ max: 255 }),
     headerBlock: bytes,
     body: bytes,
@@ -85,7 +85,7 @@ const published = {
   }),
 };
 
-function record<Fields>(fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }): fc.Arbitrary<Fields> {
+function objectOf<Fields>(fields: { [Key in keyof Fields]: fc.Arbitrary<Fields[Key]> }): fc.Arbitrary<Fields> {
   return fc.record(fields, { noNullPrototype: true });
 }
 
@@ -94,19 +94,19 @@ function typed<Type extends string>(type: Type): fc.Arbitrary<Type> {
 }
 
 const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
-  record({ type: typed('open'), run: text }),
-  record({
+  objectOf({ type: typed('open'), run: text }),
+  objectOf({
     type: typed('attach'),
     epoch: natural,
     attachedAt: natural,
-    consumers: fc.array(record({ ...subscription, held: naturals, heldInMemory: floats }), { maxLength: 4 }),
+    consumers: fc.array(objectOf({ ...subscription, held: naturals, heldInMemory: floats }), { maxLength: 4 }),
     topics,
   }),
   fc
     .tuple(natural, natural, sent)
     .map(([number, lastCompleted, columns]) => ({ type: 'propose' as const, number, lastCompleted, ...columns })),
-  record({ type: typed('settle'), number: natural, groups, canWait: fc.boolean() }),
-  record({
+  objectOf({ type: typed('settle'), number: natural, groups, canWait: fc.boolean() }),
+  objectOf({
     type: typed('commit'),
     number: natural,
     session: natural,
@@ -115,31 +115,31 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
     commands,
     groups,
   }),
-  record({ type: typed('subscribe'), ...subscription }),
-  record({ type: typed('unsubscribe'), consumer: natural }),
-  record({ type: typed('ownerConnected'), consumer: natural }),
-  record({ type: typed('interest'), topic: text, consumers: natural }),
-  record({ type: typed('release'), consumer: natural, positions: naturals }),
-  record({ type: typed('withdraw'), consumer: natural, positions: naturals }),
-  record({ type: typed('publish'), from: natural, sender: text, ...published }),
-  record({ type: typed('unbind'), number: natural, queue: text }),
-  record({ type: typed('sync'), number: natural }),
-  record({ type: typed('expedite') }),
-  record({ type: typed('askAccepted') }),
-  record({ type: typed('refusalsConfirmed'), number: natural }),
-  record({ type: typed('refusedSession'), session: natural }),
-  record({ type: typed('receipted'), session: natural, number: natural }),
-  record({ type: typed('confirmed'), number: natural }),
-  record({ type: typed('skip'), number: natural }),
-  record({
+  objectOf({ type: typed('subscribe'), ...subscription }),
+  objectOf({ type: typed('unsubscribe'), consumer: natural }),
+  objectOf({ type: typed('ownerConnected'), consumer: natural }),
+  objectOf({ type: typed('interest'), topic: text, consumers: natural }),
+  objectOf({ type: typed('release'), consumer: natural, positions: naturals }),
+  objectOf({ type: typed('withdraw'), consumer: natural, positions: naturals }),
+  objectOf({ type: typed('publish'), from: natural, sender: text, ...published }),
+  objectOf({ type: typed('unbind'), number: natural, queue: text }),
+  objectOf({ type: typed('sync'), number: natural }),
+  objectOf({ type: typed('expedite') }),
+  objectOf({ type: typed('askAccepted') }),
+  objectOf({ type: typed('refusalsConfirmed'), number: natural }),
+  objectOf({ type: typed('refusedSession'), session: natural }),
+  objectOf({ type: typed('receipted'), session: natural, number: natural }),
+  objectOf({ type: typed('confirmed'), number: natural }),
+  objectOf({ type: typed('skip'), number: natural }),
+  objectOf({
     type: typed('settleInMemory'),
     consumer: natural,
     outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return'),
     positions: floats,
   }),
-  record({
+  objectOf({
     type: typed('advisoryEvent'),
-    event: record<AdvisoryEvent>({
+    event: objectOf<AdvisoryEvent>({
       kind: fc.constantFrom('Consumer', 'FULL'),
       destination: fc.option(text),
       details: fc.dictionary(text, fc.oneof(text, fc.integer(), fc.boolean(), fc.constant(null)), {
@@ -147,7 +147,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
       }),
     }),
   }),
-  record({
+  objectOf({
     type: typed('undeliverable'),
     consumer: natural,
     position: natural.map((position) => position as LogPosition),
@@ -155,7 +155,7 @@ const nodeMessage: fc.Arbitrary<NodeMessage> = fc.oneof(
   }),
 );
 
-const refusal = record({
+const refusal = objectOf({
   code: fc.constantFrom(
     'store-full' as const,
     'overloaded',
@@ -174,7 +174,7 @@ const columns = fc.array(fc.tuple(natural, natural, natural, natural), { maxLeng
 }));
 
 const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
-  record({
+  objectOf({
     type: typed('attached'),
     applied: natural,
     number: natural,
@@ -182,24 +182,24 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
     leaseExpired: fc.boolean(),
     timeMs: natural,
   }),
-  record({ type: typed('stale') }),
-  record({ type: typed('time'), timeMs: natural }),
-  record({ type: typed('subscribed'), consumer: natural, refusal: fc.option(refusal) }),
-  record({ type: typed('unsubscribed'), consumer: natural }),
-  record({ type: typed('contested'), consumer: natural }),
-  record({ type: typed('interested'), topic: text }),
-  record({ type: typed('queueHasVolatileMessages'), queue: text }),
-  record({ type: typed('accepted'), number: natural }),
-  record({ type: typed('confirmRefusals'), number: natural }),
-  record({ type: typed('confirm'), number: natural, applied: natural }),
-  record({ type: typed('synced'), number: natural, applied: natural }),
+  objectOf({ type: typed('stale') }),
+  objectOf({ type: typed('time'), timeMs: natural }),
+  objectOf({ type: typed('subscribed'), consumer: natural, refusal: fc.option(refusal) }),
+  objectOf({ type: typed('unsubscribed'), consumer: natural }),
+  objectOf({ type: typed('contested'), consumer: natural }),
+  objectOf({ type: typed('interested'), topic: text }),
+  objectOf({ type: typed('queueHasVolatileMessages'), queue: text }),
+  objectOf({ type: typed('accepted'), number: natural }),
+  objectOf({ type: typed('confirmRefusals'), number: natural }),
+  objectOf({ type: typed('confirm'), number: natural, applied: natural }),
+  objectOf({ type: typed('synced'), number: natural, applied: natural }),
   fc.tuple(natural, columns).map(([applied, rows]) => ({ type: 'deliver' as const, applied, ...rows })),
-  record({ type: typed('publish'), epoch: natural, ...published }),
-  record({ type: typed('published'), number: natural, refusal: fc.option(refusal) }),
-  record({ type: typed('unbound'), number: natural, refusal: fc.option(refusal) }),
-  record({ type: typed('advised'), on: fc.boolean() }),
-  record({ type: typed('window'), bytes: natural, reason: text }),
-  record({
+  objectOf({ type: typed('publish'), epoch: natural, ...published }),
+  objectOf({ type: typed('published'), number: natural, refusal: fc.option(refusal) }),
+  objectOf({ type: typed('unbound'), number: natural, refusal: fc.option(refusal) }),
+  objectOf({ type: typed('advised'), on: fc.boolean() }),
+  objectOf({ type: typed('window'), bytes: natural, reason: text }),
+  objectOf({
     type: typed('deliverFromMemory'),
     consumer: natural,
     position: fc.double({ noNaN: true }),
@@ -207,7 +207,7 @@ const masterMessage: fc.Arbitrary<MasterMessage> = fc.oneof(
     epoch: natural,
     ...published,
   }),
-  record({ type: typed('memory'), isFull: fc.boolean() }),
+  objectOf({ type: typed('memory'), isFull: fc.boolean() }),
 );
 
 /** Returns the frames that a reader finds in a stream that arrives in pieces, cut at the given places. */

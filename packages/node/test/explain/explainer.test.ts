@@ -68,10 +68,10 @@ t.test('the master asks all reachable nodes for their clients', async (t) => {
   const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.subscribe('s', 1, 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('s', 2);
   bench.send('s', 3);
-  await bench.settle();
+  await bench.commitAll();
   const explanation = await explainer.explain('q');
   t.match(explanation, {
     subject: '/queue/q',
@@ -103,7 +103,7 @@ t.test('scheduled messages are reported for each destination that they will be s
       message: { ...message, attributes },
     });
   }
-  await bench.settle();
+  await bench.commitAll();
   const job = await explainer.explain(String(bench.broker.replica.scheduledJobs()[0]!.position));
   t.notMatch([job!.summary, ...job!.reasons.map(({ text }) => text)].join(), '/scheduled/', 'a job is in no queue');
   t.match(await explainer.explain('q'), { reasons: { length: 1, 0: { code: 'scheduled', count: 2 } } });
@@ -117,10 +117,10 @@ t.test('a message is reported as held, as waiting like its queue, as unknown, or
   const { bench, network, explainer } = await start();
   const endpoint = bench.attach('s');
   bench.subscribe('s', 1, 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('s', 2);
   bench.send('s', 3);
-  await bench.settle();
+  await bench.commitAll();
   const [held, ready] = [...bench.live];
   t.match(await explainer.explain(`${held}`), {
     subject: `${held}`,
@@ -135,12 +135,12 @@ t.test('a message is reported as held, as waiting like its queue, as unknown, or
   });
   bench.attach('u').unsentBytes = 1 << 20;
   bench.subscribe('u', 1, 1);
-  await bench.settle();
+  await bench.commitAll();
   network.replyWith(b, view({ waiting: { clients: 1, forMs: 1, closedInMs: null } }));
   const others = await explainer.explain(`${held}`);
   t.same(codes(others!.reasons), ['held', 'slow-socket'], 'problems of other clients and nodes are left out');
   bench.ack('s', 4, [2]);
-  await bench.settle();
+  await bench.commitAll();
   t.match(await explainer.explain(`${held}`), { summary: 'not there', reasons: [{ code: 'unknown-message' }] });
   t.match(await explainer.explain('v1-1'), { reasons: [{ code: 'not-stored' }] });
 });
@@ -160,7 +160,7 @@ t.test('the nearest queue name is suggested for an unknown name, unless it is hi
   const { bench, explainer } = await start();
   bench.attach('s');
   bench.send('s', 1, 10, '/queue/orders');
-  await bench.settle();
+  await bench.commitAll();
   t.match(await explainer.explain('order'), { reasons: [{ code: 'unknown-destination', nearest: '/queue/orders' }] });
   t.equal(await explainer.explain('/queue/'), null);
   const hidden = await explainer.explain('order', (queue) => queue !== '/queue/orders');
@@ -186,7 +186,7 @@ t.test('a node explains a queue by itself if the master is missing, silent or se
   const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.send('s', 1);
-  await bench.settle();
+  await bench.commitAll();
   await bench.follow();
   network.master = null;
   t.match(await explainer.explain('q'), {
@@ -209,7 +209,7 @@ t.test('a node without a master reports its own subscribers', async (t) => {
   const { bench, network, explainer } = await start();
   bench.attach('s');
   bench.subscribe('s', 1, 1, '/topic/t');
-  await bench.settle();
+  await bench.commitAll();
   network.master = null;
   const explanation = await explainer.explain('/topic/t');
   t.match(explanation, { summary: '1 subscriber on this node, 0 messages waiting' });
@@ -229,7 +229,7 @@ t.test('valid questions of other members are answered, and invalid ones get null
   const { bench, network } = await start({ waiting: () => ({ clients: 1, forMs: 5, closedInMs: null }) });
   bench.attach('s');
   bench.subscribe('s', 1);
-  await bench.settle();
+  await bench.commitAll();
   t.match(await network.nodes.get(a)!({ view: '/queue/q' }, false), {
     node: a,
     clients: 1,

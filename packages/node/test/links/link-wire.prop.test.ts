@@ -10,7 +10,7 @@ import { FakeConnection } from './fake-connection.ts';
 type Message = LinkMessage<ForwardedMessage>;
 
 /** `fc.record` for objects with the usual prototype. */
-const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
+const objectOf = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
   fc.record(model, { noNullPrototype: true }) as fc.Arbitrary<T>;
 
 const id = fc.stringMatching(/^[A-Za-z0-9._-]{1,20}$/);
@@ -19,13 +19,13 @@ const text = fc.string({ unit: 'binary', maxLength: 20 });
 /** Headers cannot contain NUL, so the names of destinations and links do not either. */
 const name = text.map((one) => one.replaceAll('\0', ''));
 const list = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 4 });
-const series: fc.Arbitrary<SeriesId> = record({ broker: id, link: name, incarnation: natural, opened: natural });
+const series: fc.Arbitrary<SeriesId> = objectOf({ broker: id, link: name, incarnation: natural, opened: natural });
 const refused = list(
-  record({ number: natural, reason: fc.constantFrom('gone' as const, 'message' as const, 'destination' as const) }),
+  objectOf({ number: natural, reason: fc.constantFrom('gone' as const, 'message' as const, 'destination' as const) }),
 );
-const progress = record({ id: series, received: natural, ended: fc.boolean(), refused });
-const want = record({ credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) });
-const route = record({
+const progress = objectOf({ id: series, received: natural, ended: fc.boolean(), refused });
+const want = objectOf({ credit: fc.option(natural), durable: fc.boolean(), selectors: fc.option(list(text)) });
+const route = objectOf({
   destination: text,
   want: fc.option(want),
   since: fc.tuple(natural, natural, natural),
@@ -39,7 +39,7 @@ const blocks = fc.constantFrom<readonly [number, string, string]>(
   [2, '', ''],
   [2, 'original-destination:own\n', 'original-destination:own\n'],
 );
-const carried = record({
+const carried = objectOf({
   block: blocks,
   destination: fc.constantFrom('/queue/a', '/topic/prices:x', '/remote-temp-queue/b-1.lyon.1', '/queue/ä\n'),
   timestampMs: natural,
@@ -67,8 +67,8 @@ const carried = record({
 });
 
 const control: fc.Arbitrary<Message> = fc.oneof(
-  record({ type: fc.constant('closeAccounts' as const), accounts: list(text) }),
-  record({
+  objectOf({ type: fc.constant('closeAccounts' as const), accounts: list(text) }),
+  objectOf({
     type: fc.constant('hello' as const),
     broker: id,
     incarnation: natural,
@@ -76,12 +76,12 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     sends: fc.boolean(),
     takes: fc.boolean(),
     closesAccounts: fc.constant(true),
-    formerClaims: record({
+    formerClaims: objectOf({
       broker: id,
-      queues: list(fc.tuple(text, record({ priority: fc.integer(), sinceMs: natural }))),
+      queues: list(fc.tuple(text, objectOf({ priority: fc.integer(), sinceMs: natural }))),
     }),
   }),
-  record({
+  objectOf({
     type: fc.constant('hello' as const),
     broker: id,
     incarnation: natural,
@@ -89,16 +89,16 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     sends: fc.boolean(),
     takes: fc.boolean(),
   }),
-  record({
+  objectOf({
     type: fc.constant('grant' as const),
     limits: list(fc.tuple(text, fc.oneof(natural, fc.constant(Infinity)))),
   }),
-  record({ type: fc.constantFrom('begin' as const, 'end' as const), series }),
-  record({ type: fc.constant('progress' as const), progress }),
-  record({ type: fc.constant('taken' as const), upTo: natural, refused }),
-  record({ type: fc.constant('ended' as const), series, progress }),
-  record({ type: fc.constant('locate' as const), series, number: natural }),
-  record({
+  objectOf({ type: fc.constantFrom('begin' as const, 'end' as const), series }),
+  objectOf({ type: fc.constant('progress' as const), progress }),
+  objectOf({ type: fc.constant('taken' as const), upTo: natural, refused }),
+  objectOf({ type: fc.constant('ended' as const), series, progress }),
+  objectOf({ type: fc.constant('locate' as const), series, number: natural }),
+  objectOf({
     type: fc.constant('located' as const),
     series,
     number: natural,
@@ -164,7 +164,7 @@ t.test('`progress` has the name on the wire that all versions know', async (t) =
 t.test('a link preserves body, time and attributes of messages from every STOMP version', async (t) => {
   const about = { series, number: natural, settled: natural, account: fc.option(name) };
   fc.assert(
-    fc.property(carried, record(about), fc.boolean(), ({ made, expected }, numbers, isKept) => {
+    fc.property(carried, objectOf(about), fc.boolean(), ({ made, expected }, numbers, isKept) => {
       const { send, received } = pair();
       const message = (one: ForwardedMessage): Message =>
         isKept
@@ -185,7 +185,7 @@ t.test('a large batch of link messages is processed in parts, completely and in 
 });
 
 t.test('an announcement of demand arrives with all its routes', async (t) => {
-  const brokers = record({ broker: id, set: list(route), unset: list(text) });
+  const brokers = objectOf({ broker: id, set: list(route), unset: list(text) });
   fc.assert(
     fc.property(fc.boolean(), list(brokers), (whole, given) => {
       const { send, received } = pair();

@@ -44,7 +44,7 @@ const frozenClock: Clock = {
   atNextTurn: (callback) => callback(),
 };
 
-/** Records its calls. A link is open after its hello. */
+/** Lists its calls. A link is open after its hello. */
 class FakeLinks implements BrokerLinks {
   readonly calls: string[] = [];
   readonly nextTurnInMs = Infinity;

@@ -4,8 +4,8 @@ import t from 'tap';
 
 import { createConnectionPair } from '../../src/publish/create-connection-pair.ts';
 
-/** Records the events of a connection. */
-function record(connection: Connection): string[] {
+/** Collects the events of a connection. */
+function eventsOf(connection: Connection): string[] {
   const seen: string[] = [];
   connection.start({
     data: (chunk) => seen.push(Buffer.from(chunk).toString()),
@@ -26,7 +26,7 @@ t.test('data reaches the other end in order and in a later turn, and each direct
   const { ends, turn } = start();
   const [near, far] = ends;
   near.write(Buffer.from('early'));
-  const [here, there] = [record(near), record(far)];
+  const [here, there] = [eventsOf(near), eventsOf(far)];
   near.write(Buffer.from('a'));
   t.same(there, []);
   await turn();
@@ -48,7 +48,7 @@ t.test('data reaches the other end in order and in a later turn, and each direct
 
 t.test('destroying one end drops data in transit and resets the other end once', async (t) => {
   const { ends, turn } = start();
-  const [here, there] = [record(ends[0]), record(ends[1])];
+  const [here, there] = [eventsOf(ends[0]), eventsOf(ends[1])];
   ends[1].write(Buffer.from('x'));
   ends[0].destroy();
   ends[0].destroy();

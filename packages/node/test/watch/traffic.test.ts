@@ -25,12 +25,12 @@ t.test('no time until the receipt is measured for refused SENDs and ended sessio
   bench.send('s', 1);
   await bench.turn();
   bench.host.sessions.close('s' as Parameters<typeof bench.host.sessions.close>[0]);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('r', 1, 10, '/queue/');
-  await bench.settle();
+  await bench.commitAll();
   t.equal(bench.host.traffic.times.receipt.count, 0);
   bench.send('r', 2);
-  await bench.settle();
+  await bench.commitAll();
   t.equal(bench.host.traffic.times.receipt.count, 0, 'a SEND after a refused one is not measured either');
 });
 
@@ -40,12 +40,12 @@ t.test('the end-to-end time of a message runs from its arrival to its delivery',
   const bench = await HostBench.start(undefined, undefined, { wallMs: now, monotonicMs: now });
   for (const name of ['producer', 'consumer']) bench.attach(name);
   bench.send('producer', 1);
-  await bench.settle();
+  await bench.commitAll();
   nowMs += 400;
   bench.subscribe('consumer', 1);
-  await bench.settle();
+  await bench.commitAll();
   bench.send('producer', 2);
-  await bench.settle();
+  await bench.commitAll();
   const { buckets } = bench.host.traffic.times.endToEnd;
   const upto = (ms: number): number => buckets.find(({ uptoMs }) => uptoMs === ms)!.count;
   t.same([upto(250), upto(Infinity)], [1, 2], 'the first message waited for a consumer, the second did not');
