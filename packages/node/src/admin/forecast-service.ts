@@ -5,12 +5,12 @@ import type { Clock } from '@lockstep/kernel';
 
 import { DestinationPolicies } from '../destination-policies.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
-import type { PolicyChange } from './types.ts';
+import type { RulesChange } from './types.ts';
 
 /** Predicts which messages a change of the policies destroys, on whichever node an operator asks. */
 export class ForecastService {
   readonly #request: NodeRequests['forecastLosses'];
-  readonly #forecast: (change: PolicyChange) => Promise<LossForecast>;
+  readonly #forecast: (change: RulesChange) => Promise<LossForecast>;
 
   constructor(clock: Clock, broker: Broker, requests: NodeRequests) {
     this.#request = requests.forecastLosses;
@@ -20,7 +20,7 @@ export class ForecastService {
   }
 
   /** The master answers. If it is too old or too slow, this node estimates the losses without knowing consumers. */
-  async losses(...change: PolicyChange): Promise<LossForecast> {
+  async losses(...change: RulesChange): Promise<LossForecast> {
     return (await this.#request.ask(change)).reply ?? { ...(await this.#forecast(change)), isEstimate: true };
   }
 }

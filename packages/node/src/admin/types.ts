@@ -234,7 +234,7 @@ export interface QueueStepRequest {
 }
 
 /** The rules of the policies that are in force, and those that would replace them. */
-export type PolicyChange = readonly [before: readonly DestinationRule[], after: readonly DestinationRule[]];
+export type RulesChange = readonly [before: readonly DestinationRule[], after: readonly DestinationRule[]];
 
 /** A revision without its document. */
 export type SettingsChange = Omit<SettingsRevision, 'document'>;

@@ -80,7 +80,7 @@ export class NodeRequests extends RequestRouter {
   );
   readonly listTopics: ClientListRequest<admin.TopicView> = this.toNode(
     clientList('topics'),
-    arrayOf(check.pageOf(check.isTopic)),
+    arrayOf(check.pageOf(check.isTopicView)),
     clientsMs,
   );
   /** The beginning of the list. Only earlier versions ask for it. */
@@ -139,8 +139,8 @@ export class NodeRequests extends RequestRouter {
     arrayOf(exactly(true)),
     settingsMs + 500,
   );
-  readonly forecastLosses: MasterRequest<[admin.PolicyChange], LossForecast> = this.toMaster(
-    valueAt('forecast', check.isPolicyChange),
+  readonly forecastLosses: MasterRequest<[admin.RulesChange], LossForecast> = this.toMaster(
+    valueAt('forecast', check.isRulesChange),
     check.isForecast,
   );
 

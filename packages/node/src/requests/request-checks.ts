@@ -163,7 +163,11 @@ export const isSubscription: JsonCheck<admin.SubscriptionView> = withSomeFields<
   subscription: isNumber,
   client: isText,
 });
-export const isTopic: JsonCheck<admin.TopicView> = withFields({ name: isText, consumers: isNumber, ...waitingFields });
+export const isTopicView: JsonCheck<admin.TopicView> = withFields({
+  name: isText,
+  consumers: isNumber,
+  ...waitingFields,
+});
 export const isCloseRequest: JsonCheck<admin.CloseRequest> = withFields<admin.CloseRequest>({
   close: isText,
   forget: orAbsent(orNull(isText)),
@@ -202,7 +206,7 @@ export const isSettingsCheck: JsonCheck<SettingsCheck> = withFields<SettingsChec
 });
 
 const isRuleLists = arrayOf(arrayOf(withSomeFields<DestinationRule>({ match: isText })));
-export function isPolicyChange(json: unknown): json is admin.PolicyChange {
+export function isRulesChange(json: unknown): json is admin.RulesChange {
   return isRuleLists(json) && json.length === 2;
 }
 export const isForecast: JsonCheck<LossForecast> = withFields({
