@@ -1,10 +1,11 @@
 import type { NodeId, SessionId } from '@lockstep/kernel';
-import type { AnswerQuestion, LogMemberStatus } from '@lockstep/raft-log';
+import type { LogMemberStatus } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { ClientService } from '../../src/admin/client-service.ts';
 import { Pager } from '../../src/admin/paging.ts';
 import { HostBench } from '../host-bench.ts';
+import { RequestNetwork } from '../requests/request-network.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
 
@@ -15,7 +16,13 @@ function member(id: NodeId, more: Partial<LogMemberStatus> = {}): LogMemberStatu
 
 /** Starts the services of two hosts, which ask each other. The other members are a dead node and a witness. */
 async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly service: ClientService }> {
-  const answers = new Map<NodeId, AnswerQuestion>();
+  const network = new RequestNetwork();
+  const members = (): LogMemberStatus[] => [
+    member(a),
+    member(b),
+    member(c, { alive: false }),
+    member(d, { part: 'witness' }),
+  ];
   const hosts: HostBench[] = [];
   const services: ClientService[] = [];
   for (const node of [a, b]) {
@@ -26,12 +33,8 @@ async function start(): Promise<{ readonly hosts: readonly HostBench[]; readonly
       node,
       clock,
       pager: new Pager(clock),
-      questions: {
-        onQuestion: (answer) => void answers.set(node, answer),
-        askLeader: async () => null,
-        ask: async (to, question) => (await answers.get(to)?.(question, false)) ?? null,
-      },
-      members: () => [member(a), member(b), member(c, { alive: false }), member(d, { part: 'witness' })],
+      requests: network.join(node, members),
+      members,
       connections: () => bench.host.sessions.connections(),
       subscriptions: () => bench.broker.edge.eachSubscription(null),
       close: (session) => bench.host.sessions.close(session),
@@ -49,10 +52,10 @@ t.test('connections, subscriptions and topics are listed for all nodes that answ
   here.subscribe('a-1', 1, 10, '/topic/t');
   there.subscribe('b-1', 1, 10, '/queue/q', 1);
   there.subscribe('b-1', 2, 10, '/topic/t', 2);
-  await there.settle();
+  await there.commitAll();
   there.send('b-1', 3);
-  await there.settle();
-  await here.settle();
+  await there.commitAll();
+  await here.commitAll();
   t.match(await service.all('connections'), {
     items: [
       { id: 'a-1', node: a, client: '127.0.0.1:5000', user: null, subscriptions: 1, unsettled: 0, unsentBytes: 0 },
@@ -75,7 +78,7 @@ t.test('a page of connections, subscriptions or topics is sorted and filtered ac
     for (const number of [1, 2, 3]) host.attach(`${name}-${number}`);
     host.subscribe(`${name}-1`, 1, 10, '/topic/both', 1);
     host.subscribe(`${name}-1`, 2, 10, `/topic/${name}`, 2);
-    await host.settle();
+    await host.commitAll();
   }
   const usual = { limit: 2, after: null, search: '', descending: false };
   const first = await service.list('connections', { ...usual, sort: 'node' });
@@ -113,13 +116,13 @@ t.test('closing a connection on another node returns its unacknowledged messages
   const there = hosts[1]!;
   const client = there.attach('b-1');
   there.subscribe('b-1', 1);
-  await there.settle();
+  await there.commitAll();
   there.send('b-1', 2);
-  await there.settle();
+  await there.commitAll();
   t.equal(there.broker.status.describeQueue('/queue/q').dispatch?.ready, 0);
   t.equal(await service.close('b-2'), false);
   t.equal(await service.close('b-1'), true);
-  await there.settle();
+  await there.commitAll();
   t.equal(client.abandoned, 1);
   t.equal(there.host.sessions.client('b-1' as SessionId), null);
   t.match(there.broker.status.describeQueue('/queue/q'), {
