@@ -38,6 +38,7 @@ export function openDirectory(disk: SimDisk, log: Logger, segmentBytes: number):
     retainBytes: 0,
     cacheBytes: 0,
     program: '1.0.0',
+    checksInvariants: true,
   });
 }
 

@@ -43,6 +43,7 @@ export async function openDataDirectory(
     machine: options.machine.formats ?? null,
     levelMax: capLevels(options.levelMax ?? null).max,
     program: options.program ?? null,
+    checksInvariants: options.checksInvariants ?? false,
   });
   let history: HistoryFile | null = null;
   try {

@@ -52,6 +52,8 @@ export interface ReplicatedLogOptions {
   readonly levelMax?: number | null;
   /** Called with the Raft node before its first input, so that a simulation can check all inputs and batches. */
   readonly observeRaft?: ((node: RaftNode) => void) | undefined;
+  /** For tests: the Raft node, the loop and the storage also check the invariants that take time. */
+  readonly checksInvariants?: boolean;
 }
 
 export interface ReplicatedLogSettings {

@@ -59,6 +59,8 @@ export interface StorageOptions {
   readonly levelMax?: number;
   /** This program's version, to store in the data directory. Left out: the stored version stays. */
   readonly program?: string | null;
+  /** For tests: each write checks the whole journal, and each removal of a file that its live records are kept. */
+  readonly checksInvariants?: boolean;
 }
 
 /** The location of a record that can no longer be read. */

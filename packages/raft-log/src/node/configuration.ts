@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 /**
@@ -182,5 +183,15 @@ export class Configurations {
   /** Drops the configurations that a snapshot at `index` makes obsolete. */
   dropBelow(index: number): void {
     while (this.#list.length > 1 && this.#list[1]!.index <= index) this.#list.shift();
+  }
+
+  /** `lastIndex`: the end of the log. */
+  checkInvariants(lastIndex: number): void {
+    let previous = -1;
+    for (const { index, configuration } of this.#list) {
+      assert(index > previous && index <= lastIndex, 'configurations are in the order of their entries');
+      assert(index === 0 || isConfiguration(configuration), 'the log holds only valid configurations');
+      previous = index;
+    }
   }
 }

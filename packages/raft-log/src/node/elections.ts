@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { Member } from './member.ts';
 import type { PreVoteReply, PreVoteRequest, VoteReply, VoteRequest } from './messages.ts';
@@ -286,6 +287,8 @@ export class Elections {
   }
 
   #beginPhase(phase: 'preVote' | 'vote'): void {
+    assert(this.#member.role !== 'leader', 'a leader steps down before it campaigns');
+    assert(this.#member.standing === 'voter', 'an abstaining member does not campaign');
     this.#phase = phase;
     this.#requestsHeld = false;
     this.#granted.clear();

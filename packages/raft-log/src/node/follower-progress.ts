@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { Entry, PeerProgress, Standing } from './types.ts';
 
@@ -72,6 +73,7 @@ export class FollowerProgress {
   }
 
   becomeProbe(nextIndex: number): void {
+    assert(nextIndex > this.matchIndex, 'a probe begins after the entries that match');
     this.state = 'probe';
     this.nextIndex = nextIndex;
     this.probedAt = null;
@@ -123,6 +125,7 @@ export class FollowerProgress {
   }
 
   recordSent(last: number, bytes: number, now: number): void {
+    assert(this.state === 'replicate' && last >= this.nextIndex, 'appends in flight follow each other');
     this.#inFlight.push({ last, bytes, sentAt: now });
     this.#inFlightBytes += bytes;
     this.nextIndex = last + 1;
@@ -144,6 +147,20 @@ export class FollowerProgress {
   /** When the oldest append without a reply was sent. */
   get oldestFlightAt(): number | null {
     return this.#inFlight[0]?.sentAt ?? null;
+  }
+
+  /** `lastIndex`: the end of the leader's log. */
+  checkInvariants(lastIndex: number, appendsMax: number): void {
+    assert(this.matchIndex < this.nextIndex && this.nextIndex <= lastIndex + 1, 'match < next ≤ last + 1');
+    assert(this.#inFlight.length <= (this.state === 'replicate' ? appendsMax : 0), 'appends in flight fit the window');
+    let previous = this.matchIndex;
+    let bytes = 0;
+    for (const append of this.#inFlight) {
+      assert(append.last > previous && append.last < this.nextIndex, 'appends in flight lie between match and next');
+      previous = append.last;
+      bytes += append.bytes;
+    }
+    assert(bytes === this.#inFlightBytes, 'the bytes in flight are counted');
   }
 
   #removeInFlight(last: number): void {

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { Installation } from './batch.ts';
 import type { Member } from './member.ts';
@@ -117,6 +118,7 @@ export class FollowerState {
     if (index > commitIndex) {
       if (log.termAt(index) !== term) {
         log.reset(index, term, configuration, commitIndex);
+        this.#validatedIndex = index;
         this.#install = { index, term, shape, configuration: log.configurations.current };
       }
       this.#member.commitTo(index);
@@ -196,6 +198,7 @@ export class FollowerState {
 
   #recordValidated(index: number): void {
     if (index > this.#validatedIndex) this.#validatedIndex = index;
+    assert(this.#validatedIndex <= this.#member.log.lastIndex, 'only entries of the log are validated');
   }
 
   /** Appends new entries. Returns false, without any change, if no correct leader could send this message. */
@@ -205,9 +208,18 @@ export class FollowerState {
     const firstNew = entries.findIndex((entry) => this.#differs(entry));
     if (firstNew === -1) return true;
     const index = entries[firstNew]!.index;
-    if (index <= log.lastIndex) log.truncateFrom(index);
+    if (index <= log.lastIndex) this.#truncateFrom(index);
     for (let at = firstNew; at < entries.length; at += 1) log.append(entries[at]!);
     return true;
+  }
+
+  #truncateFrom(index: number): void {
+    const { log, role, commitIndex } = this.#member;
+    assert(role === 'follower', 'a leader never removes entries from its log');
+    assert(index > commitIndex, 'a committed entry is never removed');
+    log.truncateFrom(index);
+    // A term can have two leaders if a member has forgotten its vote, and the second may replace validated entries.
+    this.#validatedIndex = Math.min(this.#validatedIndex, index - 1);
   }
 
   /** The entries up to here are known to be committed, from this run or an earlier one. */

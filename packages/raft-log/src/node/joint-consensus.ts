@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { isJoint, membersOf } from './configuration.ts';
 import type { Configuration } from './configuration.ts';
@@ -68,6 +69,7 @@ export class JointConsensus {
 
   #appendConfiguration(configuration: Configuration): number {
     const { log, options, term } = this.#member;
+    assert(this.#member.isConfigurationCommitted, 'the previous configuration is committed before the next is added');
     const index = log.lastIndex + 1;
     this.#append(options.makeConfigurationEntry(index, term, configuration));
     this.#peers.sync();

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { LeaderHeartbeats } from './leader-heartbeats.ts';
 import { LeadershipTransfer } from './leadership-transfer.ts';
@@ -222,6 +223,7 @@ export class LeaderState {
     if (index <= member.commitIndex || log.termAt(index) !== term) return;
     const fromOwn = Math.max(member.commitIndex + 1, this.#firstOwnIndex + 1);
     this.#uncommittedBytes -= log.tail.bytesBetween(fromOwn, index);
+    assert(this.#uncommittedBytes >= 0, 'each proposal is committed once');
     member.commitTo(index);
     if (!member.isSettled) this.#continueChange();
     if (this.#reads.isPending) this.#answerReads();
@@ -234,6 +236,19 @@ export class LeaderState {
       if (peer.state === 'replicate' && this.#peers.isAlive(peer) && peer.nextIndex >= this.#member.log.tail.firstIndex)
         needed = Math.min(needed, peer.matchIndex);
     return needed;
+  }
+
+  checkInvariants(): void {
+    const { log, term, commitIndex, options } = this.#member;
+    assert(log.lastTerm === term, 'the log of a leader ends in its term');
+    const uncommitted = log.tail.bytesBetween(Math.max(commitIndex, this.#firstOwnIndex) + 1, log.lastIndex);
+    assert(uncommitted === this.#uncommittedBytes, 'the uncommitted bytes are counted');
+    for (const peer of this.#peers.all) {
+      peer.checkInvariants(log.lastIndex, options.inflightAppendsMax);
+      assert(peer.commitSent <= commitIndex, 'no follower is told more than is committed');
+      assert(peer.ackedRound <= this.#heartbeats.round, 'no follower confirms a round before it begins');
+    }
+    for (const id of this.#member.others) assert(this.#peers.get(id) !== undefined, 'every member gets the log');
   }
 
   get #isEnding(): boolean {

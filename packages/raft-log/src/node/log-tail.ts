@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import { packEntries } from './packed-entries.ts';
 import type { PackedEntries } from './packed-entries.ts';
 import type { Entry } from './types.ts';
@@ -161,6 +163,25 @@ export class LogTail {
       entries.push(entry);
     }
     return entries;
+  }
+
+  /** `lastIndex`: the end of the log. */
+  checkInvariants(lastIndex: number): void {
+    let next = this.firstIndex;
+    let bytes = 0;
+    for (let at = this.#packedHead; at < this.#packed.length; at++) {
+      const piece = this.#packed[at]!;
+      assert(piece.firstIndex === next, 'packed entries are consecutive');
+      next += piece.count;
+      bytes += piece.bytes;
+    }
+    for (let at = this.#head; at < this.#slots.length; at++) {
+      const entry = this.#slots[at]!;
+      assert(entry.index === next++, 'the entries in memory are consecutive');
+      bytes += entry.record.length;
+    }
+    assert(next === lastIndex + 1 && next === this.#nextIndex, 'the entries in memory reach the end of the log');
+    assert(bytes === this.bytes, 'the bytes in memory are counted');
   }
 
   /** Record bytes of the entries `from` to `to` that are in memory. */

@@ -50,7 +50,8 @@ export class Member {
     this.commitIndex = recovered.snapshotIndex;
     this.#use(this.log.configurations.current);
     this.appliedIndex = recovered.snapshotIndex;
-    this.#term = recovered.hardState.term;
+    // The only member starts even if its hard state is older than its log. Terms must not fall within the log.
+    this.#term = Math.max(recovered.hardState.term, this.log.lastTerm);
     this.#votedFor = recovered.hardState.votedFor;
     this.#standing = recovered.hardState.standing;
     this.#durable = recovered.hardState;
@@ -132,6 +133,7 @@ export class Member {
   voteFor(candidate: NodeId): void {
     if (this.#votedFor === candidate) return;
     assert(this.#votedFor === null, 'one vote per term');
+    assert(this.#standing === 'voter', 'an abstaining member does not vote');
     this.#votedFor = candidate;
     this.#isUnwritten = true;
   }
@@ -147,6 +149,7 @@ export class Member {
   }
 
   commitTo(index: number): void {
+    assert(index <= this.log.lastIndex, 'only entries of the log are committed');
     if (index > this.commitIndex) this.commitIndex = index;
   }
 

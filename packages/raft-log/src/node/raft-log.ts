@@ -124,6 +124,7 @@ export class RaftLog {
    * same entries return, because the truncation reaches the disk in between.
    */
   truncateFrom(index: number): void {
+    assert(index > this.snapshotIndex && index <= this.lastIndex, 'only entries above the snapshot are removed');
     while (this.#runs.length > 0 && this.#runs.at(-1)!.index >= index) this.#runs.pop();
     this.tail.truncateFrom(index);
     this.configurations.truncateFrom(index);
@@ -134,6 +135,7 @@ export class RaftLog {
 
   /** Replaces the log by a snapshot. `commitIndex`: the old log matches the snapshot up to here. */
   reset(index: number, term: number, configuration: ConfigurationAt | null, commitIndex: number): void {
+    assert(index > commitIndex && commitIndex >= this.snapshotIndex, 'a snapshot replaces only an older log');
     this.configurations.reset(configuration);
     this.#runs.length = 0;
     this.tail.reset(index + 1);
@@ -193,6 +195,29 @@ export class RaftLog {
       const write = this.#writes.shift()!;
       if (write.last > this.persistedIndex) this.persistedIndex = write.last;
     }
+    assert(this.persistedIndex <= this.#submittedIndex, 'only entries that were given to the disk are persisted');
+  }
+
+  /** The last entry that a batch has given to the disk. */
+  get submittedIndex(): number {
+    return this.#submittedIndex;
+  }
+
+  checkInvariants(): void {
+    const { persistedIndex, submittedIndex, dueIndex, lastIndex, snapshotIndex, tail } = this;
+    assert(persistedIndex <= submittedIndex && submittedIndex <= dueIndex, 'persisted ≤ submitted ≤ due');
+    assert(dueIndex <= lastIndex && snapshotIndex <= lastIndex, 'due and snapshot ≤ last');
+    assert(this.#firstIndex <= snapshotIndex + 1, 'the log has no gap above the snapshot');
+    assert(tail.firstIndex <= Math.max(persistedIndex, snapshotIndex) + 1, 'an entry is in memory until it is on disk');
+    tail.checkInvariants(lastIndex);
+    this.configurations.checkInvariants(lastIndex);
+    let previous: Run = { index: 0, term: 0 };
+    for (const run of this.#runs) {
+      assert(run.index > previous.index && run.index <= lastIndex, 'each term of the log has entries');
+      assert(run.term >= previous.term, 'terms never fall within the log');
+      previous = run;
+    }
+    assert(this.lastTerm >= this.#snapshotTerm, 'terms never fall after the snapshot');
   }
 
   #invalidateWritesFrom(index: number): void {

@@ -1,6 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { RaftBatch, RaftInput } from './batch.ts';
+import { checkBatch, checkMember } from './check-invariants.ts';
 import type { Configuration, ConfigurationAt } from './configuration.ts';
 import { Member } from './member.ts';
 import { RoleTransitions } from './role-transitions.ts';
@@ -160,6 +161,7 @@ export class RaftNode {
   applied(index: number): void {
     const member = this.#member;
     const { log, options } = member;
+    assert(index <= member.commitIndex, 'only committed entries are applied');
     if (index > member.appliedIndex) member.appliedIndex = index;
     const done = Math.min(member.appliedIndex, log.persistedIndex);
     log.tail.pack(done);
@@ -232,6 +234,7 @@ export class RaftNode {
         else this.#roles.leadership.onReadIndex(input.context);
         break;
       case 'snapshotTaken':
+        assert(input.index <= this.#member.commitIndex, 'a snapshot covers only committed entries');
         this.#member.log.snapshotTaken(input.index);
         break;
       case 'snapshotSent':
@@ -282,7 +285,7 @@ export class RaftNode {
     const isNewConfiguration = this.#reportedConfiguration !== configuration;
     this.#reportedConfiguration = configuration;
     const { sendNow, sendAfterPersist, reads, sendSnapshots, readsConfirmed } = outbox.take();
-    return {
+    const batch: RaftBatch = {
       id,
       sendNow,
       persist: writes ? { hardState, entries } : null,
@@ -295,6 +298,11 @@ export class RaftNode {
       configuration: isNewConfiguration ? configuration.configuration : null,
       commitIndex: member.commitIndex,
     };
+    if (member.options.checksInvariants === true) {
+      checkMember(member, leadership);
+      checkBatch(member, batch);
+    }
+    return batch;
   }
 
   #persisted(batch: number): void {

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import type { Member } from './member.ts';
 
 interface PendingRead {
@@ -43,11 +45,12 @@ export class ReadIndexRequests {
    * leaders have committed.
    */
   answer(confirmed: (round: number) => boolean): void {
-    const { commitIndex, outbox } = this.#member;
+    const { commitIndex, outbox, log, term } = this.#member;
     while (this.#pending.length > 0) {
       const { context, round } = this.#pending[0]!;
       if (round === null || !confirmed(round)) return;
       this.#pending.shift();
+      assert(log.termAt(commitIndex) === term, 'a leader confirms reads after it has committed an entry of its term');
       outbox.confirmRead(context, commitIndex);
     }
   }

@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import type { Member } from './member.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import type { AppendReply } from './messages.ts';
@@ -143,7 +145,8 @@ export class Replication {
   #send(peer: FollowerProgress, entries: readonly Entry[]): void {
     const { id: from, term, log, outbox, commitIndex } = this.#member;
     const previousIndex = peer.nextIndex - 1;
-    const previousTerm = log.termAt(previousIndex)!;
+    const previousTerm = log.termAt(previousIndex);
+    assert(previousTerm !== null, 'an append follows an entry whose term is known');
     peer.commitSent = commitIndex;
     outbox.sendNow({ type: 'append', from, to: peer.id, term, previousIndex, previousTerm, entries, commitIndex });
   }

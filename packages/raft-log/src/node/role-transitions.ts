@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { Elections } from './elections.ts';
 import { FollowerState } from './follower-state.ts';
@@ -164,6 +165,11 @@ export class RoleTransitions {
   }
 
   #becomeLeader(voters: ReadonlySet<NodeId>): void {
+    const { id, role, term, durable, majorities } = this.#member;
+    assert(role === 'candidate', 'only a candidate becomes the leader');
+    assert(durable.term === term && durable.votedFor === id, "a leader's vote for itself is on disk");
+    const hasMajority = majorities.agree((voter) => voters.has(voter));
+    assert(hasMajority, 'a majority has elected the leader');
     this.#member.role = 'leader';
     this.#member.leader = this.#member.id;
     this.leadership = new LeaderState(this.#member, voters);

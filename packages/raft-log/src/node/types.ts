@@ -157,6 +157,8 @@ export interface RaftOptions {
    * followers can raise this to four times the value.
    */
   readonly tailBytesMax: number;
+  /** For tests: each batch, and the state that it leaves, is checked (`check-invariants.ts`). */
+  readonly checksInvariants?: boolean;
   /** Creates an entry with its record. The function must copy `payload` before it returns. */
   readonly makeEntry: (index: number, term: number, kind: EntryKind, payload: Uint8Array) => Entry;
   /** The same for a configuration, which the entry also carries. */

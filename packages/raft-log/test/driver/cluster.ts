@@ -131,7 +131,14 @@ export class Cluster {
     const base = { node: name as NodeId, broker: 'east', about: '', members, listen, secret: encodeText('s') };
     const settings = this.#options.settings ?? {};
     const ports = { clock, random, disk, network, log, machine };
-    const options = { ...base, ...ports, settings, ...this.#options.changes?.(name), ...changes };
+    const options = {
+      ...base,
+      ...ports,
+      settings,
+      checksInvariants: true,
+      ...this.#options.changes?.(name),
+      ...changes,
+    };
     ReplicatedLog.open(options).then(
       (opened) => {
         member.log = opened;

@@ -13,7 +13,7 @@ function entryOf(index: number, term: number): Entry {
 }
 
 /** A follower with entries 1 to 10 of term 1, of which its snapshot covers 8. */
-function follower(committedIndex = 0): RaftNode {
+function follower(committedIndex = 0, storedTerm = 1): RaftNode {
   return new RaftNode({
     id: a!,
     founding,
@@ -28,8 +28,9 @@ function follower(committedIndex = 0): RaftNode {
     uncommittedBytesMax: 1000,
     tailBytesMax: 100,
     committedIndex,
+    checksInvariants: true,
     recovered: {
-      hardState: { term: 1, votedFor: null, standing: 'voter' },
+      hardState: { term: storedTerm, votedFor: null, standing: 'voter' },
       snapshotIndex: 8,
       snapshotTerm: 1,
       firstIndex: 3,
@@ -73,5 +74,23 @@ t.test('a member keeps the entries that it knew to be committed before its resta
   const snapshot = { type: 'snapshotReceived', from: b!, term: 2, snapshotTerm: 2, configuration: null } as const;
   t.throws(() => follower(9).step({ ...snapshot, index: 9 }), DivergenceError);
   t.doesNotThrow(() => follower(9).step({ ...snapshot, index: 10 }));
+  t.end();
+});
+
+t.test('a member acknowledges and commits only what it has after a second leader of a term replaced entries', (t) => {
+  const node = follower();
+  const append = { type: 'append', to: a!, term: 3, previousIndex: 10, previousTerm: 1, commitIndex: 0 } as const;
+  node.step({ type: 'receive', message: { ...append, from: b!, entries: [entryOf(11, 3), entryOf(12, 3)] } });
+  node.step({ type: 'receive', message: { ...append, from: c!, entries: [entryOf(11, 2)] } });
+  t.match(node.takeBatch()?.sendAfterPersist, [{ to: c, matchIndex: 11 }]);
+  t.equal(node.takeBatch(), null, 'the turn ends');
+  const heartbeat = { type: 'heartbeat', from: b!, to: a!, term: 3, round: 1, isNotice: true } as const;
+  node.step({ type: 'receive', message: { ...heartbeat, commitIndex: 12, admitIndex: null, releasedIndex: 0 } });
+  t.equal(node.commitIndex, node.lastIndex);
+  t.end();
+});
+
+t.test('a member whose hard state is older than its log continues in the term of the log', (t) => {
+  t.equal(follower(0, 0).term, 1);
   t.end();
 });

@@ -156,6 +156,7 @@ function optionsFor(id: NodeId, founding: Configuration, disk: DiskState, random
     turnBytesMax: 1000,
     uncommittedBytesMax: 200,
     tailBytesMax: 32,
+    checksInvariants: true,
     makeEntry: (index, term, kind, payload) => ({
       index,
       term,

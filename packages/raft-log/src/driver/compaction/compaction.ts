@@ -1,4 +1,4 @@
-import { isOutOfSpace } from '@lockstep/kernel';
+import { assert, isOutOfSpace } from '@lockstep/kernel';
 import type { DriverContext } from '../context.ts';
 import type { LivePositions } from '../live-set.ts';
 import { planRewrite, sumOf, compactionThreshold } from './plan-rewrite.ts';
@@ -48,9 +48,11 @@ export class Compaction {
    */
   async step(snapshot: DurableSnapshot): Promise<boolean> {
     const { storage, log, settings } = this.#context;
+    assert(snapshot.index <= (storage.snapshot?.index ?? 0), 'compaction relies only on a snapshot that is on disk');
     const uses = await this.#count(snapshot);
     const plan = planRewrite(uses, settings.segmentBytes);
     if (plan === null) return false;
+    if (this.#context.options.checksInvariants === true) this.#checkNeeded(snapshot, plan.ids);
     const rate = this.#rate(uses);
     try {
       const isWantedHere = (position: number): boolean => isRecordNeeded(snapshot, position);
@@ -69,6 +71,13 @@ export class Compaction {
       log.warn('not enough disk space to compact the journal; retrying in a minute', { files: plan.ids.length });
       return true;
     }
+  }
+
+  /** The snapshot decides which records stay. The current state must agree. */
+  #checkNeeded(snapshot: DurableSnapshot, ids: readonly number[]): void {
+    const { storage, live } = this.#context;
+    const isLiveAndDropped = (position: number): boolean => live.has(position) && !isRecordNeeded(snapshot, position);
+    for (const id of ids) assert(storage.records.recordBytes(id, isLiveAndDropped) === 0, 'no live record is deleted');
   }
 
   #skipForNow(ids: readonly number[]): void {

@@ -57,6 +57,8 @@ export class Applier {
       void this.#readFromDisk(from, to, this.#epoch);
       return noEntries;
     }
+    assert(entries[0]?.index === context.appliedIndex + 1, 'entries are applied in order, each once');
+    assert(context.appliedIndex + entries.length <= commitIndex, 'only committed entries are applied');
     const commands: CommittedCommand[] = [];
     for (const entry of entries) {
       if (entry.kind !== entryKind.command) continue;

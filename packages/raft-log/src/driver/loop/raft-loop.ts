@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { assert, encodeText } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { entryKind, RaftNode } from '../../node/index.ts';
 import type { Installation, RaftBatch, Standing } from '../../node/index.ts';
@@ -123,6 +123,21 @@ export class RaftLoop {
     if (raft.hasMoreToSend) this.#sendMoreNextTurn();
     if (!raft.isInContact) this.#ticks.hasten();
     if (this.#bytesUntilSnapshotCheck <= 0) this.#takeDueSnapshot();
+    if (context.options.checksInvariants === true) this.#checkInvariants();
+  }
+
+  /** Compares the Raft node's view of the log with that of the storage and the state machine. */
+  #checkInvariants(): void {
+    const { raft, snapshots } = this;
+    const { storage, appliedIndex, live } = this.#context;
+    const { persistedIndex } = raft;
+    assert(storage.hasWritten(persistedIndex, raft.termAt(persistedIndex)), 'persisted entries are in the journal');
+    assert(live.next(appliedIndex + 1) === null, 'the state refers only to applied entries');
+    assert(snapshots.taker.durableSnapshot.index <= appliedIndex, 'a snapshot covers only applied entries');
+    // Batches wait meanwhile, so the storage has not heard of the node's changes.
+    if (snapshots.isInstallingShape) return;
+    assert(appliedIndex <= storage.lastIndex, 'an entry is given to the storage before it is applied');
+    assert(storage.lastIndex <= raft.lastIndex, 'the storage holds no entry that the node has removed');
   }
 
   #executeBatches(): void {
@@ -155,7 +170,8 @@ export class RaftLoop {
     for (const read of batch.reads) void this.#peerReads.read(read);
     for (const peer of batch.sendSnapshots) this.snapshots.send(peer);
     for (const read of batch.readsConfirmed) this.#cluster.reads.confirmed(read);
-    this.#commitIndex = Math.max(this.#commitIndex, batch.commitIndex);
+    assert(batch.commitIndex >= this.#commitIndex, 'the commit index never falls');
+    this.#commitIndex = batch.commitIndex;
     if (batch.release !== null) this.snapshots.taker.releaseUpTo(batch.release);
   }
 
@@ -173,6 +189,7 @@ export class RaftLoop {
   #onWritten(unfinished: UnfinishedBatch): void {
     const context = this.#context;
     if (context.isStopped) return;
+    assert(!unfinished.isDurable, 'each write is reported once');
     unfinished.isDurable = true;
     try {
       context.elapse();
@@ -259,6 +276,7 @@ function createRaftNode(context: DriverContext, standing: Standing | null, run: 
     founding: foundingConfiguration(identity, options.members),
     recovered: { ...recovered, hardState },
     committedIndex: history.recoveredCommitIndex,
+    checksInvariants: options.checksInvariants ?? false,
     witness: isWitness(options, storage),
     // Only founding members begin as voters.
     isNewCluster: standing === 'voter',

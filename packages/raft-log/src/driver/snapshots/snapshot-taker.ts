@@ -1,4 +1,4 @@
-import { isOutOfSpace } from '@lockstep/kernel';
+import { assert, isOutOfSpace } from '@lockstep/kernel';
 import type { RaftNode } from '../../node/index.ts';
 import type { DurableSnapshot } from '../compaction/compaction.ts';
 import type { DriverContext } from '../context.ts';
@@ -132,6 +132,7 @@ export class SnapshotTaker {
     const term = this.#raft.termAt(index);
     const newest = storage.snapshot?.index ?? 0;
     if (index < newest || term === null || (index === newest && !storage.snapshots.isDamaged)) return;
+    assert(!this.isTaking, 'one snapshot is taken at a time');
     this.isTaking = true;
     try {
       const configuration = this.#raft.configurationAt(index);

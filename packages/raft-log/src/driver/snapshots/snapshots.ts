@@ -114,6 +114,7 @@ export class Snapshots {
     this.received = null;
     const hasArrived = received === null ? this.#isWitness : received.receiver.index === index;
     assert(hasArrived, `no snapshot of entry ${index} has arrived to be installed`);
+    assert(index > context.appliedIndex, 'an installed snapshot is ahead of the state');
     // A witness installs only a snapshot's shape: index, term and configuration.
     this.isInstallingShape = received === null;
     const receiver = received?.receiver ?? (await storage.snapshots.create(index, term, configuration));

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { Timer } from '@lockstep/kernel';
 import { Lock } from '@rocicorp/lock';
 import type { DurableWrite, Entry, HardState } from '../../node/index.ts';
@@ -7,6 +8,8 @@ import type { Journal } from './journal.ts';
 import type { UnwrittenEntries } from './unwritten-entries.ts';
 
 const syncIntervalMs = 1000;
+
+type GroupWriterOptions = Pick<StorageOptions, 'fsync' | 'clock' | 'checksInvariants'>;
 
 interface WriteGroup {
   /** The newest one of its writes. */
@@ -21,7 +24,7 @@ interface WriteGroup {
  * failure nothing runs any more.
  */
 export class GroupWriter {
-  readonly #options: Pick<StorageOptions, 'fsync' | 'clock'>;
+  readonly #options: GroupWriterOptions;
   readonly #hardState: HardStateFile;
   readonly #journal: Journal;
   readonly #unwritten: UnwrittenEntries;
@@ -32,12 +35,7 @@ export class GroupWriter {
   #failure: Error | null = null;
   #failureListener: (error: Error) => void = () => {};
 
-  constructor(
-    options: Pick<StorageOptions, 'fsync' | 'clock'>,
-    hardState: HardStateFile,
-    journal: Journal,
-    unwritten: UnwrittenEntries,
-  ) {
+  constructor(options: GroupWriterOptions, hardState: HardStateFile, journal: Journal, unwritten: UnwrittenEntries) {
     this.#options = options;
     this.#hardState = hardState;
     this.#journal = journal;
@@ -62,6 +60,7 @@ export class GroupWriter {
     const { hardState, entries, callbacks } = group;
     try {
       if (this.#failure !== null) return;
+      if (this.#options.checksInvariants === true) checkHardState(this.#hardState.state, hardState);
       // Write the term first: after a crash the log must not hold an entry of a term that the hard state does not know.
       if (hardState !== null) await this.#hardState.write(hardState);
       if (entries.length > 0) {
@@ -69,7 +68,11 @@ export class GroupWriter {
         await this.#journal.append(entries, isSynced);
         if (isSynced) await this.#journal.sync();
         else if (this.#options.fsync === 'interval') this.#syncLater();
+        const { active, lastIndex } = this.#journal.index;
+        assert(lastIndex === entries.at(-1)!.index, 'the journal ends with the last entry written');
+        assert(!isSynced || active.syncedTo === active.end, 'entries are on disk before they are reported');
         this.#unwritten.markWritten(entries);
+        if (this.#options.checksInvariants === true) this.#journal.index.checkInvariants();
       }
       for (const done of callbacks) done();
     } catch (error) {
@@ -122,4 +125,11 @@ export class GroupWriter {
     this.stop();
     this.#failureListener(this.#failure);
   }
+}
+
+/** `next` null: it does not change. */
+function checkHardState(stored: HardState, next: HardState | null): void {
+  if (next === null) return;
+  assert(next.term >= stored.term, 'the term on disk never falls');
+  assert(next.term > stored.term || (stored.votedFor ?? next.votedFor) === next.votedFor, 'one vote per term on disk');
 }

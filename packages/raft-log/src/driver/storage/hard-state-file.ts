@@ -196,6 +196,7 @@ export class HardStateFile {
     const slot: Slot = { ...stored, sequence: this.#newest.sequence + 1 };
     await this.#file.write([encodeSlot(slot)], (slot.sequence % 2) * slotDistance);
     await this.#file.sync();
+    assert(slot.sequence === this.#newest.sequence + 1, 'writes of the hard state do not overlap');
     this.#newest = slot;
   }
 

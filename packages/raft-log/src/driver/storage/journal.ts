@@ -1,4 +1,5 @@
 import type { Buffer } from 'node:buffer';
+import { assert } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { Entry } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
@@ -46,6 +47,7 @@ export class Journal {
    * of the write. Makes one write per segment.
    */
   async append(entries: readonly Entry[], isSynced: boolean): Promise<void> {
+    assert(!this.#closed, 'nothing is appended to a closed journal');
     for (let from = 0; from < entries.length;) {
       let segment = this.index.active;
       let byteCount = entries[from]!.record.length;
@@ -76,6 +78,7 @@ export class Journal {
     const { file, end } = segment;
     const syncsAll = isSynced && segment.syncedTo === end && file.writeSynced !== undefined;
     await (syncsAll ? file.writeSynced!(pieces, end) : file.write(pieces, end));
+    assert(segment.end === end && segment === this.index.active, 'writes to the journal do not overlap');
     segment.end += paddedWriteBytes(byteCount);
     if (syncsAll) segment.syncedTo = segment.end;
     let offset = end + writeHeaderBytes;
@@ -138,6 +141,7 @@ export class Journal {
   ): Promise<{ readonly path: string; readonly damaged: readonly number[] } | null> {
     for (const segment of this.index.findRemovableSegments(index, retainBytes)) {
       if (this.#closed) return null;
+      assert(segment.highestIndex <= index, 'only entries that a snapshot covers leave the log');
       const { count, firstIndex } = segment;
       const isLive = count > 0 && live.countBetween(firstIndex, firstIndex + count - 1) > 0;
       if (isLive && !segment.hasReplacedEntries) {
@@ -154,6 +158,7 @@ export class Journal {
         const { damaged } = await records.copy([source], (position) => live.has(position));
         if (damaged.length > 0) return { path: segment.path, damaged };
       }
+      if (isLive) records.checkKept(segment.table(), (position) => live.has(position));
       this.index.removeOldest(segment);
       await this.#remove([segment]);
     }

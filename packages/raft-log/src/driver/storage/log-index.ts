@@ -135,6 +135,21 @@ export class LogIndex {
     this.segments.shift();
     this.#terms.forgetBelow(this.firstIndex - 1);
   }
+
+  /** Segments before the first entry may be left from damage below the snapshot, and have gaps between them. */
+  checkInvariants(): void {
+    let next = this.firstIndex;
+    let previous: Segment | null = null;
+    for (const segment of this.segments) {
+      const isSynced = segment.syncedTo === segment.end;
+      assert(isSynced || (segment === this.active && segment.syncedTo < segment.end), 'older segments are on disk');
+      assert(previous === null || segment.sequence === previous.sequence + 1, 'no segment of the log is missing');
+      assert(segment.count === 0 || segment.firstIndex === next, 'each segment continues the one before it');
+      next += segment.count;
+      if (next > this.firstIndex) previous = segment;
+    }
+    assert(next === this.#lastIndex + 1, 'the segments hold all entries of the log');
+  }
 }
 
 /** The terms of consecutive entries, stored as runs of equal terms. */

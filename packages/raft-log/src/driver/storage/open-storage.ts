@@ -100,7 +100,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     const detail = `its newest file, number ${hardState.newestSegment}, is missing`;
     await beforeLoss(new CorruptionError(journalDirectory, 0, detail));
   }
-  const records = await RecordStore.open(disk, log, options.segmentBytes);
+  const records = await RecordStore.open(options);
   opened.push(records);
   const beforeSkip = (damage: CorruptionError): void => reportDamage(damage, costBelowSnapshot);
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
@@ -126,6 +126,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     await hardState.write({ term, votedFor: null, standing: 'abstaining' });
   }
   const configurations = configurationsFrom(snapshots.info?.configuration ?? null, inLog);
+  if (options.checksInvariants === true) journal.index.checkInvariants();
   return new Storage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
 }
 

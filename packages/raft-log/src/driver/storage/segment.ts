@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import { unlessUnreadable } from './files.ts';
 import { nextSourceId } from './records/byte-source.ts';
@@ -62,6 +63,7 @@ export class Segment implements ByteSource {
   /** `index` must follow the last entry, if there is one. */
   push(index: number, offset: number, length: number): void {
     if (this.#count === 0) this.#first = index;
+    assert(index === this.#first + this.#count, 'the entries of a segment are consecutive');
     if (this.#count === this.#offsets.length) {
       this.#offsets = grown(this.#offsets);
       this.#lengths = grown(this.#lengths);

@@ -124,6 +124,7 @@ export class SnapshotStore {
 
   /** Makes the snapshot the newest, durably when it resolves. Calls must not overlap. */
   async adopt({ info, temporary }: ReadySnapshot): Promise<void> {
+    assert(info.index >= (this.#info?.index ?? 0), 'a snapshot never replaces a newer one');
     await this.#disk.rename(temporary, pathOf(info));
     await this.#disk.syncDirectory(snapshotDirectory);
     const previous = this.#info;

@@ -143,6 +143,12 @@ export class Storage {
     return this.#unwritten.lastIndex ?? this.#installing ?? this.#journal.index.lastIndex;
   }
 
+  /** Whether the journal reaches that entry, and has no other term for it. `term` null: any. */
+  hasWritten(index: number, term: number | null): boolean {
+    const log = this.#journal.index;
+    return index <= log.lastIndex && (term === null || index < log.firstIndex || log.termAt(index) === term);
+  }
+
   /**
    * Queues a write. `done` is called, in call order, when this write and all before it are on disk. Writes that arrive
    * during an fsync share the next one. It takes a callback rather than returning a promise because this is the hot
@@ -155,6 +161,8 @@ export class Storage {
     if (first !== undefined) {
       const { lastIndex } = this;
       assert(first.index <= lastIndex + 1, 'the log has no holes');
+      assert(write.entries.at(-1)!.index === first.index + write.entries.length - 1, 'a write has no holes');
+      assert(first.index > (this.#installing ?? this.snapshot?.index ?? 0), 'no entry of a snapshot is replaced');
       this.#unwritten.add(write.entries);
       if (first.index <= lastIndex) {
         this.#replacements++;

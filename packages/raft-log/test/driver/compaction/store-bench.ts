@@ -88,8 +88,9 @@ export class StoreBench {
     this.durableSnapshot = found.durableSnapshot;
     this.last = storage.recovered.lastIndex;
     const settings = { segmentBytes: options.segmentBytes, compactionBytesPerSecond: 1 };
+    const context = contextWith({ clock: immediateClock, storage, settings });
     this.compaction = new Compaction(
-      contextWith({ clock: immediateClock, storage, settings }),
+      Object.defineProperty(context, 'live', { get: () => this.live }),
       new Throttle(immediateClock),
       (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
     );

@@ -146,6 +146,15 @@ export function contextWith(fields: { readonly [Name in keyof DriverContext]?: u
   const fail = (error: unknown): never => {
     throw error;
   };
-  const defaults = { log: silentLogger, raft: null, isStopped: false, appliedIndex: 0, live: new LiveSet(), fail };
+  const options = { checksInvariants: true };
+  const defaults = {
+    options,
+    log: silentLogger,
+    raft: null,
+    isStopped: false,
+    appliedIndex: 0,
+    live: new LiveSet(),
+    fail,
+  };
   return Object.defineProperties(defaults, Object.getOwnPropertyDescriptors(fields)) as unknown as DriverContext;
 }

@@ -124,7 +124,7 @@ class Run {
     const { model, random } = this;
     let hardState = null;
     if (random.chance(0.2)) {
-      this.#term += random.below(2);
+      this.#term += 1 + random.below(2);
       hardState = voteFor(random.pick(['a', 'b']), this.#term);
       model.addHardState(hardState);
     }

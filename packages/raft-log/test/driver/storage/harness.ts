@@ -73,6 +73,7 @@ export function open(disk: Disk, options: Partial<StorageOptions> = {}): Promise
     segmentBytes: 64 * 1024,
     fsync: 'always',
     alone: true,
+    checksInvariants: true,
     ...options,
   });
 }

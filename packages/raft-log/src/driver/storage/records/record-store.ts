@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { assert } from '@lockstep/kernel';
-import type { Disk, Logger } from '@lockstep/kernel';
-import type { RecordDamage, IoPace } from '../../storage-types.ts';
+import type { Disk } from '@lockstep/kernel';
+import type { RecordDamage, IoPace, StorageOptions } from '../../storage-types.ts';
 import { createAtomically } from '../files.ts';
 import type { RecordFault } from '../record.ts';
 import { segmentSequence } from '../segment-format.ts';
@@ -16,6 +16,9 @@ import { StoreOutput } from './store-output.ts';
 
 const openFilesMax = 64;
 const noPace: IoPace = () => Promise.resolve();
+
+/** A store file grows to about `segmentBytes`. */
+type RecordStoreOptions = Pick<StorageOptions, 'disk' | 'log' | 'segmentBytes' | 'checksInvariants'>;
 
 interface RewriteResult {
   /** Number of records in the new files. */
@@ -40,21 +43,20 @@ export class RecordStore {
   readonly #disk: Disk;
   readonly #fileBytes: number;
   readonly #pool: FilePool;
+  readonly #checksInvariants: boolean;
   #serial = 0;
 
-  private constructor(disk: Disk, fileBytes: number) {
+  private constructor({ disk, segmentBytes, checksInvariants = false }: RecordStoreOptions) {
     this.#disk = disk;
-    this.#fileBytes = fileBytes;
+    this.#fileBytes = segmentBytes;
+    this.#checksInvariants = checksInvariants;
     this.#pool = new FilePool(disk, openFilesMax);
   }
 
-  /**
-   * @param fileBytes approximate upper bound on the size of a store file.
-   * @throws NewerFormatError, DiskError
-   */
-  static async open(disk: Disk, log: Logger, fileBytes: number): Promise<RecordStore> {
-    const store = new RecordStore(disk, fileBytes);
-    const files = await openRecordFiles(disk, log, store.#pool);
+  /** @throws NewerFormatError, DiskError */
+  static async open(options: RecordStoreOptions): Promise<RecordStore> {
+    const store = new RecordStore(options);
+    const files = await openRecordFiles(options.disk, options.log, store.#pool);
     store.fileIndex.replace([], files);
     for (const { path } of files) store.#serial = Math.max(store.#serial, serialOf(path));
     return store;
@@ -122,10 +124,22 @@ export class RecordStore {
       }
       const made = await output.finish();
       this.fileIndex.replace(old, made);
+      for (const { table } of old) this.checkKept(table, wanted);
       return { kept, bytes: bytesOf(made), damaged };
     });
     if (result.damaged.length === 0) await this.#removeFiles(old);
     return result;
+  }
+
+  /** With `checksInvariants`: the store has the wanted records of a file that is about to be deleted. */
+  checkKept(table: SlotTable, wanted: (position: number) => boolean): void {
+    if (!this.#checksInvariants) return;
+    for (let slot = 0; slot < table.count; slot++) {
+      const position = table.positionOf(slot);
+      if (!wanted(position) || this.fileIndex.find(position) !== null) continue;
+      // The other copy may have been found damaged since.
+      assert(this.fileIndex.damageOf(position) !== null, 'a file is deleted only after its live records are copied');
+    }
   }
 
   /** `damaged` lists records without an intact copy in any file of the store, sources or not. */
