@@ -275,6 +275,7 @@ export class BrokerNode implements RunningNode {
       program: this.#options.version,
       onReplicated: (member, tookMs) => this.#host.traffic.recordReplication(member, tookMs),
       observeRaft: this.#options.observeRaft,
+      checksInvariants: this.#options.checksInvariants ?? false,
       settings: {
         electionMs: cluster.electionMs,
         heartbeatMs: cluster.heartbeatMs,
