@@ -5,6 +5,7 @@ export class AssertionError extends Error {
 
 /**
  * Also active in production. Use it for conditions that only a bug can violate, never to validate input.
+ * docs/internals/architecture.md has the rules.
  * @throws AssertionError when `condition` is false.
  */
 export function assert(condition: boolean, message: string): asserts condition {
