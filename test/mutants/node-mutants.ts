@@ -137,7 +137,7 @@ export const nodeMutants: readonly Mutant[] = [
   amongNodes(
     'two membership changes run at the same time',
     changing,
-    edit('joint-consensus', 'if (!isSettled || !ownTermCommitted)', 'if (false)'),
+    edit('joint-consensus', 'if (!isIdle || !ownTermCommitted)', 'if (false)'),
   ),
   amongNodes(
     'a learner is promoted before it has caught up',

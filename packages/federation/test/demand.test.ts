@@ -18,7 +18,7 @@ class Net {
   constructor(links: readonly string[], networkTtl: number = 8) {
     for (const name of links.join('')) this.brokers[name] ??= broker(name, networkTtl);
     for (const link of links) this.open(link);
-    this.settle();
+    this.runUntilIdle();
   }
 
   open(link: string, filter: LinkFilterOptions = { include: [], exclude: [] }): void {
@@ -34,7 +34,7 @@ class Net {
   }
 
   /** Exchanges announcements until there are no more. */
-  settle(): void {
+  runUntilIdle(): void {
     for (let said = true; said;) {
       said = false;
       for (const link of this.links) {
@@ -64,7 +64,7 @@ class Net {
 t.test('in a ring, each broker has one route to a consumer, and it is the shortest', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de', 'ea']);
   net.brokers['c']!.setDemand('/queue/q', want);
-  net.settle();
+  net.runUntilIdle();
   t.same(
     ['a', 'b', 'd', 'e'].map((name) => net.paths(name, '/queue/q')),
     [['bc'], ['c'], ['c'], ['dc']],
@@ -76,12 +76,12 @@ t.test('in a ring, each broker has one route to a consumer, and it is the shorte
 t.test('the end of demand reaches all brokers of a ring, also after a link has closed', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de', 'ea']);
   net.brokers['c']!.setDemand('/queue/q', want);
-  net.settle();
+  net.runUntilIdle();
   net.close('bc');
-  net.settle();
+  net.runUntilIdle();
   t.same(net.paths('b', '/queue/q'), ['aedc'], 'the route uses the other half of the ring');
   net.brokers['c']!.setDemand('/queue/q', null);
-  net.settle();
+  net.runUntilIdle();
   for (const name of 'abde') t.same(net.paths(name, '/queue/q'), [], name);
   t.end();
 });
@@ -89,7 +89,7 @@ t.test('the end of demand reaches all brokers of a ring, also after a link has c
 t.test('demand is announced over no more links than networkTTL', (t) => {
   const net = new Net(['ab', 'bc', 'cd', 'de'], 2);
   net.brokers['a']!.setDemand('/queue/q', want);
-  net.settle();
+  net.runUntilIdle();
   t.same(
     ['b', 'c', 'd', 'e'].map((name) => net.paths(name, '/queue/q')),
     [['a'], ['ba'], [], []],
@@ -102,7 +102,7 @@ t.test('a destination that one link excludes is reached over another link', (t) 
   net.open('ab', { include: [], exclude: ['/queue/private.>'] });
   net.brokers['c']!.setDemand('/queue/private.x', want);
   net.brokers['c']!.setDemand('/queue/open', want);
-  net.settle();
+  net.runUntilIdle();
   t.same(net.paths('a', '/queue/private.x'), ['dc']);
   t.same(net.paths('a', '/queue/open'), ['bc']);
   t.end();
@@ -111,7 +111,7 @@ t.test('a destination that one link excludes is reached over another link', (t) 
 t.test('demand for a pattern gives a route for each matching destination', (t) => {
   const net = new Net(['ab']);
   net.brokers['b']!.setDemand('/queue/orders.>', want);
-  net.settle();
+  net.runUntilIdle();
   t.same(net.paths('a', '/queue/orders.new'), ['b']);
   t.same(net.paths('a', '/queue/bills'), []);
   t.end();
@@ -120,17 +120,17 @@ t.test('demand for a pattern gives a route for each matching destination', (t) =
 t.test('a change announces only its own destination, and a reconnect announces all', (t) => {
   const net = new Net(['ab', 'bc']);
   for (let i = 0; i < 10_000; i++) net.brokers['a']!.setDemand(`/queue/q${i}`, want);
-  net.settle();
+  net.runUntilIdle();
   net.announced = 0;
   net.brokers['a']!.setDemand('/queue/q77', { ...want, credit: 11 });
-  net.settle();
+  net.runUntilIdle();
   t.equal(net.announced, 2, 'one announcement over each link');
   net.brokers['a']!.setDemand('/queue/q77', { ...want, credit: 11 });
   t.notOk(net.brokers['a']!.hasAnnouncement('ab'), 'unchanged demand is not announced');
   net.announced = 0;
   net.close('ab');
   net.open('ab');
-  net.settle();
+  net.runUntilIdle();
   t.ok(net.announced > 10_000);
   t.same(net.paths('c', '/queue/q9999'), ['ba']);
   t.end();
@@ -139,12 +139,12 @@ t.test('a change announces only its own destination, and a reconnect announces a
 t.test('the end of the demand for a topic is announced to a broker that was disconnected', (t) => {
   const net = new Net(['ab', 'bc']);
   net.brokers['a']!.setDemand('/topic/t', want);
-  net.settle();
+  net.runUntilIdle();
   net.close('bc');
   net.brokers['a']!.setDemand('/topic/t', null);
-  net.settle();
+  net.runUntilIdle();
   net.open('bc');
-  net.settle();
+  net.runUntilIdle();
   t.equal(net.brokers['c']!.findRoute('/topic/t', 'a')?.route.want, null);
   t.same(net.paths('c', '/topic/t'), [], 'there is no route for the topic');
   t.end();

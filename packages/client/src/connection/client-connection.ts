@@ -253,7 +253,7 @@ export class ClientConnection {
 
   #handleData(chunk: Uint8Array): void {
     if (this.#successor !== null) return this.#successor.data(chunk);
-    this.#heartBeats?.recordReceived();
+    this.#heartBeats?.noteReceived();
     this.#parser.feed(chunk);
     try {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) this.#events.frame(frame);
@@ -273,7 +273,7 @@ export class ClientConnection {
       for (const chunk of this.#writer.take()) hasCapacity = connection.write(chunk);
     } else for (const message of this.#writer.takeMessages()) hasCapacity = connection.writeMessage(message);
     connection.uncork();
-    this.#heartBeats?.recordSent();
+    this.#heartBeats?.noteSent();
     this.#isCongested = !hasCapacity;
     if (hasCapacity) this.#resolveDrainWaiters();
   }

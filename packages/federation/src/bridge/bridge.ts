@@ -150,10 +150,10 @@ export class Bridge<M extends BridgedMessage> {
         this.#send(message.message, null, nowMs);
         break;
       case 'progress':
-        this.#settle(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
+        this.#handleOutcomes(this.#fetchedMessages.handleSeriesProgress(message.progress, out), nowMs, out);
         break;
       case 'taken':
-        this.#settle(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
+        this.#handleOutcomes(this.#fetchedMessages.handleTaken(message.upTo, message.refused), nowMs, out);
         break;
       // The bridge never ends a series, and its hello does not announce `locates`.
       case 'ended':
@@ -335,7 +335,7 @@ export class Bridge<M extends BridgedMessage> {
     this.#remoteDemand.setDemand(destination, want);
   }
 
-  #settle(outcomes: readonly TransferOutcome<M>[], nowMs: number, out: BridgeAction<M>[]): void {
+  #handleOutcomes(outcomes: readonly TransferOutcome<M>[], nowMs: number, out: BridgeAction<M>[]): void {
     const { memory, product } = this.#options;
     for (const outcome of outcomes) {
       const { delivery, refusal } = outcome;

@@ -20,8 +20,8 @@ export const linkFrameLimits: CodecLimits = {
 
 /** Sends and checks the heart-beats of a connection. */
 export interface LinkHeartBeats {
-  recordSent(): void;
-  recordReceived(): void;
+  noteSent(): void;
+  noteReceived(): void;
   stop(): void;
 }
 
@@ -94,7 +94,7 @@ export class LinkConnection {
   flush(): void {
     if (this.#isOver || this.#writer.pendingBytes === 0) return;
     this.#writeOut();
-    this.#beats?.recordSent();
+    this.#beats?.noteSent();
   }
 
   /** Sends an ERROR with the reason, and ends the connection. No events follow. */
@@ -123,7 +123,7 @@ export class LinkConnection {
 
   #receive(chunk: Uint8Array): void {
     if (this.#isOver) return;
-    this.#beats?.recordReceived();
+    this.#beats?.noteReceived();
     this.#parser.feed(chunk);
     if (!this.#isWaiting) this.pull();
   }

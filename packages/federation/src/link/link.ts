@@ -356,7 +356,7 @@ export class Link<M> implements LinkCapacity {
     this.#fail(fault, nowMs, out);
   }
 
-  #recordRefusals(upTo: number, refused: readonly RefusedNumber[]): void {
+  #noteRefusals(upTo: number, refused: readonly RefusedNumber[]): void {
     const series = this.#store.bound();
     const last = series?.at(upTo)?.destination;
     if (last !== undefined && refused.at(-1)?.number !== upTo) this.#refusedDestinations.resume(last);
@@ -391,7 +391,7 @@ export class Link<M> implements LinkCapacity {
       case 'progress':
         return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
-        this.#recordRefusals(message.upTo, message.refused);
+        this.#noteRefusals(message.upTo, message.refused);
         this.window.confirm(message.upTo, nowMs);
         this.#outgoing.handleTaken(message.upTo, message.refused, out);
         return null;

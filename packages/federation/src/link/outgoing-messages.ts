@@ -35,7 +35,7 @@ const failuresMax = 3;
 /** Transient messages that wait for bound ones. Further ones are dropped, as when the link is full. */
 const transientsMax = 10_000;
 
-type Phase = 'closed' | 'settling' | 'opening' | 'asking' | 'ending' | 'open';
+type Phase = 'closed' | 'starting' | 'opening' | 'asking' | 'ending' | 'open';
 
 /**
  * Sends the messages that are bound to a link. It reads the committed series each time, so it needs no notice of
@@ -85,7 +85,7 @@ export class OutgoingMessages<M> {
   /** Begins to send, once the remote broker and its demand are known. */
   start(peer: LinkedBroker, out: LinkAction<M>[]): void {
     this.#peer = peer;
-    this.#phase = 'settling';
+    this.#phase = 'starting';
     this.pump(out);
   }
 
@@ -124,7 +124,7 @@ export class OutgoingMessages<M> {
       if (this.#phase === 'opening') return;
       this.#phase = 'opening';
       out.push({ type: 'propose', command: { type: 'openSeries', link: this.#link, peer: this.#peer } });
-    } else if (this.#phase === 'settling' || this.#phase === 'opening') {
+    } else if (this.#phase === 'starting' || this.#phase === 'opening') {
       this.#phase = this.mustEnd(series, this.#peer) ? 'ending' : 'asking';
       const type = this.#phase === 'ending' ? 'end' : 'begin';
       out.push({ type: 'send', message: { type, series: series.id } });
@@ -231,7 +231,7 @@ export class OutgoingMessages<M> {
       // Settled since: the receiver already had it.
       if (message === undefined) continue;
       const { account, size = 0, place } = message;
-      if (place !== null) this.window.recordSent(number, size);
+      if (place !== null) this.window.noteSent(number, size);
       this.#credit.spend(account);
       out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, account });
     }

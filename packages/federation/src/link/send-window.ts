@@ -44,7 +44,7 @@ export class SendWindow {
     this.#inFlight -= this.#reserved.pop() ?? 0;
   }
 
-  recordSent(number: number, bytes: number): void {
+  noteSent(number: number, bytes: number): void {
     assert(number > (this.#sent.at(this.#sent.size - 1)?.number ?? -Infinity), 'numbers are sent in ascending order');
     this.cancelReservation();
     this.#sent.push({ number, bytes });

@@ -118,7 +118,7 @@ export class BridgeBench {
   }
 
   /** Delivers everything, until both sides are idle. */
-  settle(): void {
+  runUntilIdle(): void {
     this.turn();
     while (this.deliverAction() || this.deliverEvent()) this.turn();
   }
@@ -127,13 +127,13 @@ export class BridgeBench {
   wait(ms: number): void {
     const { near } = this;
     const endMs = near.nowMs + ms;
-    this.settle();
+    this.runUntilIdle();
     while (near.nowMs < endMs) {
       const nextMs = Math.min(this.bridge!.nextMs(near.nowMs), near.link.nextMs);
       if (nextMs <= near.nowMs) throw new Error('a turn is due that has nothing to do');
       near.nowMs = Math.min(nextMs, endMs);
       near.step({ type: 'tick' });
-      if (nextMs <= endMs) this.settle();
+      if (nextMs <= endMs) this.runUntilIdle();
     }
   }
 

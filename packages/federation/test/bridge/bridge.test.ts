@@ -7,12 +7,12 @@ const wanted = { credit: 10, durable: false, selectors: null };
 t.test('the bridge sends messages without local demand, and deletes them after their receipts', (t) => {
   const bench = new BridgeBench();
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same(bench.remote.subscribed, []);
   bench.near.bind('a', 'b');
   bench.turn();
   t.same(bench.near.stored, ['a', 'b'], 'the messages stay here until they are confirmed');
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.near.stored, bench.remote.stored('/queue/q')], [[], ['a', 'b']]);
   t.match(bench.near.link.details, { state: 'open', peer: 'stomp:far', handedOver: 2, bound: 0 });
   t.end();
@@ -24,7 +24,7 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
   bench.near.free = () => 2 - bench.near.stored.length;
   bench.near.demand.setDemand('/queue/q', wanted);
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same(bench.remote.subscribed, ['/queue/q 5']);
   t.same([bench.near.stored, bench.remote.stored('/queue/q')], [['a', 'b'], ['c']]);
   t.same(
@@ -37,7 +37,7 @@ t.test('the bridge fetches the messages of a queue with local demand, up to the 
   bench.consume();
   bench.near.free = () => 0;
   bench.near.demand.setDemand('/queue/q', null);
-  bench.settle();
+  bench.runUntilIdle();
   t.same(bench.remote.subscribed, []);
   t.same(bench.remote.stored('/queue/q'), ['c'], 'the message without credit returns to the remote broker');
   t.equal(bench.near.demand.routesFor('/queue/q').length, 1, 'there is a route to the remote broker again');
@@ -48,14 +48,14 @@ t.test('the bridge does not store a message again that ActiveMQ redelivers becau
   const bench = new BridgeBench({ product: 'activemq' });
   bench.near.demand.setDemand('/queue/q', wanted);
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   bench.remote.put(mail('a', '/queue/q'));
   bench.deliverEvent();
   t.same(bench.near.stored, ['a']);
   bench.cut();
   t.same(bench.remote.stored('/queue/q'), ['a']);
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.near.stored, bench.remote.stored('/queue/q')], [['a'], []]);
   t.end();
 });
@@ -65,7 +65,7 @@ t.test('the bridge fetches each message of a topic once, and ignores those that 
   const came: unknown[] = [];
   bench.near.demand.setDemand('/topic/t', wanted);
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   const step = bench.near.step.bind(bench.near);
   bench.near.step = (input) => {
     if (input.type === 'received' && input.message.type === 'handOver') came.push(input.message.message);
@@ -73,7 +73,7 @@ t.test('the bridge fetches each message of a topic once, and ignores those that 
   };
   bench.remote.put(mail('own', '/topic/t', ['paris']));
   bench.remote.put(mail('other', '/topic/t', ['lyon']));
-  bench.settle();
+  bench.runUntilIdle();
   t.match(came, [{ id: 'other', path: ['lyon', 'stomp:far'], origin: 'stomp:far/1', to: [['paris', Number]] }]);
   t.equal(came.length, 1);
   t.end();
@@ -85,9 +85,9 @@ t.test('RabbitMQ gets the messages of an ended subscription back in order, and t
   bench.near.free = () => 2 - bench.near.stored.length;
   bench.near.demand.setDemand('/queue/q', wanted);
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   bench.near.demand.setDemand('/queue/q', null);
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.remote.subscribed, bench.remote.stored('/queue/q')], [[], ['c', 'd', 'e', 'f', 'g', 'a', 'b']]);
   t.match(bench.near.link.details, { state: 'open', lastError: null });
   t.end();
@@ -101,7 +101,7 @@ t.test('consumers that come and go do not use up the delivery limit of messages 
   bench.connect();
   for (let times = 0; times < 30; times++) {
     bench.near.demand.setDemand('/queue/q', times % 2 === 0 ? wanted : null);
-    bench.settle();
+    bench.runUntilIdle();
   }
   t.same(bench.remote.stored('/queue/q'), ['a', 'b', 'c']);
   t.end();
@@ -110,12 +110,12 @@ t.test('consumers that come and go do not use up the delivery limit of messages 
 t.test('a message belongs to the queue that was subscribed to, whatever destination it names', (t) => {
   const bench = new BridgeBench({ drains: ['/queue/q'], listed: [] });
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   bench.remote.put(mail('a', '/queue/q'));
   bench.remote.outbox = bench.remote.outbox.map((event) =>
     event.type === 'message' ? { ...event, delivery: { ...event.delivery, message: mail('a', '/topic/key') } } : event,
   );
-  bench.settle();
+  bench.runUntilIdle();
   t.same(bench.stored(), ['a']);
   t.end();
 });
@@ -130,7 +130,7 @@ t.test('the bridge sends a selector to the remote broker only if that broker sup
     const bench = new BridgeBench({ product: 'activemq' });
     bench.near.demand.setDemand('/queue/q', { ...wanted, selectors: [selector] });
     bench.connect();
-    bench.settle();
+    bench.runUntilIdle();
     t.same(bench.remote.subscribed, [`/queue/q 5${told}`]);
   }
   t.end();

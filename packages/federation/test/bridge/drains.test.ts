@@ -17,7 +17,7 @@ t.test('a drained queue is fetched completely, without demand or credit', (t) =>
   const bench = draining(ids(7));
   bench.near.free = () => 0;
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.stored(), bench.remote.stored('/queue/q')], [ids(7), []]);
   t.match(bench.memory.drained.queues, [{ queue: '/queue/q', messages: 7, lastMs: Number }]);
   t.end();
@@ -28,7 +28,7 @@ t.test('a link that only drains fetches no other queue', (t) => {
   bench.near.demand.setDemand('/queue/other', wanted);
   bench.remote.put(mail('b', '/queue/other'));
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.stored(), bench.remote.subscribed], [['a'], ['/queue/q 5']]);
   t.end();
 });
@@ -80,7 +80,7 @@ t.test('a message that is too large stays at the remote broker, whatever its del
     bench.messageBytesMax = 1000;
     bench.remote.deliveryLimit = deliveryLimit;
     bench.connect();
-    bench.settle();
+    bench.runUntilIdle();
     t.same([bench.stored(), bench.obstacles], [['a', 'b'], ['too-large /queue/q']]);
     for (let round = 0; round < 30; round++) {
       bench.remote.closeHolders();
@@ -91,7 +91,7 @@ t.test('a message that is too large stays at the remote broker, whatever its del
     bench.messageBytesMax = Infinity;
     bench.cut(true);
     bench.connect();
-    bench.settle();
+    bench.runUntilIdle();
     t.same([bench.stored(), bench.obstacles], [['a', 'b', 'large:2000'], []]);
   }
   t.end();

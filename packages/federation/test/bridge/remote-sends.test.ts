@@ -9,7 +9,7 @@ const minute = 60_000;
 function connected(product: 'rabbitmq' | 'activemq' = 'rabbitmq', listed = ['/queue/q', '/queue/other']): BridgeBench {
   const bench = new BridgeBench({ product, fetches: false, listed, prefetch: 100 });
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   return bench;
 }
 
@@ -94,11 +94,11 @@ t.test('messages that were confirmed behind an unconfirmed one are not repeated 
   bench.remote.blocks = ({ destination }) => destination === '/queue/q';
   bench.send('/queue/q', ['first']);
   bench.send('/queue/other', ids(5));
-  bench.settle();
+  bench.runUntilIdle();
   bench.cut();
   bench.remote.unblock();
   bench.connect();
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.remote.stored('/queue/q'), bench.remote.stored('/queue/other')], [['first'], ids(5)]);
   t.end();
 });
@@ -107,7 +107,7 @@ t.test('many destinations take turns on a few connections, which close when they
   const queues = ids(50, '/queue/');
   const bench = connected('rabbitmq', [...queues]);
   for (const queue of queues) bench.send(queue, ids(2));
-  bench.settle();
+  bench.runUntilIdle();
   t.same(
     queues.map((queue) => bench.remote.stored(queue)),
     queues.map(() => ids(2)),
@@ -121,7 +121,7 @@ t.test('many destinations take turns on a few connections, which close when they
 t.test('ActiveMQ gets messages in transactions, in order', (t) => {
   const bench = connected('activemq');
   bench.send('/queue/q', ids(250));
-  bench.settle();
+  bench.runUntilIdle();
   t.same([bench.remote.stored('/queue/q'), bench.stored()], [ids(250), []]);
   t.ok(bench.remote.transactions > 0 && bench.remote.transactions < 12);
   t.end();

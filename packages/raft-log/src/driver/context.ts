@@ -138,8 +138,8 @@ export class DriverContext {
     const unread = Math.max(0, Math.floor((nowMs - this.#readToMs) / tickMs) - 1);
     raft.step({ type: 'tick', ticks, unread });
     // This process may be too busy to read from its peers, so their silence counts only up to the last read. While they
-    // are heard, that does not matter: the first tick after that records it.
-    if (!this.#isAwaitingRead && !raft.isInContact) this.#recordReadTime(nowMs);
+    // are heard, that does not matter: the first tick after that notes it.
+    if (!this.#isAwaitingRead && !raft.isInContact) this.#noteReadTime(nowMs);
   }
 
   requestTurn(): void {
@@ -182,7 +182,7 @@ export class DriverContext {
     }
   };
 
-  #recordReadTime(nowMs: number): void {
+  #noteReadTime(nowMs: number): void {
     this.#isAwaitingRead = true;
     this.clock.atNextTurn(() => {
       this.#isAwaitingRead = false;

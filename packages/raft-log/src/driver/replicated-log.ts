@@ -252,7 +252,7 @@ export class ReplicatedLog {
   /** Stops, flushes queued writes and closes the files. To avoid an election, a leader transfers leadership first. */
   async close(): Promise<void> {
     if (this.#closed) return;
-    if (this.#failure === null) this.#recordFormats();
+    if (this.#failure === null) this.#storeFormats();
     this.#closed = true;
     const context = this.#context;
     context.isStopped = true;
@@ -273,7 +273,7 @@ export class ReplicatedLog {
   }
 
   /** Adds the formats of a new feature level to `formats.json`. Until then, the level in the log keeps older programs out. */
-  #recordFormats(): void {
+  #storeFormats(): void {
     const { disk, program = null, machine } = this.#context.options;
     const { level } = this;
     if (program === null || this.#closed || level <= this.#formats.level) return;
@@ -295,7 +295,7 @@ export class ReplicatedLog {
     const status = raft?.status ?? null;
     if (status !== null) this.#slowDisk.tick(status, now);
     this.#cluster.tick(status);
-    this.#recordFormats();
+    this.#storeFormats();
     const leads = raft?.role === 'leader';
     if (leads && members.peers.size === 0 && raft.persistedIndex === raft.lastIndex) this.#ticks.schedule('idle');
     else if (raft?.isInContact === true) this.#ticks.schedule(leads ? 'leading' : 'following');

@@ -124,7 +124,7 @@ export class FollowerProgress {
     this.isHeldBack = false;
   }
 
-  recordSent(last: number, bytes: number, now: number): void {
+  noteSent(last: number, bytes: number, now: number): void {
     assert(this.state === 'replicate' && last >= this.nextIndex, 'appends in flight follow each other');
     this.#inFlight.push({ last, bytes, sentAt: now });
     this.#inFlightBytes += bytes;
@@ -132,7 +132,7 @@ export class FollowerProgress {
   }
 
   /** Returns whether the match index has risen. */
-  recordAcknowledged(matchIndex: number): boolean {
+  noteAcknowledged(matchIndex: number): boolean {
     this.#removeInFlight(matchIndex);
     if (matchIndex <= this.matchIndex) return false;
     this.matchIndex = matchIndex;

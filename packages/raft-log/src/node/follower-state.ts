@@ -88,7 +88,7 @@ export class FollowerState {
       return;
     }
     if (!this.#appendEntries(append)) return;
-    this.#recordValidated(previousIndex + entries.length);
+    this.#noteValidated(previousIndex + entries.length);
     // §5.3: the leader's commit index applies only as far as this log is known to match the leader's.
     this.#member.commitTo(Math.min(append.commitIndex, previousIndex + entries.length));
     this.#isAcknowledgementDue = true;
@@ -97,7 +97,7 @@ export class FollowerState {
   onHeartbeat(heartbeat: Heartbeat): void {
     const member = this.#member;
     member.commitTo(Math.min(heartbeat.commitIndex, this.#validatedIndex));
-    this.#recordReleased(heartbeat.releasedIndex);
+    this.#noteReleased(heartbeat.releasedIndex);
     if (heartbeat.admitIndex !== null) this.#admitIndex = heartbeat.admitIndex;
     this.joinIfComplete();
     if (heartbeat.isNotice) return;
@@ -123,7 +123,7 @@ export class FollowerState {
       }
       this.#member.commitTo(index);
     }
-    this.#recordValidated(Math.max(index, commitIndex));
+    this.#noteValidated(Math.max(index, commitIndex));
     this.#isAcknowledgementDue = true;
   }
 
@@ -191,12 +191,12 @@ export class FollowerState {
     });
   }
 
-  #recordReleased(index: number): void {
+  #noteReleased(index: number): void {
     const { commitIndex, hasNoState } = this.#member;
     if (hasNoState) this.#releasedIndex = Math.max(this.#releasedIndex, Math.min(index, commitIndex));
   }
 
-  #recordValidated(index: number): void {
+  #noteValidated(index: number): void {
     if (index > this.#validatedIndex) this.#validatedIndex = index;
     assert(this.#validatedIndex <= this.#member.log.lastIndex, 'only entries of the log are validated');
   }

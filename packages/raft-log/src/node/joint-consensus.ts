@@ -28,9 +28,9 @@ export class JointConsensus {
    */
   begin(change: MembershipChange, ownTermCommitted: boolean): number | ChangeRefusal {
     const { configuration, isConfigurationCommitted } = this.#member;
-    const isSettled = isConfigurationCommitted && !isJoint(configuration.configuration);
+    const isIdle = isConfigurationCommitted && !isJoint(configuration.configuration);
     // Thesis §4.1: one change at a time.
-    if (!isSettled || !ownTermCommitted) return { reason: 'change-under-way' };
+    if (!isIdle || !ownTermCommitted) return { reason: 'change-under-way' };
     const next = changeConfiguration(configuration.configuration, change);
     if (typeof next === 'string') return { reason: 'invalid', detail: next };
     if (!this.#peers.couldDecide(next)) return { reason: 'no-quorum' };

@@ -69,7 +69,7 @@ export class LeaderHeartbeats {
   }
 
   /** Returns false if this leader has not begun that round. */
-  recordReply(peer: FollowerProgress, round: number): boolean {
+  noteReply(peer: FollowerProgress, round: number): boolean {
     if (round > this.#round) return false;
     peer.ackedRound = Math.max(peer.ackedRound, round);
     const beganAt = this.#roundsBeganAt.at(round - this.#round - 1);

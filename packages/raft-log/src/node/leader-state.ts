@@ -168,15 +168,15 @@ export class LeaderState {
   }
 
   onAppendReply(reply: AppendReply): void {
-    const peer = this.#recordReply(reply.from, reply.standing);
+    const peer = this.#noteReply(reply.from, reply.standing);
     if (peer === null || !this.#replication.onReply(peer, reply)) return;
     this.#jointConsensus.checkCaughtUp(peer);
     this.commit();
   }
 
   onHeartbeatReply(reply: HeartbeatReply): void {
-    const peer = this.#recordReply(reply.from, reply.standing);
-    if (peer === null || !this.#heartbeats.recordReply(peer, reply.round)) return;
+    const peer = this.#noteReply(reply.from, reply.standing);
+    if (peer === null || !this.#heartbeats.noteReply(peer, reply.round)) return;
     this.#peers.countQuorums();
     this.#replication.resume(peer);
     this.#admitAbstaining();
@@ -225,7 +225,7 @@ export class LeaderState {
     this.#uncommittedBytes -= log.tail.bytesBetween(fromOwn, index);
     assert(this.#uncommittedBytes >= 0, 'each proposal is committed once');
     member.commitTo(index);
-    if (!member.isSettled) this.#continueChange();
+    if (!member.isStableVoter) this.#continueChange();
     if (this.#reads.isPending) this.#answerReads();
   }
 
@@ -279,7 +279,7 @@ export class LeaderState {
     this.#transfer.start(null);
   }
 
-  #recordReply(id: NodeId, standing: Standing): FollowerProgress | null {
+  #noteReply(id: NodeId, standing: Standing): FollowerProgress | null {
     const peer = this.#peers.get(id);
     if (peer === undefined) return null;
     const isChanged = peer.heardAt !== this.#member.now || peer.standing !== standing;

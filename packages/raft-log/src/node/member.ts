@@ -30,7 +30,7 @@ export class Member {
   majorities!: Majorities;
   isWitnessItself!: boolean;
   /** This member votes, and no change of the voters has a step left. */
-  isSettled!: boolean;
+  isStableVoter!: boolean;
   #term: number;
   #votedFor: NodeId | null;
   #standing: Standing;
@@ -103,7 +103,7 @@ export class Member {
     this.members = membersOf(configuration);
     this.majorities = new Majorities(configuration);
     this.isWitnessItself = this.isWitness(this.id);
-    this.isSettled = !isJoint(configuration) && configuration.votersNext.length === 0 && this.isVoter(this.id);
+    this.isStableVoter = !isJoint(configuration) && configuration.votersNext.length === 0 && this.isVoter(this.id);
   }
 
   get term(): number {

@@ -148,7 +148,7 @@ export class RaftLog {
   }
 
   /**
-   * Records a durable snapshot that covers everything up to `index`. Of the covered entries, only those since the
+   * Notes a durable snapshot that covers everything up to `index`. Of the covered entries, only those since the
    * previous snapshot can still be read.
    */
   snapshotTaken(index: number): void {
@@ -184,7 +184,7 @@ export class RaftLog {
     return entries;
   }
 
-  /** Records that `batch` writes the snapshot at `index`. */
+  /** Notes that `batch` writes the snapshot at `index`. */
   noteInstall(batch: number, index: number): void {
     this.#writes.push({ batch, last: index });
   }

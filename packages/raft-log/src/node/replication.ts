@@ -50,7 +50,7 @@ export class Replication {
       return false;
     }
     if (reply.matchIndex > log.lastIndex) return false;
-    const isProgress = peer.recordAcknowledged(reply.matchIndex);
+    const isProgress = peer.noteAcknowledged(reply.matchIndex);
     const answersProbe = peer.state === 'probe' && reply.matchIndex >= peer.nextIndex - 1;
     const snapshotArrived = peer.state === 'snapshot' && isProgress && log.canSendFrom(peer.matchIndex + 1);
     if (answersProbe || snapshotArrived) peer.becomeReplicate();
@@ -137,7 +137,7 @@ export class Replication {
     let bytes = 0;
     for (const entry of entries) bytes += entry.record.length;
     this.#send(peer, entries);
-    peer.recordSent(entries.at(-1)!.index, bytes, this.#member.now);
+    peer.noteSent(entries.at(-1)!.index, bytes, this.#member.now);
     peer.turnEntries += entries.length;
     peer.turnBytes += bytes;
   }

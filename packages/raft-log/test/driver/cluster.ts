@@ -23,7 +23,7 @@ export interface AppliedCommand {
 const snapshotEnd = '\n';
 
 /** Records all commands in order. A command that begins with `keep` is retained until `drop <position>` releases it. */
-export class Recorder implements StateMachine {
+export class TestMachine implements StateMachine {
   /** Must be set directly after the start of the member. */
   formats?: MachineFormats;
   applied: AppliedCommand[] = [];
@@ -85,7 +85,7 @@ export class Recorder implements StateMachine {
 /** A member since its last start. */
 export interface Member {
   readonly process: SimProcess;
-  readonly machine: Recorder;
+  readonly machine: TestMachine;
   readonly lines: string[];
   log: ReplicatedLog | null;
   failure: Error | null;
@@ -115,7 +115,7 @@ export class Cluster {
 
   start(name: string, changes: Partial<ReplicatedLogOptions> = {}): Member {
     const process = this.world.host(name).start();
-    const machine = new Recorder();
+    const machine = new TestMachine();
     const lines: string[] = [];
     const say =
       (level: string) =>

@@ -52,7 +52,7 @@ class TestPeer {
 
   async open(members: readonly string[], secret: string | null): Promise<this> {
     const { clock, random } = this.process;
-    const network = recordWriteCallbacks(addCertificates(this.#holdEvents(this.process.network)), this.writeCallbacks);
+    const network = collectWriteCallbacks(addCertificates(this.#holdEvents(this.process.network)), this.writeCallbacks);
     const others = members.filter((name) => name !== this.process.host.name);
     const log: Logger = { ...silentLogger, warn: (text) => this.warnings.push(text) };
     this.transport = await PeerTransport.open(
@@ -137,7 +137,7 @@ function addCertificates(network: Network): Network {
 }
 
 /** Records the callbacks that are passed to `write`. Simulated connections never call them. */
-function recordWriteCallbacks(network: Network, writeCallbacks: (() => void)[]): Network {
+function collectWriteCallbacks(network: Network, writeCallbacks: (() => void)[]): Network {
   return {
     listen: (address, onConnection, tls) => network.listen(address, onConnection, tls),
     connect: async (address, timeoutMs, tls) => {

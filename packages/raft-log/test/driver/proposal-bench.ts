@@ -118,7 +118,7 @@ export class ProposalBench {
   /** Does what `RaftLoop` does in each turn. */
   #runTurn(): void {
     const { delay } = this;
-    delay.recordCommits();
+    delay.measureCommits();
     const isDue = this.#options.waitsForCommitOnly === true ? !this.#isCommitting : delay.isBatchDue;
     if (isDue) this.#node.dueIndex = this.#lastIndex;
     if (this.#sentIndex < this.#node.dueIndex) this.#send();

@@ -46,7 +46,7 @@ export class MembershipInvariants {
           member,
           members.find(({ id }) => id === message.to)!,
         );
-    this.#recordPeriod(member);
+    this.#notePeriod(member);
     for (const entry of batch.persist?.entries ?? [])
       if (entry.term === member.node.term && entry.configuration !== undefined && this.#leaderPeriods.has(member.id))
         this.#checkStep(member, entry, members, lastCommitted);
@@ -83,7 +83,7 @@ export class MembershipInvariants {
 
   #checkTransfer(from: SimMember, to: SimMember): void {
     this.#transfers += 1;
-    this.#recordTarget(from, to.id);
+    this.#noteTarget(from, to.id);
     const { voters, witnesses } = from.node.configuration;
     if (!voters.includes(to.id) || witnesses.includes(to.id))
       throw new Violation(
@@ -98,7 +98,7 @@ export class MembershipInvariants {
   }
 
   /** Another member is told to campaign before the previous one has timed out only if that one is dead. */
-  #recordTarget(from: SimMember, to: NodeId): void {
+  #noteTarget(from: SimMember, to: NodeId): void {
     const period = this.#leaderPeriods.get(from.id);
     if (period === undefined || period.term !== from.node.term) return;
     const tick = period.lastIndexAt.length;
@@ -107,7 +107,7 @@ export class MembershipInvariants {
     period.lastTarget = { to, tick };
   }
 
-  #recordPeriod({ id, node }: SimMember): void {
+  #notePeriod({ id, node }: SimMember): void {
     const leads = node.status.peers.length > 0 || node.role === 'leader';
     const known = this.#leaderPeriods.get(id);
     if (!leads) this.#leaderPeriods.delete(id);

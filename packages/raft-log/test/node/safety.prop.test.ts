@@ -24,7 +24,7 @@ for (const size of [1, 2, 3, 5]) {
       const cluster = new SimCluster(seed, size);
       try {
         cluster.run(STEPS);
-        const stuck = cluster.settle();
+        const stuck = cluster.heal();
         if (stuck !== null) t.fail(`seed ${seed}: ${stuck}`);
         cluster.invariants.checkLogs(cluster.members);
       } catch (error) {

@@ -67,7 +67,7 @@ export class SimCluster {
    * Ends the faults, and checks that the cluster makes progress and all members agree. Returns a description of the
    * problem, or null.
    */
-  settle(): string | null {
+  heal(): string | null {
     this.#cutOff.clear();
     for (const to of this.members) for (const peer of this.ids) if (peer !== to.id) this.#reportUp(to, peer);
     const before = this.invariants.lastCommitted;

@@ -56,17 +56,17 @@ export class HeartBeats {
     return this.#clock.monotonicMs() - this.#receivedMs < this.#silenceMsMax;
   }
 
-  recordSent(): void {
+  noteSent(): void {
     this.#sentMs = this.#clock.monotonicMs();
   }
 
-  recordReceived(): void {
+  noteReceived(): void {
     this.#receivedMs = this.#clock.monotonicMs();
   }
 
   /** Pauses the check for silence while this side does not read. */
   setReading(isReading: boolean): void {
-    if (isReading && !this.#isReading) this.recordReceived();
+    if (isReading && !this.#isReading) this.noteReceived();
     this.#isReading = isReading;
   }
 
@@ -80,7 +80,7 @@ export class HeartBeats {
       const quietMs = this.#clock.monotonicMs() - this.#sentMs;
       if (quietMs < this.#sendEveryMs) return this.#startSendTimer(this.#sendEveryMs - quietMs);
       this.#actions.sendHeartBeat();
-      this.recordSent();
+      this.noteSent();
       this.#startSendTimer(this.#sendEveryMs);
     });
   }

@@ -323,7 +323,7 @@ export class StompConnection implements SessionEndpoint {
 
   #handleData(chunk: Uint8Array): void {
     if (this.#link !== null) return this.#link.connection.transportHandlers.data(chunk);
-    this.#heartBeats?.recordReceived();
+    this.#heartBeats?.noteReceived();
     const session = this.#session;
     if (session.isFinishing) this.#lingering.discard(chunk);
     else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();
@@ -369,7 +369,7 @@ export class StompConnection implements SessionEndpoint {
 
   #flushOutput(): void {
     if (this.#state === 'closed') return;
-    if (this.#writer.pendingBytes > 0) this.#heartBeats?.recordSent();
+    if (this.#writer.pendingBytes > 0) this.#heartBeats?.noteSent();
     this.#output.flush();
     const unreadBytes = this.#output.unsentBytes;
     if (unreadBytes <= this.#options.flow.outputBytesMax) return;

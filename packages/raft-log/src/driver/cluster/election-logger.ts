@@ -58,11 +58,11 @@ export class ElectionLogger {
     this.#logged = { role: now.role, term: now.term, leader: now.leader };
     const ledBefore = previous.leader === this.#node;
     if (now.leader === this.#node && (!ledBefore || previous.term !== now.term)) {
-      this.#history.recordStart(this.#node, now.term);
+      this.#history.noteStart(this.#node, now.term);
       const votes = this.#votesTerm === now.term ? this.#votes.size + 1 : 1;
       this.#log.info(`node ${this.#node} leads (term ${now.term}, ${votes} of ${this.#voterCount()} votes)`);
     } else if (now.leader !== null && now.leader !== previous.leader) {
-      this.#history.recordStart(now.leader, now.term);
+      this.#history.noteStart(now.leader, now.term);
       const text = ledBefore ? 'no longer leads: it follows' : 'follows';
       this.#log.info(`node ${this.#node} ${text} node ${now.leader} (term ${now.term})`);
     } else if (now.leader === null && previous.leader !== null) {
@@ -80,18 +80,18 @@ export class ElectionLogger {
   /** `calledTerm`: the term for which another member asked for votes; null: none did. */
   #logLostLeader(leader: NodeId, calledTerm: number | null): void {
     if (this.#isAskedToStand) {
-      this.#history.recordEnd(`it transferred leadership to node ${this.#node}`);
+      this.#history.noteEnd(`it transferred leadership to node ${this.#node}`);
       this.#log.info(`node ${leader} transfers leadership to node ${this.#node}`);
     } else if (calledTerm !== null) {
-      this.#history.recordEnd(this.#describeElection(calledTerm));
+      this.#history.noteEnd(this.#describeElection(calledTerm));
       const text = leader === this.#node ? `node ${leader} no longer leads` : `node ${leader} is no longer followed`;
       this.#log.info(`${text}: another member stands for election (term ${calledTerm})`);
     } else if (leader === this.#node) {
-      this.#history.recordEnd('it had not heard from a majority for too long');
+      this.#history.noteEnd('it had not heard from a majority for too long');
       this.#log.warn(`node ${leader} no longer leads: it has not heard from a majority for too long`);
     } else {
       const why = this.#down.has(leader) ? 'its process has ended' : 'it has been silent for too long';
-      this.#history.recordEnd(why);
+      this.#history.noteEnd(why);
       this.#log.warn(`lost contact with the master, node ${leader}: ${why}; starting an election`);
     }
   }
@@ -124,14 +124,14 @@ export class LeaderHistory {
     return this.#terms;
   }
 
-  recordStart(leader: NodeId, term: number): void {
-    this.recordEnd(`node ${leader} was elected`);
+  noteStart(leader: NodeId, term: number): void {
+    this.noteEnd(`node ${leader} was elected`);
     const now = { leader, term, sinceMs: this.#clock.wallMs(), endedMs: null, why: null };
     this.#terms = [now, ...this.#terms].slice(0, keptMax);
   }
 
   /** Does nothing when no member leads. */
-  recordEnd(why: string): void {
+  noteEnd(why: string): void {
     const [last, ...rest] = this.#terms;
     if (last?.endedMs === null) this.#terms = [{ ...last, endedMs: this.#clock.wallMs(), why }, ...rest];
   }

@@ -33,7 +33,7 @@ export class LeadershipTransferWait {
   start(start: () => void): Promise<boolean> {
     if (this.#pending === null) {
       let resolve: (handedOver: boolean) => void = () => {};
-      const result = new Promise<boolean>((settled) => (resolve = settled));
+      const result = new Promise<boolean>((done) => (resolve = done));
       this.#pending = { startedMs: this.#clock.monotonicMs(), result, resolve };
       start();
     }

@@ -59,7 +59,7 @@ export class ProposalDelay {
     const context = this.#context;
     // Without followers, the storage gathers proposals while it writes.
     const isBatched = waitMs === 0 && context.members.holders.length > 0;
-    if (isBatched) this.recordCommits();
+    if (isBatched) this.measureCommits();
     const isSmall = this.#waitingBytes + bytes < batchBytes;
     const delayMs = !isSmall ? 0 : isBatched && this.#mustWait(payloads.length) ? clientWaitMs : waitMs;
     const first = this.#raft.propose(payloads, delayMs > 0);
@@ -86,7 +86,7 @@ export class ProposalDelay {
   }
 
   /** Updates the usual values. Called in each turn while `isActive`, and before more proposals are sent. */
-  recordCommits(): void {
+  measureCommits(): void {
     if (this.#sent === 0 || this.#raft.commitIndex < this.#raft.dueIndex) return;
     const isMore = this.#sent + this.#waiting > this.#usuallyOpen;
     this.#usuallyOpen *= isMore ? 1 + commitShare : 1 - commitShare;

@@ -61,7 +61,7 @@ export class RaftLoop {
     this.#commitIndex = context.appliedIndex;
     this.snapshots = new Snapshots(context, raft);
     this.proposalDelay = new ProposalDelay(context, raft);
-    this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.recordReleased(position));
+    this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.noteReleased(position));
     this.#peerReads = new PeerReads(context, this.snapshots);
     this.#replicationTimes = new ReplicationTimes(clock, options.onReplicated ?? (() => {}));
   }
@@ -72,7 +72,7 @@ export class RaftLoop {
       this.snapshots.receive(message, from);
       return;
     }
-    if (message.type === 'appendReply') this.#replicationTimes.recordReply(message);
+    if (message.type === 'appendReply') this.#replicationTimes.noteReply(message);
     else if (message.type !== 'append') this.#cluster.electionLogger.observe(message);
     this.#context.input({ type: 'receive', message });
   }
@@ -144,7 +144,7 @@ export class RaftLoop {
     const { raft, proposalDelay, snapshots } = this;
     const isDelaying = proposalDelay.isActive;
     if (isDelaying) {
-      proposalDelay.recordCommits();
+      proposalDelay.measureCommits();
       if (proposalDelay.isBatchDue) raft.step({ type: 'expedite' });
     }
     while (!snapshots.isInstallingShape) {
@@ -160,7 +160,7 @@ export class RaftLoop {
     const { storage, transport, members } = this.#context;
     const { configuration, install, persist } = batch;
     if (configuration !== null) this.#cluster.useConfiguration(configuration);
-    if (members.peers.size > 0) this.#replicationTimes.recordBatch(batch, this.raft.role === 'leader');
+    if (members.peers.size > 0) this.#replicationTimes.noteBatch(batch, this.raft.role === 'leader');
     for (const message of batch.sendNow) transport!.send(message.to, message);
     const unfinished: UnfinishedBatch = { batch, isDurable: install === null && persist === null };
     this.#unfinished.push(unfinished);
@@ -214,7 +214,7 @@ export class RaftLoop {
     const entries = this.#applier.step(this.#commitIndex);
     if (entries.length === 0) return;
     for (const { record } of entries) this.#bytesUntilSnapshotCheck -= record.length;
-    if (context.history.record(entries, this.raft)) this.#cluster.announceHistory();
+    if (context.history.add(entries, this.raft)) this.#cluster.announceHistory();
     this.raft.applied(context.appliedIndex);
   }
 

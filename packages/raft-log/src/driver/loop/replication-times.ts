@@ -25,7 +25,7 @@ export class ReplicationTimes {
   }
 
   /** Called before a batch is executed. */
-  recordBatch({ persist }: RaftBatch, leads: boolean): void {
+  noteBatch({ persist }: RaftBatch, leads: boolean): void {
     if (!leads) {
       if (this.#marks.length > 0) this.#reset();
       return;
@@ -36,7 +36,7 @@ export class ReplicationTimes {
     this.#marks.push({ index: last.index, atMs: this.#clock.monotonicMs() });
   }
 
-  recordReply(message: RaftMessage): void {
+  noteReply(message: RaftMessage): void {
     if (message.type !== 'appendReply' || message.reject !== null) return;
     const { from, matchIndex } = message;
     const before = this.#matchIndexes.get(from) ?? 0;

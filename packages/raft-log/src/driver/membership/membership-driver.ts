@@ -94,9 +94,9 @@ export class MembershipDriver {
     this.#context.announcedLevels.set(node, levels);
   }
 
-  /** Records an authenticated node, whether it is accepted or refused. */
+  /** Notes an authenticated node, whether it is accepted or refused. */
   identified({ node, levels }: PeerHello): void {
-    this.#recentLevels.record(node, levels);
+    this.#recentLevels.add(node, levels);
   }
 
   reachable(peer: NodeId): void {
@@ -182,7 +182,7 @@ export class PeerLevels {
     this.#clock = clock;
   }
 
-  record(node: NodeId, levels: FeatureLevelRange): void {
+  add(node: NodeId, levels: FeatureLevelRange): void {
     this.#heard.delete(node);
     this.#heard.set(node, { levels, atMs: this.#clock.monotonicMs() });
     for (const oldest of this.#heard.keys()) {

@@ -58,13 +58,13 @@ export class SnapshotSender {
   receive(message: SnapshotMessage, from: NodeId): void {
     const transfer = this.#transfers.get(from);
     if (transfer === undefined || transfer.reader?.info.index !== message.index) return;
-    this.recordProgress(from);
+    this.noteProgress(from);
     if (message.type === 'snapshotWant') void this.#answer(from, transfer, transfer.reader, message);
     else if (message.type === 'snapshotDone') this.#finish(from, transfer, message.installed);
   }
 
   /** Called when the peer requests anything: the transfer is making progress. */
-  recordProgress(peer: NodeId): void {
+  noteProgress(peer: NodeId): void {
     const transfer = this.#transfers.get(peer);
     if (transfer === undefined) return;
     transfer.movedAtMs = this.#context.clock.monotonicMs();

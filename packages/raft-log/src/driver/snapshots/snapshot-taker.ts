@@ -52,7 +52,7 @@ export class SnapshotTaker {
   }
 
   /** Called when the state no longer refers to this record. */
-  recordReleased(position: number): void {
+  noteReleased(position: number): void {
     if (position <= this.#capturedIndex) this.#reclaimableBytes += this.#context.storage.reader.recordBytes(position);
   }
 

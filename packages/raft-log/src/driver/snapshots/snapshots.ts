@@ -96,7 +96,7 @@ export class Snapshots {
         this.#fetcher.receive(message, from);
         break;
       case 'recordsWant':
-        this.#sender.recordProgress(from);
+        this.#sender.noteProgress(from);
         this.#server.receive(message, from);
         break;
       case 'snapshotWant':

@@ -95,8 +95,8 @@ export class HistoryFile implements History {
     return new HistoryFile(options, file, bytes ?? Buffer.alloc(0), log);
   }
 
-  /** Records these committed entries. Returns whether a term begins among them. */
-  record(entries: readonly Entry[], node: Pick<RaftNode, 'term' | 'termAt'>): boolean {
+  /** Adds these committed entries. Returns whether a term begins among them. */
+  add(entries: readonly Entry[], node: Pick<RaftNode, 'term' | 'termAt'>): boolean {
     const last = entries.at(-1);
     if (last === undefined) return false;
     const before = this.starts;

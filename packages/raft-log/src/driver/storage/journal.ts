@@ -197,7 +197,7 @@ export class Journal {
   }
 
   /**
-   * Syncs and closes the journal. An empty final write records that everything before it is on disk, so that later
+   * Syncs and closes the journal. An empty final write states that everything before it is on disk, so that later
    * damage is not mistaken for a torn write.
    */
   async close(): Promise<void> {

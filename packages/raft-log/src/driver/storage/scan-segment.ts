@@ -70,7 +70,7 @@ const windowBytes = 1024 * 1024;
  * The only reader of the writes in segment files. It reads each byte once, and changes nothing. It passes writes and
  * damage to a visitor, refuses unknown formats, and collects configurations.
  *
- * A damaged write is torn when no later write records it as synced and one of its sectors is missing that the writer
+ * A damaged write is torn when no later write marks it as synced and one of its sectors is missing that the writer
  * had filled. Nobody was told that it was on disk, so the visitor gets neither it nor the writes after it.
  */
 export class SegmentScanner {

@@ -117,7 +117,7 @@ export class Storage {
   }
 
   /**
-   * Records a committed configuration's members in the identity, durably when this resolves. Cheap when they are
+   * Stores a committed configuration's members in the identity, durably when this resolves. Cheap when they are
    * unchanged.
    */
   updateIdentityMembers(configuration: ConfigurationAt): Promise<void> {

@@ -8,18 +8,18 @@ t.test(
   async (t) => {
     let now = 0;
     const history = new LeaderHistory({ wallMs: () => (now += 10) });
-    history.recordEnd('nobody led');
-    history.recordStart('a' as NodeId, 1);
-    history.recordEnd('its process is gone');
-    history.recordEnd('what came later does not count');
-    history.recordStart('b' as NodeId, 3);
-    history.recordStart('c' as NodeId, 4);
+    history.noteEnd('nobody led');
+    history.noteStart('a' as NodeId, 1);
+    history.noteEnd('its process is gone');
+    history.noteEnd('what came later does not count');
+    history.noteStart('b' as NodeId, 3);
+    history.noteStart('c' as NodeId, 4);
     t.same(history.terms, [
       { leader: 'c', term: 4, sinceMs: 50, endedMs: null, why: null },
       { leader: 'b', term: 3, sinceMs: 30, endedMs: 40, why: 'node c was elected' },
       { leader: 'a', term: 1, sinceMs: 10, endedMs: 20, why: 'its process is gone' },
     ]);
-    for (let term = 5; term < 100; term++) history.recordStart('a' as NodeId, term);
+    for (let term = 5; term < 100; term++) history.noteStart('a' as NodeId, term);
     t.equal(history.terms.length, 20);
   },
 );

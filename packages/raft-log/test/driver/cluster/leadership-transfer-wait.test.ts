@@ -17,12 +17,12 @@ function startTransfer(): {
   const world = new SimWorld(1);
   const { clock } = world.host('a').start();
   const transfer = new LeadershipTransferWait(self, clock, electionMs);
-  let settled: boolean | null = null;
-  void transfer.start(() => {}).then((result) => (settled = result));
+  let hasTransferred: boolean | null = null;
+  void transfer.start(() => {}).then((result) => (hasTransferred = result));
   const outcome = async (): Promise<boolean | null> => {
     await Promise.resolve();
     await Promise.resolve();
-    return settled;
+    return hasTransferred;
   };
   const pass = async (ms: number): Promise<void> => {
     let over = false;

@@ -43,19 +43,19 @@ class Bench {
     );
     this.limits.onChange(({ pressure }) => this.reportedPressures.push(pressure));
     this.limits.start();
-    await this.settle();
+    await this.runCallbacks();
     return this;
   }
 
   /** Lets three seconds pass. */
-  async settle(): Promise<void> {
+  async runCallbacks(): Promise<void> {
     await this.world.simulation.runUntil(this.world.simulation.nowMs + 3000);
   }
 
   /** Fills this number of blocks with files of other programs. */
   async fillWithOtherFiles(blocks: number): Promise<void> {
     await this.world.simulation.run(() => this.#take(blocks));
-    await this.settle();
+    await this.runCallbacks();
   }
 
   async #take(blocks: number): Promise<void> {
@@ -96,16 +96,16 @@ t.test('configured limits count only the node’s own files', async (t) => {
   await bench.fillWithOtherFiles(95);
   t.equal(bench.limits.state.pressure, 'none', 'files of other programs do not count');
   bench.ownBytes = 1001;
-  await bench.settle();
+  await bench.runCallbacks();
   t.match(bench.limits.state, { pressure: 'soft', reason: 'the journal has passed journal.softLimitBytes (1000)' });
   bench.ownBytes = 2001;
-  await bench.settle();
+  await bench.runCallbacks();
   t.match(bench.limits.state, { pressure: 'hard', reason: 'the journal has passed journal.hardLimitBytes (2000)' });
   bench.ownBytes = 1970;
-  await bench.settle();
+  await bench.runCallbacks();
   t.equal(bench.limits.state.pressure, 'hard');
   bench.ownBytes = 900;
-  await bench.settle();
+  await bench.runCallbacks();
   t.equal(bench.limits.state.pressure, 'none');
 });
 
@@ -117,7 +117,7 @@ t.test('a full disk causes hard pressure at once, until the reserve is allocated
   await simulation.run(() => file.write([patternBytes(2 * block)], 0));
   t.same(bench.limits.state, { pressure: 'hard', reason: 'the disk is full' });
   t.notOk(bench.disk.isAllocated);
-  await bench.settle();
+  await bench.runCallbacks();
   t.equal(bench.limits.state.pressure, 'hard');
   await bench.fillWithOtherFiles(90);
   t.ok(bench.disk.isAllocated);
@@ -140,6 +140,6 @@ t.test('a disk without space for the reserve counts as full, and the log says ho
 t.test('a failed query for free disk space is fatal', async (t) => {
   const bench = await new Bench().open();
   bench.process.disk.device.fail({ operation: 'space' });
-  await bench.settle();
+  await bench.runCallbacks();
   t.match(bench.failure, { code: 'EIO' });
 });

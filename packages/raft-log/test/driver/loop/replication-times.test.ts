@@ -32,26 +32,26 @@ function bench(): Bench {
 
 t.test('each append is measured once per follower, from its creation', async (t) => {
   const { times, measured, pass } = bench();
-  times.recordBatch(batch(1, 2), true);
+  times.noteBatch(batch(1, 2), true);
   await pass(10);
-  times.recordBatch(batch(3), true);
-  times.recordReply(reply('b', 2));
-  times.recordReply(reply('b', 2));
+  times.noteBatch(batch(3), true);
+  times.noteReply(reply('b', 2));
+  times.noteReply(reply('b', 2));
   await pass(5);
-  times.recordReply(reply('b', 3));
+  times.noteReply(reply('b', 3));
   t.same(measured.splice(0), ['b 10', 'b 5']);
   await pass(85);
-  times.recordReply(reply('c', 3));
+  times.noteReply(reply('c', 3));
   t.same(measured, ['c 90', 'c 100'], 'a late reply counts with its full delay');
 });
 
 t.test('a follower that is far behind is still measured', async (t) => {
   const { times, measured, pass } = bench();
   for (let index = 1; index <= 5000; index++) {
-    times.recordBatch(batch(index), true);
+    times.noteBatch(batch(index), true);
     await pass(1);
   }
-  times.recordReply(reply('b', 5000));
+  times.noteReply(reply('b', 5000));
   const lags = measured.map((text) => Number(text.slice(2)));
   t.ok(Math.max(...lags) > 4900, 'the oldest missing append is measured');
   t.ok(lags.length >= 512 && lags.length <= 1024);
@@ -59,10 +59,10 @@ t.test('a follower that is far behind is still measured', async (t) => {
 
 t.test('an append from before a change of leadership is not measured', async (t) => {
   const { times, measured, pass } = bench();
-  times.recordBatch(batch(1), true);
+  times.noteBatch(batch(1), true);
   await pass(1000);
-  times.recordBatch(batch(1, 2), false);
-  times.recordBatch(batch(3), true);
-  times.recordReply(reply('b', 3));
+  times.noteBatch(batch(1, 2), false);
+  times.noteBatch(batch(3), true);
+  times.noteReply(reply('b', 3));
   t.same(measured, ['b 0']);
 });

@@ -12,15 +12,15 @@ async function found(seed: string, names: readonly string[]): Promise<[Cluster, 
   return [cluster, leader, ...names.filter((name) => name !== leader)];
 }
 
-async function settle<T>(cluster: Cluster, work: Promise<T>): Promise<T> {
-  let isSettled = false;
-  void work.finally(() => (isSettled = true));
-  await cluster.until(() => isSettled);
+async function runUntilDone<T>(cluster: Cluster, work: Promise<T>): Promise<T> {
+  let isDone = false;
+  void work.finally(() => (isDone = true));
+  await cluster.until(() => isDone);
   return work;
 }
 
 async function remove(cluster: Cluster, leader: string, name: string): Promise<void> {
-  await settle(cluster, cluster.member(leader).log!.members.change({ remove: [name as NodeId] }));
+  await runUntilDone(cluster, cluster.member(leader).log!.members.change({ remove: [name as NodeId] }));
 }
 
 for (const afterMs of [0, 700, 2000, 4500, 8000]) {
@@ -44,7 +44,7 @@ for (const fault of ['killed', 'without power', 'suspended'] as const) {
     else if (fault === 'suspended') cluster.member(dead!).process.pause();
     else cluster.world.host(dead!).crash({ silent: true });
     const views = [leader, other!].map((name) => cluster.member(name).log!.members.view());
-    for (const { confirmed, members } of await settle(cluster, Promise.all(views))) {
+    for (const { confirmed, members } of await runUntilDone(cluster, Promise.all(views))) {
       t.same([confirmed, members.filter(({ alive }) => !alive).map(({ id }) => id)], [true, [dead]]);
     }
   });

@@ -110,7 +110,7 @@ t.test('the feature levels of unknown peers are remembered only for some peers a
   const clock = new ManualClock();
   clock.monotonicMs = () => now;
   const peerLevels = new PeerLevels(clock);
-  for (let i = 0; i < 1000; i += 1) peerLevels.record(id(`node ${i}`), { min: 1, max: 1 });
+  for (let i = 0; i < 1000; i += 1) peerLevels.add(id(`node ${i}`), { min: 1, max: 1 });
   t.equal(peerLevels.of(id('node 0')), null);
   t.same(peerLevels.of(id('node 999')), { min: 1, max: 1 });
   now = 31_000;

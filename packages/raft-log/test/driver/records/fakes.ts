@@ -48,7 +48,7 @@ export class StepClock implements Clock {
 }
 
 /** Runs all pending promise callbacks. */
-export async function settled(): Promise<void> {
+export async function runCallbacks(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await Promise.resolve();
 }
 

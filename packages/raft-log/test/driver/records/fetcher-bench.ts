@@ -7,7 +7,7 @@ import type { Records, RecordsWant } from '../../../src/driver/peers/messages.ts
 import { RecordFetcher } from '../../../src/driver/records/record-fetcher.ts';
 import type { DownloadResult } from '../../../src/driver/records/record-requests.ts';
 import type { RepairOutcome } from '../../../src/driver/records/repairs.ts';
-import { b, c, contextWith, FakeRecords, record, setOf, settled, StepClock, upTo } from './fakes.ts';
+import { b, c, contextWith, FakeRecords, record, setOf, runCallbacks, StepClock, upTo } from './fakes.ts';
 
 interface Sent {
   readonly to: NodeId;
@@ -53,7 +53,7 @@ export class FetcherBench {
       return { position, file, offset: position * 50, detail: 'the checksum does not match' };
     });
     void this.fetcher.repair(damages).then((outcomes) => (this.outcomes = outcomes));
-    await settled();
+    await runCallbacks();
   }
 
   /** Begins to download the records of a snapshot from the leader b. */
@@ -83,13 +83,13 @@ export class FetcherBench {
   async serve(silent: NodeId | null = null): Promise<void> {
     for (let next = this.wants.shift(); next !== undefined; next = this.wants.shift()) {
       if (next.to !== silent) this.fetcher.receive(await this.answer(next), next.to);
-      await settled();
+      await runCallbacks();
     }
   }
 
   async pass(ms: number): Promise<void> {
     this.clock.pass(ms);
     this.fetcher.tick();
-    await settled();
+    await runCallbacks();
   }
 }

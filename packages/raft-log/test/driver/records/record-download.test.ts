@@ -5,7 +5,7 @@ import { fc } from '@lockstep/testkit';
 import t from 'tap';
 
 import { allocateLargeBuffer, trimLargeBuffers } from '../../../src/driver/large-memory.ts';
-import { b, bytesOf, c, FakeRecords, record, settled, upTo } from './fakes.ts';
+import { b, bytesOf, c, FakeRecords, record, runCallbacks, upTo } from './fakes.ts';
 import { FetcherBench } from './fetcher-bench.ts';
 
 const ascending = (positions: Iterable<number>): number[] => [...positions].sort((one, other) => one - other);
@@ -66,11 +66,11 @@ t.test('the buffer of an answer is reused only after its records are on disk', a
     t.notOk(used.has(bytes.buffer), 'nothing is on disk yet');
     used.add(bytes.buffer);
     bench.fetcher.receive({ ...good, bytes }, b);
-    await settled();
+    await runCallbacks();
   }
   t.notOk(used.has(allocateLargeBuffer(500_000).buffer));
   pendingAdds[0]!();
-  await settled();
+  await runCallbacks();
   t.ok(used.has(allocateLargeBuffer(500_000).buffer));
 });
 
@@ -81,10 +81,10 @@ t.test('a download sends no requests while its disk queue is full', async (t) =>
   await bench.serve();
   t.equal(pendingAdds.length, 1, 'one file is written at a time');
   pendingAdds.shift()!();
-  await settled();
+  await runCallbacks();
   bench.own.pendingAdds = null;
   pendingAdds.shift()!();
-  await settled();
+  await runCallbacks();
   t.ok(bench.wants.length > 0, 'the rest is requested only now');
   await bench.serve();
   t.equal(bench.result?.records, 4000);
@@ -106,7 +106,7 @@ t.test('a download stores each missing record once, and reports the dead and the
         });
         const bench = benchWith(leader!, follower);
         bench.download(all, those('dead', 'both', 'leader', 'follower', 'neither'));
-        await settled();
+        await runCallbacks();
         await bench.serve();
         t.same(ascending(bench.own.added.flat()), those('both', 'leader', 'follower'));
         t.same(
@@ -159,7 +159,7 @@ t.test('a slow member that keeps answering is not asked again', async (t) => {
     await bench.pass(1500);
     bench.fetcher.receive(await bench.answer(sent), b);
   }
-  await settled();
+  await runCallbacks();
   t.same([bench.wants, bench.result?.records], [[], 4096]);
 });
 
@@ -171,7 +171,7 @@ t.test('a repair does not wait for a download, and both share the records that b
   await bench.damaged([50]);
   for (let answers = 0; answers < 9; answers++) {
     bench.fetcher.receive(await bench.answer(bench.wants.shift()!), b);
-    await settled();
+    await runCallbacks();
   }
   t.same([bench.own.stored.has(50), bench.outcomes, bench.result], [true, ['repaired'], null]);
   await bench.serve();
@@ -191,10 +191,10 @@ t.test('a download ignores damaged and unexpected answers, and answers from othe
   for (const change of [{ next: 12 }, { next: good.from }, { from: good.from + 1 }, { request: good.request + 1 }])
     bench.fetcher.receive({ ...good, ...change }, b);
   bench.fetcher.receive(good, c);
-  await settled();
+  await runCallbacks();
   t.same([bench.result, bench.own.added], [null, []]);
   bench.fetcher.receive(good, b);
-  await settled();
+  await runCallbacks();
   t.equal(bench.result?.records, 10);
 });
 

@@ -3,7 +3,7 @@ import { DiskError } from '@lockstep/kernel';
 import t from 'tap';
 
 import type { RepairOutcome } from '../../../src/driver/records/repairs.ts';
-import { b, bytesOf, c, FakeRecords, record, settled, upTo } from './fakes.ts';
+import { b, bytesOf, c, FakeRecords, record, runCallbacks, upTo } from './fakes.ts';
 import { FetcherBench } from './fetcher-bench.ts';
 
 t.test('a damaged record is fetched from another member', async (t) => {
@@ -91,7 +91,7 @@ t.test('a new repair of a lost record asks the other members again', async (t) =
 t.test('a single member reports a damaged record as lost', async (t) => {
   const bench = new FetcherBench([]);
   await bench.damaged([7]);
-  await settled();
+  await runCallbacks();
   t.same(bench.outcomes, ['lost']);
   t.match(bench.lines.at(-1), /no other member to fetch it from/);
 });
@@ -120,7 +120,7 @@ t.test('a repair does not accept a copy of another record', async (t) => {
   const good = await bench.answer(asked!);
   const bytes = bytesOf([record(8)]);
   bench.fetcher.receive({ ...good, bytes, checksum: crc32(bytes) }, b);
-  await settled();
+  await runCallbacks();
   t.not(bench.own.stored.has(7), 'no record was stored');
 });
 
@@ -315,7 +315,7 @@ t.test('a node fetches the live records that it lacks at its start, also if they
   for (const position of [7, 8]) bench.own.stored.delete(position);
   bench.others.get(b)!.stored.delete(8);
   void bench.fetcher.recover();
-  await settled();
+  await runCallbacks();
   await bench.serve();
   t.same(bench.own.added, [[7]]);
   bench.others.get(b)!.stored.set(8, record(8));

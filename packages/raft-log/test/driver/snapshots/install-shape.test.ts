@@ -4,7 +4,7 @@ import { defaultSettings } from '../../../src/driver/replicated-log-options.ts';
 import { Snapshots } from '../../../src/driver/snapshots/snapshots.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import type { RaftNode } from '../../../src/node/index.ts';
-import { contextWith, settled, StepClock } from '../records/fakes.ts';
+import { contextWith, runCallbacks, StepClock } from '../records/fakes.ts';
 
 t.test('a witness reports the installation of a shape until the shape is on disk', async (t) => {
   let done = (): void => {};
@@ -25,7 +25,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
   const snapshots = new Snapshots(context, {} as RaftNode);
   const configuration = { index: 0, configuration: configurationOf([]) };
   const installed = snapshots.install({ index: 7, term: 1, configuration, shape: true }, null);
-  await settled();
+  await runCallbacks();
   t.same([snapshots.isInstallingShape, context.appliedIndex], [true, 0], 'the disk is still writing the shape');
   done();
   await installed;

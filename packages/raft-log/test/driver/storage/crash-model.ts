@@ -59,13 +59,13 @@ export class CrashModel {
     this.hardStates.push({ state, at: this.position });
   }
 
-  /** Identifies the current state for `settle`. */
+  /** Identifies the current state for `markDurable`. */
   get position(): number {
     return this.#forgotten + this.logs.length - 1;
   }
 
   /** Everything up to this position is durable. */
-  settle(position: number): void {
+  markDurable(position: number): void {
     if (position > this.#forgotten) {
       this.logs = this.logs.slice(position - this.#forgotten);
       this.#forgotten = position;

@@ -144,7 +144,7 @@ class Run {
     const { position } = model;
     return written(this.storage, { hardState, entries: added }).then(() => {
       // Without a sync, any entries can be lost, but only from the end.
-      if (this.options.fsync === 'always') model.settle(position);
+      if (this.options.fsync === 'always') model.markDurable(position);
     }, this.#died);
   }
 
@@ -226,8 +226,8 @@ class Run {
     for (const state of possible) this.model.add(state);
     const after = await work();
     this.model.add(after);
-    const settled = this.options.fsync === 'always' || after.log.length === 0;
-    this.model.settle(settled ? this.model.position : first);
+    const isDurable = this.options.fsync === 'always' || after.log.length === 0;
+    this.model.markDurable(isDurable ? this.model.position : first);
   }
 }
 

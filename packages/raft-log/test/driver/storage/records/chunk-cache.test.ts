@@ -12,8 +12,8 @@ class Source implements ByteSource {
   reads: number[] = [];
   fails = false;
 
-  constructor(settledEnd: number) {
-    this.stableEnd = settledEnd;
+  constructor(stableEnd: number) {
+    this.stableEnd = stableEnd;
   }
 
   read(into: Uint8Array, position: number): Promise<number> {

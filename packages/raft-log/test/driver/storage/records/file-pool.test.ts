@@ -80,17 +80,17 @@ t.test('the next read tries again to open a file after an error', async (t) => {
 t.test('reads that end while others continue close each file once', async (t) => {
   const { disk, opened, closed, go } = await heldDisk(Array.from('abcdefg'));
   const pool = new FilePool(disk, 2);
-  const settle = async (): Promise<void> => {
+  const runCallbacks = async (): Promise<void> => {
     for (let i = 0; i < 20; i++) await Promise.resolve();
   };
   const idle = ['a', 'b'].map((path) => read(pool, path));
-  await settle();
+  await runCallbacks();
   go(2);
   t.same(await Promise.all(idle), ['a', 'b']);
   const reads = Array.from('cdefg', (path) => read(pool, path));
-  await settle();
+  await runCallbacks();
   go(2);
-  await settle();
+  await runCallbacks();
   go();
   // A second close is an error, and would be taken for damage to the file that was read.
   t.same(await Promise.all(reads), Array.from('cdefg'));
