@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { Installation } from './batch.ts';
 import type { Member } from './member.ts';
@@ -87,7 +88,7 @@ export class FollowerState {
       return;
     }
     if (!this.#appendEntries(append)) return;
-    this.#recordValidated(previousIndex + entries.length);
+    this.#noteValidated(previousIndex + entries.length);
     // §5.3: the leader's commit index applies only as far as this log is known to match the leader's.
     this.#member.commitTo(Math.min(append.commitIndex, previousIndex + entries.length));
     this.#isAcknowledgementDue = true;
@@ -96,7 +97,7 @@ export class FollowerState {
   onHeartbeat(heartbeat: Heartbeat): void {
     const member = this.#member;
     member.commitTo(Math.min(heartbeat.commitIndex, this.#validatedIndex));
-    this.#recordReleased(heartbeat.releasedIndex);
+    this.#noteReleased(heartbeat.releasedIndex);
     if (heartbeat.admitIndex !== null) this.#admitIndex = heartbeat.admitIndex;
     this.joinIfComplete();
     if (heartbeat.isNotice) return;
@@ -117,11 +118,12 @@ export class FollowerState {
     if (index > commitIndex) {
       if (log.termAt(index) !== term) {
         log.reset(index, term, configuration, commitIndex);
+        this.#validatedIndex = index;
         this.#install = { index, term, shape, configuration: log.configurations.current };
       }
       this.#member.commitTo(index);
     }
-    this.#recordValidated(Math.max(index, commitIndex));
+    this.#noteValidated(Math.max(index, commitIndex));
     this.#isAcknowledgementDue = true;
   }
 
@@ -189,13 +191,14 @@ export class FollowerState {
     });
   }
 
-  #recordReleased(index: number): void {
+  #noteReleased(index: number): void {
     const { commitIndex, hasNoState } = this.#member;
     if (hasNoState) this.#releasedIndex = Math.max(this.#releasedIndex, Math.min(index, commitIndex));
   }
 
-  #recordValidated(index: number): void {
+  #noteValidated(index: number): void {
     if (index > this.#validatedIndex) this.#validatedIndex = index;
+    assert(this.#validatedIndex <= this.#member.log.lastIndex, 'only entries of the log are validated');
   }
 
   /** Appends new entries. Returns false, without any change, if no correct leader could send this message. */
@@ -205,9 +208,18 @@ export class FollowerState {
     const firstNew = entries.findIndex((entry) => this.#differs(entry));
     if (firstNew === -1) return true;
     const index = entries[firstNew]!.index;
-    if (index <= log.lastIndex) log.truncateFrom(index);
+    if (index <= log.lastIndex) this.#truncateFrom(index);
     for (let at = firstNew; at < entries.length; at += 1) log.append(entries[at]!);
     return true;
+  }
+
+  #truncateFrom(index: number): void {
+    const { log, role, commitIndex } = this.#member;
+    assert(role === 'follower', 'a leader never removes entries from its log');
+    assert(index > commitIndex, 'a committed entry is never removed');
+    log.truncateFrom(index);
+    // A term can have two leaders if a member has forgotten its vote, and the second may replace validated entries.
+    this.#validatedIndex = Math.min(this.#validatedIndex, index - 1);
   }
 
   /** The entries up to here are known to be committed, from this run or an earlier one. */

@@ -1,3 +1,4 @@
+import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { isJoint, membersOf } from './configuration.ts';
 import type { Configuration } from './configuration.ts';
@@ -27,9 +28,9 @@ export class JointConsensus {
    */
   begin(change: MembershipChange, ownTermCommitted: boolean): number | ChangeRefusal {
     const { configuration, isConfigurationCommitted } = this.#member;
-    const isSettled = isConfigurationCommitted && !isJoint(configuration.configuration);
+    const isIdle = isConfigurationCommitted && !isJoint(configuration.configuration);
     // Thesis §4.1: one change at a time.
-    if (!isSettled || !ownTermCommitted) return { reason: 'change-under-way' };
+    if (!isIdle || !ownTermCommitted) return { reason: 'change-under-way' };
     const next = changeConfiguration(configuration.configuration, change);
     if (typeof next === 'string') return { reason: 'invalid', detail: next };
     if (!this.#peers.couldDecide(next)) return { reason: 'no-quorum' };
@@ -68,6 +69,7 @@ export class JointConsensus {
 
   #appendConfiguration(configuration: Configuration): number {
     const { log, options, term } = this.#member;
+    assert(this.#member.isConfigurationCommitted, 'the previous configuration is committed before the next is added');
     const index = log.lastIndex + 1;
     this.#append(options.makeConfigurationEntry(index, term, configuration));
     this.#peers.sync();

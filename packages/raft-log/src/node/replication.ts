@@ -1,3 +1,5 @@
+import { assert } from '@lockstep/kernel';
+
 import type { Member } from './member.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import type { AppendReply } from './messages.ts';
@@ -48,7 +50,7 @@ export class Replication {
       return false;
     }
     if (reply.matchIndex > log.lastIndex) return false;
-    const isProgress = peer.recordAcknowledged(reply.matchIndex);
+    const isProgress = peer.noteAcknowledged(reply.matchIndex);
     const answersProbe = peer.state === 'probe' && reply.matchIndex >= peer.nextIndex - 1;
     const snapshotArrived = peer.state === 'snapshot' && isProgress && log.canSendFrom(peer.matchIndex + 1);
     if (answersProbe || snapshotArrived) peer.becomeReplicate();
@@ -135,7 +137,7 @@ export class Replication {
     let bytes = 0;
     for (const entry of entries) bytes += entry.record.length;
     this.#send(peer, entries);
-    peer.recordSent(entries.at(-1)!.index, bytes, this.#member.now);
+    peer.noteSent(entries.at(-1)!.index, bytes, this.#member.now);
     peer.turnEntries += entries.length;
     peer.turnBytes += bytes;
   }
@@ -143,7 +145,8 @@ export class Replication {
   #send(peer: FollowerProgress, entries: readonly Entry[]): void {
     const { id: from, term, log, outbox, commitIndex } = this.#member;
     const previousIndex = peer.nextIndex - 1;
-    const previousTerm = log.termAt(previousIndex)!;
+    const previousTerm = log.termAt(previousIndex);
+    assert(previousTerm !== null, 'an append follows an entry whose term is known');
     peer.commitSent = commitIndex;
     outbox.sendNow({ type: 'append', from, to: peer.id, term, previousIndex, previousTerm, entries, commitIndex });
   }

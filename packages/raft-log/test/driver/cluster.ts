@@ -23,7 +23,7 @@ export interface AppliedCommand {
 const snapshotEnd = '\n';
 
 /** Records all commands in order. A command that begins with `keep` is retained until `drop <position>` releases it. */
-export class Recorder implements StateMachine {
+export class TestMachine implements StateMachine {
   /** Must be set directly after the start of the member. */
   formats?: MachineFormats;
   applied: AppliedCommand[] = [];
@@ -85,7 +85,7 @@ export class Recorder implements StateMachine {
 /** A member since its last start. */
 export interface Member {
   readonly process: SimProcess;
-  readonly machine: Recorder;
+  readonly machine: TestMachine;
   readonly lines: string[];
   log: ReplicatedLog | null;
   failure: Error | null;
@@ -115,7 +115,7 @@ export class Cluster {
 
   start(name: string, changes: Partial<ReplicatedLogOptions> = {}): Member {
     const process = this.world.host(name).start();
-    const machine = new Recorder();
+    const machine = new TestMachine();
     const lines: string[] = [];
     const say =
       (level: string) =>
@@ -131,7 +131,14 @@ export class Cluster {
     const base = { node: name as NodeId, broker: 'east', about: '', members, listen, secret: encodeText('s') };
     const settings = this.#options.settings ?? {};
     const ports = { clock, random, disk, network, log, machine };
-    const options = { ...base, ...ports, settings, ...this.#options.changes?.(name), ...changes };
+    const options = {
+      ...base,
+      ...ports,
+      settings,
+      checksInvariants: true,
+      ...this.#options.changes?.(name),
+      ...changes,
+    };
     ReplicatedLog.open(options).then(
       (opened) => {
         member.log = opened;

@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { assert, encodeText } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { entryKind, RaftNode } from '../../node/index.ts';
 import type { Installation, RaftBatch, Standing } from '../../node/index.ts';
@@ -61,7 +61,7 @@ export class RaftLoop {
     this.#commitIndex = context.appliedIndex;
     this.snapshots = new Snapshots(context, raft);
     this.proposalDelay = new ProposalDelay(context, raft);
-    this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.recordReleased(position));
+    this.#applier = new Applier(context, raft, (position) => this.snapshots.taker.noteReleased(position));
     this.#peerReads = new PeerReads(context, this.snapshots);
     this.#replicationTimes = new ReplicationTimes(clock, options.onReplicated ?? (() => {}));
   }
@@ -72,7 +72,7 @@ export class RaftLoop {
       this.snapshots.receive(message, from);
       return;
     }
-    if (message.type === 'appendReply') this.#replicationTimes.recordReply(message);
+    if (message.type === 'appendReply') this.#replicationTimes.noteReply(message);
     else if (message.type !== 'append') this.#cluster.electionLogger.observe(message);
     this.#context.input({ type: 'receive', message });
   }
@@ -123,13 +123,28 @@ export class RaftLoop {
     if (raft.hasMoreToSend) this.#sendMoreNextTurn();
     if (!raft.isInContact) this.#ticks.hasten();
     if (this.#bytesUntilSnapshotCheck <= 0) this.#takeDueSnapshot();
+    if (context.options.checksInvariants === true) this.#checkInvariants();
+  }
+
+  /** Compares the Raft node's view of the log with that of the storage and the state machine. */
+  #checkInvariants(): void {
+    const { raft, snapshots } = this;
+    const { storage, appliedIndex, live } = this.#context;
+    const { persistedIndex } = raft;
+    assert(storage.hasWritten(persistedIndex, raft.termAt(persistedIndex)), 'persisted entries are in the journal');
+    assert(live.next(appliedIndex + 1) === null, 'the state refers only to applied entries');
+    assert(snapshots.taker.durableSnapshot.index <= appliedIndex, 'a snapshot covers only applied entries');
+    // Batches wait meanwhile, so the storage has not heard of the node's changes.
+    if (snapshots.isInstallingShape) return;
+    assert(appliedIndex <= storage.lastIndex, 'an entry is given to the storage before it is applied');
+    assert(storage.lastIndex <= raft.lastIndex, 'the storage holds no entry that the node has removed');
   }
 
   #executeBatches(): void {
     const { raft, proposalDelay, snapshots } = this;
     const isDelaying = proposalDelay.isActive;
     if (isDelaying) {
-      proposalDelay.recordCommits();
+      proposalDelay.measureCommits();
       if (proposalDelay.isBatchDue) raft.step({ type: 'expedite' });
     }
     while (!snapshots.isInstallingShape) {
@@ -145,7 +160,7 @@ export class RaftLoop {
     const { storage, transport, members } = this.#context;
     const { configuration, install, persist } = batch;
     if (configuration !== null) this.#cluster.useConfiguration(configuration);
-    if (members.peers.size > 0) this.#replicationTimes.recordBatch(batch, this.raft.role === 'leader');
+    if (members.peers.size > 0) this.#replicationTimes.noteBatch(batch, this.raft.role === 'leader');
     for (const message of batch.sendNow) transport!.send(message.to, message);
     const unfinished: UnfinishedBatch = { batch, isDurable: install === null && persist === null };
     this.#unfinished.push(unfinished);
@@ -155,7 +170,8 @@ export class RaftLoop {
     for (const read of batch.reads) void this.#peerReads.read(read);
     for (const peer of batch.sendSnapshots) this.snapshots.send(peer);
     for (const read of batch.readsConfirmed) this.#cluster.reads.confirmed(read);
-    this.#commitIndex = Math.max(this.#commitIndex, batch.commitIndex);
+    assert(batch.commitIndex >= this.#commitIndex, 'the commit index never falls');
+    this.#commitIndex = batch.commitIndex;
     if (batch.release !== null) this.snapshots.taker.releaseUpTo(batch.release);
   }
 
@@ -173,6 +189,7 @@ export class RaftLoop {
   #onWritten(unfinished: UnfinishedBatch): void {
     const context = this.#context;
     if (context.isStopped) return;
+    assert(!unfinished.isDurable, 'each write is reported once');
     unfinished.isDurable = true;
     try {
       context.elapse();
@@ -197,7 +214,7 @@ export class RaftLoop {
     const entries = this.#applier.step(this.#commitIndex);
     if (entries.length === 0) return;
     for (const { record } of entries) this.#bytesUntilSnapshotCheck -= record.length;
-    if (context.history.record(entries, this.raft)) this.#cluster.announceHistory();
+    if (context.history.add(entries, this.raft)) this.#cluster.announceHistory();
     this.raft.applied(context.appliedIndex);
   }
 
@@ -259,6 +276,7 @@ function createRaftNode(context: DriverContext, standing: Standing | null, run: 
     founding: foundingConfiguration(identity, options.members),
     recovered: { ...recovered, hardState },
     committedIndex: history.recoveredCommitIndex,
+    checksInvariants: options.checksInvariants ?? false,
     witness: isWitness(options, storage),
     // Only founding members begin as voters.
     isNewCluster: standing === 'voter',

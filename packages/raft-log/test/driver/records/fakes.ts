@@ -48,7 +48,7 @@ export class StepClock implements Clock {
 }
 
 /** Runs all pending promise callbacks. */
-export async function settled(): Promise<void> {
+export async function runCallbacks(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await Promise.resolve();
 }
 
@@ -146,6 +146,15 @@ export function contextWith(fields: { readonly [Name in keyof DriverContext]?: u
   const fail = (error: unknown): never => {
     throw error;
   };
-  const defaults = { log: silentLogger, raft: null, isStopped: false, appliedIndex: 0, live: new LiveSet(), fail };
+  const options = { checksInvariants: true };
+  const defaults = {
+    options,
+    log: silentLogger,
+    raft: null,
+    isStopped: false,
+    appliedIndex: 0,
+    live: new LiveSet(),
+    fail,
+  };
   return Object.defineProperties(defaults, Object.getOwnPropertyDescriptors(fields)) as unknown as DriverContext;
 }
