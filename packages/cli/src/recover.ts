@@ -41,7 +41,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
         log: silentLogger,
       };
       const clusterId = await becomeSoleMember(ports);
-      await SingleMemberLog.skipLostEnd(ports.disk);
+      await SingleMemberLog.skipLostEnd(ports.disk, ports.clock);
       printText(
         `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
       );

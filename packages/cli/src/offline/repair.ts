@@ -21,7 +21,8 @@ import { surveyOfflineData } from './offline-data.ts';
 import type { OfflineData } from './offline-data.ts';
 import { damageJson, abandonedMessages } from './assess-damage.ts';
 import type { AssessedDamage } from './assess-damage.ts';
-import { SingleMemberLog } from './single-member-log.ts';
+import { SingleMemberLog, systemPorts } from './single-member-log.ts';
+import type { OfflinePorts } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
 import { discardedText, formatCount } from './texts.ts';
@@ -77,7 +78,7 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
 }
 
 /** Includes the intact entries that have no effect without the damaged ones, so that nobody adds `--yes` unaware of them. */
-function lossText(data: OfflineData, damages: readonly AssessedDamage[]): string {
+export function lossText(data: OfflineData, damages: readonly AssessedDamage[]): string {
   const damagedText = damagedMessagesText(data, damages);
   const entries = discardedText(data.state);
   if (entries === null) return damagedText ?? 'no message is lost';
@@ -102,7 +103,8 @@ function lacksEnd(damages: readonly AssessedDamage[]): boolean {
 }
 
 /** Repairs the data, and returns the directory with the old files; null: no file was replaced. */
-async function applyRepair({ directory, damages, ...found }: OfflineData): Promise<string | null> {
+async function applyRepair(found: OfflineData): Promise<string | null> {
+  const { directory } = found;
   const fail = (error: unknown): never => failRepair(error, directory);
   const lock = await lockDataDirectory(directory).catch(fail);
   try {
@@ -115,35 +117,47 @@ async function applyRepair({ directory, damages, ...found }: OfflineData): Promi
       // The new file replaces this name; the link preserves the old bytes.
       await link(join(directory, path), join(backupDirectory, path));
     };
-    // It describes the entries as they were before the repair.
-    await disk.remove(historyPath);
-    let { survey, state } = found;
-    const { replacements: known } = state;
-    if (await createMissingSegments(disk, survey, (index) => known.get(index) ?? lostCommand)) {
-      survey = await surveyData(disk, () => {});
-      state = await loadOfflineState(disk, survey, () => {});
-    }
-    const replacements = new Map([
-      ...state.replacements,
-      ...state.abandoned.map(({ index }) => [index, lostCommand] as const),
-    ]);
-    await rewriteSegments(disk, survey, replacements, lostCommand, keep);
-    await rewriteRecords(disk, survey, keep);
-    if (damages.some(({ kind }) => kind === 'votes')) {
-      if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
-      await resetHardState(disk, survey);
-    } else await acceptMissingSegments(disk);
-    const isEndLost = lacksEnd(damages) || found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
-    const records = new Set(state.bodiless.map(({ position }) => position));
-    // Linked brokers must not continue their series with one that has forgotten some of its numbers.
-    if (isEndLost || affectsLinks(found.state)) await SingleMemberLog.skipLostEnd(disk, { isEndLost, records });
-    await discardLostMessages(disk, survey, state, findUnstoredMessages(damages, found.state));
+    await repairDisk(disk, found, keep, systemPorts());
     return hasKept ? backupDirectory : null;
   } catch (error) {
     return fail(error);
   } finally {
     await lock.release();
   }
+}
+
+/** Discards the damaged data. `keep` is called with the path of each file before it is replaced. */
+export async function repairDisk(
+  disk: Disk,
+  found: OfflineData,
+  keep: (path: string) => Promise<void>,
+  ports: OfflinePorts,
+): Promise<void> {
+  // It describes the entries as they were before the repair.
+  await disk.remove(historyPath);
+  const { damages } = found;
+  let { survey, state } = found;
+  const { replacements: known } = state;
+  if (await createMissingSegments(disk, survey, (index) => known.get(index) ?? lostCommand)) {
+    survey = await surveyData(disk, () => {});
+    state = await loadOfflineState(disk, survey, () => {});
+  }
+  const replacements = new Map([
+    ...state.replacements,
+    ...state.abandoned.map(({ index }) => [index, lostCommand] as const),
+  ]);
+  await rewriteSegments(disk, survey, replacements, lostCommand, keep);
+  await rewriteRecords(disk, survey, keep);
+  if (damages.some(({ kind }) => kind === 'votes')) {
+    if ((await disk.list('.')).includes('hard-state')) await keep('hard-state');
+    await resetHardState(disk, survey);
+  } else await acceptMissingSegments(disk);
+  const isEndLost = lacksEnd(damages) || found.survey.log.lastIndex < (found.survey.snapshot?.index ?? 0);
+  const records = new Set(state.bodiless.map(({ position }) => position));
+  // Linked brokers must not continue their series with one that has forgotten some of its numbers.
+  if (isEndLost || affectsLinks(found.state))
+    await SingleMemberLog.skipLostEnd(disk, ports.clock, { isEndLost, records });
+  await discardLostMessages(disk, survey, state, findUnstoredMessages(damages, found.state), ports);
 }
 
 function affectsLinks({ broker: { replica }, bodiless }: OfflineState): boolean {
@@ -177,9 +191,10 @@ async function discardLostMessages(
   { identity }: Survey,
   { bodiless }: OfflineState,
   unstored: readonly PlacedMessage[],
+  ports: OfflinePorts,
 ): Promise<void> {
   if (bodiless.length + unstored.length === 0 || identity === null) return;
-  const log = await SingleMemberLog.open(disk, identity);
+  const log = await SingleMemberLog.open(disk, identity, ports);
   await log.discard(bodiless);
   await log.countLost(unstored);
   await log.close();

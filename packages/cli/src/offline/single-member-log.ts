@@ -13,7 +13,7 @@ import {
 } from '@lockstep/core';
 import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
-import type { Disk, NodeId } from '@lockstep/kernel';
+import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
 import { entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
@@ -27,13 +27,24 @@ const discardBatchMax = 10_000;
 /** Maximum size of commands that are proposed but not yet applied. */
 const inFlightBytesMax = 8 * 1024 * 1024;
 
+/** The ports of an offline command besides its disk. */
+export interface OfflinePorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+}
+
+export function systemPorts(): OfflinePorts {
+  return { clock: new NodeClock(), random: new NodeRandom(), network: new NodeNetwork() };
+}
+
 /**
  * The replicated log of a broker with a single member, run by a command instead of a node: without clients or a
  * network.
  */
 export class SingleMemberLog {
   readonly #replica = new Replica();
-  readonly #clock = new NodeClock();
+  readonly #clock: Clock;
   readonly #writer = new ImportWriter();
   #log: ReplicatedLog | null = null;
   #isLeader = false;
@@ -43,11 +54,17 @@ export class SingleMemberLog {
   #inFlightBytes = 0;
   #messages = 0;
 
-  private constructor() {}
+  private constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Resolves when the log accepts proposals. */
-  static async open(disk: Disk, { broker, node }: DataOwner): Promise<SingleMemberLog> {
-    const singleLog = new SingleMemberLog();
+  static async open(
+    disk: Disk,
+    { broker, node }: DataOwner,
+    ports: OfflinePorts = systemPorts(),
+  ): Promise<SingleMemberLog> {
+    const singleLog = new SingleMemberLog(ports.clock);
     const id = node as NodeId;
     singleLog.#log = await ReplicatedLog.open({
       broker,
@@ -57,9 +74,9 @@ export class SingleMemberLog {
       secret: null,
       about: '',
       clock: singleLog.#clock,
-      random: new NodeRandom(),
+      random: ports.random,
       disk,
-      network: new NodeNetwork(),
+      network: ports.network,
       log: silentLogger,
       machine: singleLog.#createStateMachine(),
       program: programVersion(),
@@ -74,9 +91,13 @@ export class SingleMemberLog {
   }
 
   /** For a log that has lost something: new messages get ids that no lost one had, and links a new incarnation. */
-  static async skipLostEnd(disk: Disk, losses: LogLosses = { isEndLost: true, records: new Set() }): Promise<void> {
-    const singleLog = new SingleMemberLog();
-    const [clock, machine] = [singleLog.#clock, singleLog.#createStateMachine()];
+  static async skipLostEnd(
+    disk: Disk,
+    clock: Clock,
+    losses: LogLosses = { isEndLost: true, records: new Set() },
+  ): Promise<void> {
+    const singleLog = new SingleMemberLog(clock);
+    const machine = singleLog.#createStateMachine();
     const snapshot = (): Iterable<Uint8Array> => {
       singleLog.#replica.linkRecovery.finish(clock.wallMs(), losses);
       return machine.snapshot();
