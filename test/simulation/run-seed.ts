@@ -78,7 +78,7 @@ export async function runSeed({
   let nemesis: Nemesis | null = null;
   let violation: SeedReport['violation'] = null;
   try {
-    const step = stepper(cluster, invariants);
+    const step = stepper({ cluster, invariants });
     await step(() => (checker.receipts > 5 ? null : 'no receipts'), convergeMs);
     nemesis = new Nemesis(cluster, random.fork('faults'), mutation.faults);
     const end = simulation.nowMs + scenario.faultsMs;
@@ -130,12 +130,17 @@ export function violationOf(error: unknown): SeedReport['violation'] {
   throw error;
 }
 
+/** A cluster and the history of its checks. Both are read anew at each step. */
+interface CheckedCluster {
+  readonly cluster: SimCluster;
+  readonly invariants: Invariants;
+}
+
 /** Runs the simulation until nothing is missing, and checks every invariant after every step. */
 export function stepper(
-  cluster: SimCluster,
-  invariants: Invariants,
+  ...checked: readonly [CheckedCluster, ...CheckedCluster[]]
 ): (missing: () => string | null, withinMs: number) => Promise<void> {
-  const { simulation } = cluster.world;
+  const { simulation } = checked[0].cluster.world;
   let steps = 0;
   let nextCheckMs = 0;
   return async (missing, withinMs) => {
@@ -152,14 +157,17 @@ export function stepper(
     // Actions between the steps may have changed any node.
     let mustCheckAll = true;
     const stepped = (): boolean => {
-      if (cluster.failure !== null) throw cluster.failure;
       const { stepOwner } = simulation;
-      if (mustCheckAll || stepOwner === null || !invariants.isUnchanged(cluster.viewOf(stepOwner)))
-        invariants.check(cluster.views, simulation.nowMs);
+      steps++;
+      for (const { cluster, invariants } of checked) {
+        if (cluster.failure !== null) throw cluster.failure;
+        if (mustCheckAll || stepOwner === null || !invariants.isUnchanged(cluster.viewOf(stepOwner)))
+          invariants.check(cluster.views, simulation.nowMs);
+        // After the check, because a watcher may crash a node whose last write the invariants must know.
+        if (cluster.watchers.size > 0) for (const watcher of cluster.watchers) watcher();
+        if (steps % deepCheckEvery === 0) invariants.checkDeeply(cluster.views);
+      }
       mustCheckAll = false;
-      // After the check, because a watcher may crash a node whose last write the invariants must know.
-      if (cluster.watchers.size > 0) for (const watcher of cluster.watchers) watcher();
-      if (++steps % deepCheckEvery === 0) invariants.checkDeeply(cluster.views);
       return done();
     };
     if (!(await simulation.runSteps(stepped)))
@@ -191,7 +199,7 @@ export function findDifference(cluster: SimCluster): string | null {
 }
 
 /** The error that producers get while the master's disk is full. */
-const fullDiskError = /: the disk is (full|more than 90 % full); try again later$/;
+export const fullDiskError: RegExp = /: the disk is (full|more than 90 % full); try again later$/;
 
 function checkWorkload(
   { checker, checkers, errors, faults, redeliveredAfterAck }: Workload,

@@ -29,6 +29,7 @@ export class ProducerScript implements ClientScript {
   readonly #destination: string;
   readonly #checker: Pick<DeliveryChecker, 'sent' | 'receipted'>;
   readonly #headersOf: (id: string) => readonly (readonly [string, string])[];
+  readonly #destinationOf: (id: string) => string;
   readonly #random: SimRandom;
   readonly #windowMax: number;
   readonly #fills: readonly number[];
@@ -51,6 +52,8 @@ export class ProducerScript implements ClientScript {
     checker: Pick<DeliveryChecker, 'sent' | 'receipted'>;
     /** Additional headers of SEND. */
     headersOf?: (id: string) => readonly (readonly [string, string])[];
+    /** Replaces `destination` for each message. */
+    destinationOf?: (id: string) => string;
     random: SimRandom;
     clock: Clock;
     window: number;
@@ -70,6 +73,7 @@ export class ProducerScript implements ClientScript {
     this.#paceMs = options.paceMs;
     this.#fills = options.fills;
     this.#headersOf = options.headersOf ?? (() => []);
+    this.#destinationOf = options.destinationOf ?? (() => options.destination);
   }
 
   get destination(): string {
@@ -156,7 +160,7 @@ export class ProducerScript implements ClientScript {
   }
 
   #sendOne(client: SimClient, id: string, more: readonly [string, string]): void {
-    const headers = [['destination', this.#destination] as const, more, ...this.#headersOf(id)];
+    const headers = [['destination', this.#destinationOf(id)] as const, more, ...this.#headersOf(id)];
     this.sends++;
     client.send('SEND', headers, bodyOf(id, this.#random.pick([...this.#fills])));
   }

@@ -90,7 +90,7 @@ export class ScriptedCluster {
   private constructor(options: (options: BrokerNodeOptions) => BrokerNodeOptions) {
     this.cluster = new SimCluster(this.world, scenario, { options }, null);
     this.#clients = this.world.host('clients').start();
-    this.#step = stepper(this.cluster, new Invariants());
+    this.#step = stepper({ cluster: this.cluster, invariants: new Invariants() });
     makeSteady(this.world, [...nodes, 'clients']);
     for (const node of this.cluster.nodes)
       this.world.simulation.schedule(0, 'start', null, () => this.cluster.start(node));

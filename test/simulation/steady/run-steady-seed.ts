@@ -38,7 +38,7 @@ export async function runSteadySeed({ seed, mutation = {}, log }: SeedOptions): 
   const watch = new StarvationWatch(cluster, scenario, producer);
   let violation: SeedReport['violation'] = null;
   try {
-    const step = stepper(cluster, invariants);
+    const step = stepper({ cluster, invariants });
     await step(() => (cluster.leader?.node?.log.raft?.isServing === true ? null : 'there is no leader'), settleMs);
     new SimClient('consumer', clients, cluster.addresses, consumer);
     new SimClient('producer', clients, cluster.addresses, producer);
