@@ -1,12 +1,11 @@
 import { availableParallelism } from 'node:os';
 
 import { runSeeds } from '@lockstep/test/harness';
-import { mutants, runSeed, runSteadySeed } from '@lockstep/test/simulation';
+import { mutants, runNetwork, runSeed, runSteadySeed } from '@lockstep/test/simulation';
 
 import { addProgram, commandOf, wholeNumber } from './shared/command-line.ts';
 import { campaign } from './simulate/campaign.ts';
 import { hunt } from './simulate/hunt.ts';
-import { networkCampaign, networkHunt } from './simulate/networks.ts';
 import { describe, logOf } from './simulate/print.ts';
 
 const program = commandOf(
@@ -59,7 +58,8 @@ async function runOne(seed: number, options: Options): Promise<number> {
   if (mutant?.trial !== undefined || mutant?.edits !== undefined) return runMutated(seed, mutant.name);
   const mutation = mutant?.mutation?.();
   const mutated = mutation === undefined ? {} : { mutation };
-  const simulation = options.steady || mutant?.isSteady === true ? runSteadySeed : runSeed;
+  const runCluster = options.steady || mutant?.isSteady === true ? runSteadySeed : runSeed;
+  const simulation = options.federation ? runNetwork : runCluster;
   const report = await simulation({ seed, ...mutated, ...(options.log ? { log: logOf } : {}) });
   describe(report);
   return report.violation === null ? 0 : 1;
@@ -70,11 +70,10 @@ async function run(options: Options): Promise<number> {
   const { seed, seeds, from, jobs, federation, steady } = options;
   if (options.mutants !== undefined) {
     const part = options.mutants === true ? '' : options.mutants;
-    return federation ? networkHunt(seeds ?? 2000, part) : hunt(seeds ?? 2000, jobs, part);
+    const hunted = mutants.filter(({ name, network }) => name.includes(part) && (!federation || network !== undefined));
+    return hunt(seeds ?? 2000, jobs, hunted);
   }
-  if (federation)
-    return seed === undefined ? networkCampaign(from, seeds ?? 100, jobs) : networkCampaign(seed, 1, jobs);
-  return seed === undefined ? campaign(from, seeds ?? 100, jobs, steady) : runOne(seed, options);
+  return seed === undefined ? campaign(from, seeds ?? 100, jobs, { steady, federation }) : runOne(seed, options);
 }
 
 await program.parseAsync();

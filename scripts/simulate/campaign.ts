@@ -6,7 +6,13 @@ import { describe } from './print.ts';
 import { Tally } from './tally.ts';
 
 /** Runs `count` seeds, beginning with `from`. Prints each failure with the command that repeats it, and how often rare states occurred. Returns how many failed. */
-export async function campaign(from: number, count: number, jobs: number, steady: boolean): Promise<number> {
+export async function campaign(
+  from: number,
+  count: number,
+  jobs: number,
+  kind: { readonly steady: boolean; readonly federation: boolean },
+): Promise<number> {
+  const flag = kind.federation ? '--federation ' : kind.steady ? '--steady ' : '';
   let failed = 0;
   let simulatedMs = 0;
   let events = 0;
@@ -24,15 +30,15 @@ export async function campaign(from: number, count: number, jobs: number, steady
     if (report.violation === null) return;
     failed++;
     describe(report);
-    print(`replay: pnpm simulate ${steady ? '--steady ' : ''}--seed ${report.seed} --log`);
+    print(`replay: pnpm simulate ${flag}--seed ${report.seed} --log`);
   };
   await runSeeds(
     jobs,
-    () => (next < from + count ? { seed: next++, steady } : null),
+    () => (next < from + count ? { seed: next++, ...kind } : null),
     (_job, report) => done(report),
   );
   const seconds = (performance.now() - started) / 1000;
-  nodes.print('clusters');
+  nodes.print(kind.federation ? 'networks' : 'clusters');
   faults.print('faults');
   seen.print('seen');
   print(

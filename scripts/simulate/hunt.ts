@@ -1,12 +1,12 @@
 import { runSeeds, workerFailed } from '@lockstep/test/harness';
 import type { SeedJob } from '@lockstep/test/harness';
-import { mutants } from '@lockstep/test/simulation';
+import type { Mutant } from '@lockstep/test/simulation';
 
 import { print } from '../shared/command-line.ts';
 
 /** Each worker hunts one mutant at a time, seed by seed, until it is caught or `seedsMax` runs were clean. Returns how many escaped. */
-export async function hunt(seedsMax: number, jobs: number, part: string): Promise<number> {
-  const waiting = mutants.filter(({ name }) => name.includes(part)).map(({ name }) => name);
+export async function hunt(seedsMax: number, jobs: number, mutants: readonly Mutant[]): Promise<number> {
+  const waiting = mutants.map(({ name }) => name);
   const hunted = new Map<number, SeedJob & { mutant: string }>();
   let escaped = 0;
   const next = (worker: number): SeedJob | null => {
@@ -30,7 +30,8 @@ export async function hunt(seedsMax: number, jobs: number, part: string): Promis
   await runSeeds(jobs, next, ({ mutant }, { seed, violation }, worker) => {
     if (violation === null) return;
     if (violation.invariant === workerFailed) escaped++;
-    const where = mutants.find(({ name }) => name === mutant)?.trial?.of ?? 'a broker';
+    const { trial, network } = mutants.find(({ name }) => name === mutant)!;
+    const where = trial?.of ?? (network === undefined ? 'a broker' : 'a network');
     print(`${mutant}: detected with seed ${seed} of ${where} by: ${violation.invariant}`);
     hunted.delete(worker);
   });

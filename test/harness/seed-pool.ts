@@ -12,6 +12,8 @@ export interface SeedJob {
   readonly nodes?: NonNullable<SeedOptions['nodes']>;
   /** Constant load and machines without any variation instead of faults. */
   readonly steady?: boolean;
+  /** A network of logical brokers instead of a cluster. */
+  readonly federation?: boolean;
 }
 
 /** A seed that takes this long hangs. It needs less than a hundredth of it, but a busy machine may give it little CPU time. */

@@ -1,12 +1,21 @@
 /** A process that runs seeds for `runSeeds` one after the other, and sends a report about each. */
-import { mutants, runSeed, runSteadySeed } from '../simulation/index.ts';
+import { mutants, runNetwork, runSeed, runSteadySeed } from '../simulation/index.ts';
 import { reportOf } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
 
-async function work({ seed, mutant, nodes, steady }: SeedJob): Promise<void> {
-  const { trial, mutation: mutationOf, isSteady = steady === true } = mutants.find(({ name }) => name === mutant) ?? {};
+async function work({ seed, mutant, nodes, steady, federation }: SeedJob): Promise<void> {
+  const {
+    trial,
+    network,
+    mutation: mutationOf,
+    isSteady = steady === true,
+  } = mutants.find(({ name }) => name === mutant) ?? {};
   if (trial !== undefined) {
     process.send?.(reportOf(seed, await trial.run(seed)));
+    return;
+  }
+  if (network !== undefined || federation === true) {
+    process.send?.(await runNetwork({ seed, choices: network ?? {} }));
     return;
   }
   const mutation = mutationOf?.();

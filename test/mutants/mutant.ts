@@ -1,5 +1,6 @@
 import type { Complaint } from '@lockstep/raft-log/trials';
 
+import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
 import type { ClusterMutation } from '../simulation/sim-cluster.ts';
 
 /** One change to a compiled file, made when the file is loaded. */
@@ -26,6 +27,8 @@ export interface Mutant {
   readonly trial?: Trial;
   /** The bug has an effect under constant load without faults (`simulation/steady`). */
   readonly isSteady?: boolean;
+  /** The bug has an effect in networks of brokers (`simulation/networks`), most often in those with these choices. */
+  readonly network?: NetworkChoices;
   /** Changes to the compiled code, for bugs that no subclass can have. */
   readonly edits?: readonly SourceEdit[];
 }

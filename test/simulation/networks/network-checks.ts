@@ -1,0 +1,90 @@
+import { destroyingReasons } from '@lockstep/core';
+
+import { InvariantViolation } from '../invariants.ts';
+import { findDifference } from '../run-seed.ts';
+import type { Ledger } from './ledger.ts';
+import type { LinkWatch } from './link-watch.ts';
+import type { LinkPlan } from './network-scenario.ts';
+import { queues } from './network-workload.ts';
+import { coverageOf } from './receivers.ts';
+import type { Receiver } from './receivers.ts';
+import type { SimBroker } from './sim-broker.ts';
+
+/** Describes a broker that still has a message, lacks a link, or whose nodes differ; null if there is none. */
+export function findStranded(brokers: readonly SimBroker[]): string | null {
+  for (const { id, isOffline, isLinked, cluster, master } of brokers) {
+    if (isOffline) return `${id} is offline`;
+    const difference = findDifference(cluster);
+    if (difference !== null) return `${id}: ${difference}`;
+    if (master === null || !isLinked) return `a link of ${id} is down`;
+    const { forwards, bound } = master.broker.replica.state.links;
+    for (const { topic, to } of forwards.values()) return `${id} still has a message of ${topic} for ${to.join(' ')}`;
+    for (const [link, { series }] of bound)
+      if (series.size > 0) return `${id} still has ${series.size} messages that are bound to ${link}`;
+  }
+  return null;
+}
+
+/** Describes a broker that does not know exactly the demand of all others; null if there is none. */
+export function findWrongDemand(brokers: readonly SimBroker[], receivers: readonly Receiver[]): string | null {
+  const listOf = (items: readonly string[]): string => [...new Set(items)].toSorted().join(', ');
+  for (const { id, master } of brokers) {
+    if (master === null) return `${id} has no master`;
+    const remote = receivers.filter(({ broker, hasLeft }) => broker !== id && !hasLeft);
+    const expected = remote.flatMap(({ broker, destination }) => {
+      const names = destination.startsWith('/topic/') ? [destination] : queues.filter(coverageOf(destination));
+      return names.map((name) => `${name} at ${broker}`);
+    });
+    const { nodeLinks } = master.services;
+    const interests = [...master.broker.replica.state.links.interests.all()];
+    const known = [
+      ...queues.flatMap((queue) => nodeLinks.remoteDemand(queue).map(({ broker }) => `${queue} at ${broker}`)),
+      ...interests
+        .filter(({ destination }) => destination.startsWith('/topic/'))
+        .map(({ destination, broker }) => `${destination} at ${broker}`),
+    ];
+    if (listOf(known) !== listOf(expected)) return `${id} knows of ${listOf(known)} instead of ${listOf(expected)}`;
+  }
+  return null;
+}
+
+/** Checks that brokers at the edge of the network got messages only for destinations that they have wanted. */
+export function checkUnwanted(links: readonly LinkPlan[], watch: LinkWatch, receivers: readonly Receiver[]): void {
+  for (const [id, destinations] of watch.arrivals) {
+    const ends = links.filter(({ from, to }) => from === id || to === id).flatMap(({ from, to }) => [from, to]);
+    if (new Set(ends).size > 2) continue;
+    const wanted = receivers.filter(({ broker }) => broker === id).map(({ destination }) => coverageOf(destination));
+    for (const destination of destinations) {
+      // The clients for requests and replies may be at any broker.
+      const isOfWorkload = queues.includes(destination) || destination.startsWith('/topic/');
+      if (isOfWorkload && !wanted.some((covers) => covers(destination)))
+        throw new InvariantViolation('no message reaches a broker that does not want it', `${destination} at ${id}`);
+    }
+  }
+}
+
+/**
+ * Checks the accounts of all brokers when the queues are empty. Each message that a broker has forwarded has entered
+ * another one, so the network has stored and consumed as many messages as the producers have sent.
+ */
+export function checkNetworkAccounts(brokers: readonly SimBroker[], ledger: Ledger): void {
+  const statuses = brokers.map(({ master }) => master!.broker.status);
+  const faults = statuses.flatMap((status) =>
+    [...status.checkAccounts()].filter((imbalance) => imbalance !== null).map((one) => JSON.stringify(one)),
+  );
+  for (const queue of queues) {
+    const sent = ledger.entries.filter(({ destination }) => destination === queue);
+    const isInDoubt = sent.some((entry) => ledger.isInDoubt(entry));
+    let [stored, acknowledged] = [0, 0];
+    for (const { entered, left } of statuses.flatMap((status) => status.accountOf(queue) ?? [])) {
+      stored += entered - left.forwarded;
+      acknowledged += left.acknowledged;
+      for (const reason of destroyingReasons)
+        if (left[reason] > 0 && !(isInDoubt && reason === 'lost')) faults.push(`${queue}: ${left[reason]} ${reason}`);
+    }
+    const copiesMax = sent.reduce((sum, entry) => sum + ledger.copiesMax(entry), 0);
+    if (!isInDoubt && (stored !== acknowledged || stored < sent.length || stored > copiesMax))
+      faults.push(`${queue}: ${sent.length} sent, ${stored} entered and not forwarded, ${acknowledged} acknowledged`);
+  }
+  if (faults.length > 0) throw new InvariantViolation('the accounts agree with the clients', faults.join('; '));
+}

@@ -1,0 +1,251 @@
+import type { Frame } from '@lockstep/stomp-server/codec';
+import type { SimProcess, SimRandom } from '@lockstep/testkit';
+
+import type { EventCounter } from '../event-counter.ts';
+import { duplicateIdHeader, numberOf, startClient } from '../features/feature.ts';
+import type { FeatureContext } from '../features/feature.ts';
+import { RequestReply } from '../features/request-reply.ts';
+import { ProducerScript } from '../sim-workload.ts';
+import type { Inbox, Ledger } from './ledger.ts';
+import type { NetworkScenario } from './network-scenario.ts';
+import { Consumer, coverageOf, Subscriber } from './receivers.ts';
+import type { Receiver } from './receivers.ts';
+import type { SimBroker } from './sim-broker.ts';
+
+/** The queues whose consumers move, and the names by which they subscribe. */
+const sharedQueues = ['/queue/a', '/queue/b.1', '/queue/b.2'];
+const consumedNames = ['/queue/a', '/queue/b.1', '/queue/b.>'];
+/** A queue with one consumer, which stays at its broker. */
+const orderedQueue = '/queue/ordered';
+export const queues: readonly string[] = [...sharedQueues, orderedQueue];
+
+const topics = ['/topic/t.1', '/topic/t.2', '/topic/u'];
+const subscribedNames = ['/topic/t.1', '/topic/t.>', '/topic/u', '/topic/>'];
+const colours = ['red', 'blue'];
+
+/** All brokers know a subscription after all links have been up for this time without a fault. */
+const spreadMs = 600;
+const tickMs = 50;
+
+/** What the clients of a network work with. */
+export interface WorkloadContext {
+  readonly scenario: NetworkScenario;
+  readonly brokers: readonly SimBroker[];
+  readonly ledger: Ledger;
+  readonly events: EventCounter;
+  readonly random: SimRandom;
+  /** Whether a fault is in effect, and whether there has been any. */
+  readonly isFaulty: () => boolean;
+  readonly hasHadFaults: () => boolean;
+}
+
+/** The clients of a network. Consumers and subscribers begin at once, and producers with `begin`. */
+export class NetworkWorkload {
+  /** All consumers and subscribers, including those that have left. */
+  readonly receivers: Receiver[] = [];
+  readonly #context: WorkloadContext;
+  readonly #random: SimRandom;
+  readonly #clients: SimProcess;
+  readonly #producers: ProducerScript[] = [];
+  readonly #queueInbox: Inbox;
+  readonly #movingConsumers: Consumer[];
+  readonly #durables: Consumer[];
+  #movingSubscriber: Subscriber;
+  #requests: RequestReply | null = null;
+  #calmMs = 0;
+  #isClosed = false;
+
+  constructor(context: WorkloadContext) {
+    this.#context = context;
+    this.#random = context.random;
+    this.#clients = context.brokers[0]!.cluster.world.host('clients').start();
+    const { ledger, scenario } = context;
+    this.#queueInbox = ledger.open('the consumers', (queue) => sharedQueues.includes(queue), 0);
+    this.#movingConsumers = consumedNames.map((name) => this.#consumeShared(name, scenario.hasSelectors));
+    this.#consume(orderedQueue, ledger.open('the only consumer', coverageOf(orderedQueue), 0), {});
+    this.#durables = [1, 2].map(() => this.#subscribeDurably());
+    this.#subscribe();
+    this.#movingSubscriber = this.#subscribe();
+    this.#tick();
+  }
+
+  /** Describes why messages that are sent now might miss a subscriber; null if they would not. */
+  get unready(): string | null {
+    const unlinked = this.#context.brokers.find(({ isLinked }) => !isLinked);
+    if (unlinked !== undefined) return `a link of ${unlinked.id} is down`;
+    if (!this.#durables.every(({ script }) => script.subscribed)) this.#calmMs = 0;
+    return this.#calmMs < spreadMs ? 'the subscriptions are not known everywhere' : null;
+  }
+
+  begin(): void {
+    const { scenario, brokers } = this.#context;
+    for (const name of ['p1', 'p2']) this.#produce(name, sharedQueues);
+    this.#produce('p3', [orderedQueue]);
+    for (const name of ['t1', 't2']) this.#produce(name, topics);
+    // Its checks know no lost or repeated requests.
+    if (scenario.intervention === null && this.#random.chance(0.5))
+      this.#requests = new RequestReply(this.#featureContext(brokers));
+    if (scenario.movesMs !== null) this.#move(scenario.movesMs);
+  }
+
+  /** Ends the load. Some consumers leave, and each queue gets one that takes all messages. */
+  close(): void {
+    this.#isClosed = true;
+    for (const producer of this.#producers) producer.close();
+    this.#requests?.close();
+    for (const consumer of this.#movingConsumers) if (this.#random.chance(0.5)) consumer.leave();
+    for (const name of ['/queue/a', '/queue/b.>']) this.#consumeShared(name, false);
+    for (const receiver of this.receivers) if (receiver instanceof Consumer) receiver.script.isDraining = true;
+  }
+
+  /** Describes a producer or requester that still waits; null if there is none. */
+  get waiting(): string | null {
+    const producer = this.#producers.find(({ done }) => !done);
+    return producer === undefined ? (this.#requests?.missing ?? null) : `a producer of ${producer.destination} waits`;
+  }
+
+  get errors(): readonly string[] {
+    return [...this.#producers, ...this.receivers].flatMap(({ errors }) => errors).concat(this.#requests?.errors ?? []);
+  }
+
+  get seen(): Readonly<Record<string, number>> {
+    return this.#requests?.seen ?? {};
+  }
+
+  /** The brokers may have forgotten the subscriptions that are not durable. */
+  forgetSubscriptions(): void {
+    for (const receiver of this.receivers)
+      if (receiver instanceof Subscriber && receiver.inbox !== null) receiver.inbox.owedFrom = Infinity;
+  }
+
+  #featureContext(brokers: readonly SimBroker[]): FeatureContext {
+    return {
+      clients: this.#clients,
+      addresses: brokers.flatMap(({ cluster }) => cluster.addresses),
+      random: this.#random,
+      paceMs: this.#context.scenario.paceMs,
+      masterships: () => brokers.reduce((sum, { cluster }) => sum + cluster.sessions.commands.masterships, 0),
+      coldStarts: () => 0,
+      timeLagMs: () => 0,
+      featureLevel: () => 0,
+    };
+  }
+
+  #produce(name: string, destinations: readonly string[]): void {
+    const { brokers, ledger, scenario } = this.#context;
+    const random = this.#random.fork(name);
+    const broker = random.pick(brokers);
+    const isTopic = destinations === topics;
+    const usesDuplicateIds = !isTopic || random.chance(0.5);
+    const nonPersistentShare = isTopic ? random.pick([0, 0.3]) : 0;
+    const describe = (id: string): { destination: string; isPersistent: boolean; hasDuplicateId: boolean } => {
+      const own = random.fork(id);
+      const isPersistent = !own.chance(nonPersistentShare);
+      return { destination: own.pick(destinations), isPersistent, hasDuplicateId: usesDuplicateIds && isPersistent };
+    };
+    const window = random.pick([1, 4, 10]);
+    const producer = new ProducerScript({
+      name,
+      destination: destinations.join(),
+      destinationOf: (id) => describe(id).destination,
+      headersOf: (id) => [
+        ['colour', colours[numberOf(id) % colours.length]!],
+        ...(describe(id).hasDuplicateId ? [duplicateIdHeader(id)] : []),
+        ...(describe(id).isPersistent ? [] : [['persistent', 'false'] as const]),
+      ],
+      checker: {
+        sent: (id) => ledger.sent({ id, producer: name, broker: broker.id, ...describe(id) }),
+        receipted: (id) => ledger.receipted(id),
+      },
+      random,
+      clock: this.#clients.clock,
+      window,
+      messages: 200,
+      paceMs: scenario.paceMs * Math.sqrt(window) * (scenario.faultsMs / 6000),
+      fills: random.pick([[0], [0, 0, 200, 3000]]),
+    });
+    this.#producers.push(startClient(this.#featureContext([broker]), name, producer));
+  }
+
+  #consumeShared(destination: string, maySelect: boolean): Consumer {
+    const random = this.#random;
+    const selects = maySelect && random.chance(0.6);
+    const selector = selects ? [['selector', `colour = '${random.pick(colours)}'`] as const] : [];
+    const headers = [['prefetch-count', random.pick(['1', '5', '20'])] as const, ...selector];
+    return this.#consume(destination, this.#queueInbox, { headers });
+  }
+
+  #subscribeDurably(): Consumer {
+    const destination = this.#random.pick(subscribedNames);
+    const name = `durable${this.receivers.length}`;
+    const inbox = this.#context.ledger.open(`${name} of ${destination}`, coverageOf(destination), 0);
+    return this.#consume(destination, inbox, {
+      headers: [['activemq.subscriptionName', 'kept']],
+      connectHeaders: [['client-id', name]],
+      // A repair or a restore may lose acknowledgements.
+      isOnlyConsumer: [null, 'release'].includes(this.#context.scenario.intervention),
+    });
+  }
+
+  #consume(destination: string, inbox: Inbox, more: Partial<ConstructorParameters<typeof Consumer>[3]>): Consumer {
+    const broker = this.#random.pick(this.#context.brokers);
+    const context = this.#featureContext([broker]);
+    const name = `consumer${this.receivers.length}`;
+    const check = (frame: Frame): null => {
+      this.#context.ledger.delivered(inbox, frame, broker.id, inbox !== this.#queueInbox && this.#isOrdered(inbox));
+      return null;
+    };
+    const options = { destination, checker: null, check, transactions: true, holdMs: [0, 0, 10, 50, 300], ...more };
+    const consumer = new Consumer(context, name, broker.id, options).start(context, name);
+    this.receivers.push(consumer);
+    return consumer;
+  }
+
+  #subscribe(): Subscriber {
+    const { brokers, ledger } = this.#context;
+    const broker = this.#random.pick(brokers);
+    const name = `subscriber${this.receivers.length}`;
+    const destination = this.#random.pick(subscribedNames);
+    const subscriber = new Subscriber(name, broker.id, destination, ledger, (inbox) => this.#isOrdered(inbox));
+    this.receivers.push(subscriber.start(this.#featureContext([broker]), name));
+    return subscriber;
+  }
+
+  /** Messages can overtake each other only on different routes. Routes change after faults, and while they spread. */
+  #isOrdered({ owedFrom }: Inbox): boolean {
+    const { scenario, hasHadFaults } = this.#context;
+    return scenario.hasSingleRoutes || (!hasHadFaults() && owedFrom === 0);
+  }
+
+  #move(everyMs: number): void {
+    this.#clients.clock.setTimer(this.#random.between(0, everyMs), () => {
+      if (this.#isClosed) return;
+      if (this.#random.chance(0.5)) {
+        const i = this.#random.below(this.#movingConsumers.length);
+        const { destination } = this.#movingConsumers[i]!;
+        this.#movingConsumers[i]!.leave();
+        this.#movingConsumers[i] = this.#consumeShared(destination, this.#context.scenario.hasSelectors);
+        this.#context.events.count('consumers moved');
+      } else {
+        this.#movingSubscriber.leave();
+        this.#movingSubscriber = this.#subscribe();
+        this.#context.events.count('subscribers moved');
+      }
+      this.#move(everyMs);
+    });
+  }
+
+  /** From the time at which all brokers must know a subscription, it must get all messages. */
+  #tick(): void {
+    const { brokers, ledger, isFaulty } = this.#context;
+    const isCalm = !isFaulty() && brokers.every(({ isLinked }) => isLinked);
+    this.#calmMs = isCalm ? this.#calmMs + tickMs : 0;
+    for (const receiver of this.receivers) {
+      if (!(receiver instanceof Subscriber) || receiver.knownForMs === null || receiver.inbox === null) continue;
+      receiver.knownForMs = isCalm ? receiver.knownForMs + tickMs : 0;
+      if (receiver.knownForMs >= spreadMs)
+        receiver.inbox.owedFrom = Math.min(receiver.inbox.owedFrom, ledger.entries.length);
+    }
+    if (!this.#isClosed) this.#clients.clock.setTimer(tickMs, () => this.#tick());
+  }
+}

@@ -1,0 +1,157 @@
+import type { Logger } from '@lockstep/kernel';
+import { SimWorld } from '@lockstep/testkit';
+
+import { EventCounter } from '../event-counter.ts';
+import { InvariantViolation } from '../invariants.ts';
+import { fullDiskError, stepper, violationOf } from '../run-seed.ts';
+import type { SeedOptions, SeedReport } from '../run-seed.ts';
+import { Ledger } from './ledger.ts';
+import { LinkWatch } from './link-watch.ts';
+import { checkNetworkAccounts, checkUnwanted, findStranded, findWrongDemand } from './network-checks.ts';
+import { NetworkNemesis } from './network-nemesis.ts';
+import { drawNetwork } from './network-scenario.ts';
+import type { NetworkChoices, NetworkScenario } from './network-scenario.ts';
+import { NetworkWorkload } from './network-workload.ts';
+import { SimBroker } from './sim-broker.ts';
+
+export interface NetworkOptions extends Pick<SeedOptions, 'seed' | 'log'> {
+  readonly choices?: NetworkChoices;
+}
+
+/**
+ * The simulated time within which each goal must be reached. A message may wait a minute before it returns to a broker,
+ * and a subscription that has ended with its master is kept for a minute.
+ */
+const convergeMs = 120_000;
+/** The links are idle after this time without a frame. */
+const idleMs = 1500;
+
+/** Runs a network of logical brokers with clients and faults, all selected by one seed, and checks it after every step. */
+export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
+  const run = new NetworkRun(options);
+  try {
+    await run.load(options.choices?.faults);
+    await run.check();
+    return run.report(options.seed, null);
+  } catch (error) {
+    return run.report(options.seed, violationOf(error));
+  }
+}
+
+class NetworkRun {
+  readonly #world: SimWorld;
+  readonly #scenario: NetworkScenario;
+  readonly #events = new EventCounter();
+  readonly #watch: LinkWatch;
+  readonly #ledger: Ledger;
+  readonly #brokers: readonly SimBroker[];
+  readonly #nemesis: NetworkNemesis;
+  readonly #workload: NetworkWorkload;
+  readonly #step: ReturnType<typeof stepper>;
+
+  constructor({ seed, log, choices = {} }: NetworkOptions) {
+    const world = (this.#world = new SimWorld(`network ${seed}`));
+    const { simulation } = world;
+    const random = simulation.random.fork('scenario');
+    const scenario = (this.#scenario = drawNetwork(random, choices));
+    const events = this.#events;
+    const nodeLog = log === undefined ? null : (node: string): Logger => log(node, () => simulation.nowMs);
+    const networkLog = nodeLog && ((subject: string, text: string): void => nodeLog(subject).info(text));
+    const watch = (this.#watch = new LinkWatch(scenario.links, events, networkLog));
+    const ledger = (this.#ledger = new Ledger(watch, events, networkLog));
+    const brokers = [...scenario.brokers.keys()].map(
+      (id) => new SimBroker(id, { world, scenario, watch, log: nodeLog }),
+    );
+    this.#brokers = brokers;
+    for (const { cluster } of brokers)
+      for (const node of cluster.nodes)
+        simulation.schedule(random.between(0, 300), 'start', null, () => cluster.start(node));
+    const shared = { scenario, brokers, ledger, events };
+    this.#nemesis = new NetworkNemesis({
+      ...shared,
+      world,
+      watch,
+      random: random.fork('faults'),
+      log: networkLog,
+      onRestore: () => this.#workload.forgetSubscriptions(),
+    });
+    this.#workload = new NetworkWorkload({
+      ...shared,
+      random: random.fork('clients'),
+      isFaulty: () => this.#nemesis.isFaulty,
+      hasHadFaults: () => this.#nemesis.faultCounts.size > 0,
+    });
+    this.#step = stepper(brokers[0]!, ...brokers.slice(1));
+  }
+
+  /** Starts the network, and runs the clients under faults. */
+  async load(faults: readonly string[] | undefined): Promise<void> {
+    await this.#reach('the network starts', () => this.#workload.unready);
+    this.#workload.begin();
+    this.#nemesis.start(faults);
+    await this.#pass(this.#scenario.faultsMs);
+    this.#nemesis.stop();
+    this.#workload.close();
+  }
+
+  /** Lets the network finish its work, and checks the result. */
+  async check(): Promise<void> {
+    const [brokers, ledger, workload] = [this.#brokers, this.#ledger, this.#workload];
+    const findWork = (): string | null => workload.waiting ?? findStranded(brokers);
+    await this.#reach('no message is stranded', findWork);
+    await this.#reach('no confirmed message is lost', () => ledger.findLoss());
+    await this.#reach('all brokers know the demand', () => findWrongDemand(brokers, workload.receivers));
+    const { simulation } = this.#world;
+    let last = { frames: -1, atMs: 0 };
+    await this.#reach('all activity ends', () => {
+      if (last.frames !== this.#watch.frames) last = { frames: this.#watch.frames, atMs: simulation.nowMs };
+      return simulation.nowMs - last.atMs < idleMs ? 'the links still send frames' : findWork();
+    });
+    for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
+    checkNetworkAccounts(brokers, ledger);
+    checkUnwanted(this.#scenario.links, this.#watch, workload.receivers);
+    const diskWasFull = this.#nemesis.faultCounts.has('fullDisk');
+    const errors = workload.errors.filter((error) => !diskWasFull || !fullDiskError.test(error));
+    if (errors.length > 0) throw new InvariantViolation('no ERROR without a cause', errors.join('; '));
+  }
+
+  report(seed: number, violation: SeedReport['violation']): SeedReport {
+    const { simulation } = this.#world;
+    const { shape, links } = this.#scenario;
+    const seen: Record<string, number> = { [`shape: ${shape}`]: 1, ...this.#workload.seen };
+    if (!links[0]!.duplex) seen['networks of one-way links'] = 1;
+    for (const { counts } of [this.#events, ...this.#brokers.map(({ cluster }) => cluster.events)])
+      for (const [name, count] of counts) if (count > 0) seen[name] = (seen[name] ?? 0) + count;
+    return {
+      seed,
+      nodes: this.#brokers.reduce((sum, { cluster }) => sum + cluster.nodes.length, 0),
+      violation,
+      trace: simulation.traceHash,
+      simulatedMs: Math.round(simulation.nowMs),
+      events: simulation.eventCount,
+      receipts: this.#ledger.entries.filter(({ isReceipted }) => isReceipted).length,
+      deliveries: this.#ledger.deliveries,
+      faults: Object.fromEntries(this.#nemesis.faultCounts),
+      seen,
+    };
+  }
+
+  #pass(forMs: number): Promise<void> {
+    const { simulation } = this.#world;
+    const endMs = simulation.nowMs + forMs;
+    return this.#reach('time passes', () => (simulation.nowMs >= endMs ? null : 'it does not'));
+  }
+
+  /** Runs until `missing` returns null. The invariant is broken if that takes too long. */
+  #reach(invariant: string, missing: () => string | null): Promise<void> {
+    const { simulation } = this.#world;
+    const endMs = simulation.nowMs + convergeMs;
+    return this.#step(() => {
+      const violation = this.#watch.violation ?? this.#ledger.violation;
+      if (violation !== null) throw violation;
+      const missingNow = missing();
+      if (missingNow !== null && simulation.nowMs > endMs) throw new InvariantViolation(invariant, missingNow);
+      return missingNow;
+    }, Infinity);
+  }
+}
