@@ -31,6 +31,17 @@ export function storedTopicsVersion({ declarations, links }: ReplicatedState): n
   return 1 + declarations.setCount + links.interestSetCount;
 }
 
+/**
+ * The index of the last message that the log stores for a topic; -1: there is none, or the broker has no links. Other
+ * brokers get such a message from the log, so earlier topic messages must be there too, or it would overtake them.
+ */
+function findLastForwardable(sends: readonly Sent[], state: ReplicatedState): number {
+  if (!state.links.hasLinked) return -1;
+  return sends.findLastIndex(({ destination, message }) =>
+    splitComposite(destination).some((part) => isTopic(part) && isStoredTopic(state, part, message)),
+  );
+}
+
 /** Splits messages into those for the log, in order, and those for topics. */
 export function splitSends(
   sends: readonly Sent[],
@@ -38,7 +49,8 @@ export function splitSends(
 ): { readonly toLog: readonly Sent[]; readonly toTopics: readonly TopicPublication[] } {
   const toLog: Sent[] = [];
   const toTopics: TopicPublication[] = [];
-  for (const { destination: sentTo, message } of sends) {
+  const lastForwardable = sends.length > 1 ? findLastForwardable(sends, state) : -1;
+  for (const [i, { destination: sentTo, message }] of sends.entries()) {
     const parts = splitComposite(sentTo);
     const queues = parts.filter((part) => !isTopic(part));
     if (queues.length > 0) toLog.push({ destination: joinComposite(queues), message });
@@ -49,7 +61,8 @@ export function splitSends(
         toLog.push({ destination, message });
         continue;
       }
-      const stored = isStoredTopic(state, destination, message);
+      const stored =
+        isStoredTopic(state, destination, message) || (i < lastForwardable && destination !== jobCommandTopic);
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

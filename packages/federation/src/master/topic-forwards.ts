@@ -33,14 +33,24 @@ export class TopicForwards<M> {
     this.#links = links;
   }
 
+  /** Messages that return from a link get their old place. */
   add(messages: readonly TopicForward[]): void {
+    const unordered = new Set<ForwardQueue>();
     for (const message of messages) {
       for (const broker of message.to) {
         const key = `${message.destination} ${broker} ${message.path.join()}`;
         const queue = this.#queues.get(key);
         if (queue === undefined) this.#queues.set(key, { key, broker, messages: [message], head: 0 });
-        else queue.messages.push(message);
+        else {
+          if (message.position < queue.messages.at(-1)!.position) unordered.add(queue);
+          queue.messages.push(message);
+        }
       }
+    }
+    for (const queue of unordered) {
+      queue.messages.splice(0, queue.head);
+      queue.messages.sort((left, right) => left.position - right.position);
+      queue.head = 0;
     }
   }
 

@@ -19,6 +19,11 @@ function commit(site: Site, destinations: readonly string[], body: string): void
   site.ask({ type: 'commit', session: 'p', sends, settlements: [] });
 }
 
+function toSend(destination: string, body: number, persistence: 'yes' | 'no'): object {
+  const bytes = { headerBlock: new Uint8Array(0), body: new TextEncoder().encode(String(body)) };
+  return { destination, message: { envelope: 0, ...bytes, attributes: { ...noAttributes, persistence } } };
+}
+
 const senders: Readonly<Record<string, (site: Site, destinations: readonly string[], body: string) => void>> = {
   'lists of destinations': (site, destinations, body) => site.publish(destinations.join(), body),
   'persistent:false': (site, destinations, body) => site.publish(destinations.join(), body, { persistence: 'no' }),
@@ -109,5 +114,54 @@ t.test('stored and other messages keep their order over two links, in bursts and
     net.run();
     for (const site of ['b', 'c']) t.same(net.at(site).given, expected, `${steps} steps between them, at ${site}`);
   }
+  t.end();
+});
+
+t.test('a transaction keeps the order of its persistent and non-persistent messages', (t) => {
+  const net = createChain();
+  for (const site of ['b', 'c']) net.at(site).subscribe('s', '/topic/t');
+  net.run();
+  const sends = (['no', 'yes', 'no', 'yes', 'no'] as const).map((persistence, i) => toSend('/topic/t', i, persistence));
+  net.at('a').ask({ type: 'commit', session: 'p', sends, settlements: [] });
+  net.run();
+  for (const site of ['b', 'c']) t.equal(net.at(site).given.join(), 's 0,s 1,s 2,s 3,s 4', `at ${site}`);
+  t.end();
+});
+
+t.test('a new subscription to a pattern gets the two topics of a transaction in order', (t) => {
+  const net = createChain();
+  const a = net.at('a');
+  net.at('c').subscribe('earlier', '/topic/u');
+  net.run();
+  a.isStopped = true;
+  net.at('b').subscribe('s', '/topic/>');
+  net.run();
+  const sends = [toSend('/topic/t', 0, 'yes'), toSend('/topic/u', 1, 'yes')];
+  a.ask({ type: 'commit', session: 'p', sends, settlements: [] });
+  a.isStopped = false;
+  net.run();
+  t.same(net.at('b').given, ['s 0', 's 1']);
+  t.end();
+});
+
+t.test('messages that return from a series keep their place before those that wait for the link', (t) => {
+  const net = new Net('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  net.link('a', 'b', { inFlightMax: 3 });
+  b.subscribe('s', '/topic/t');
+  b.subscribe('c', '/queue/q');
+  net.run();
+  net.tamper = (_, said) => (said.type === 'handOver' ? [] : [said]);
+  a.publish('/queue/q', 'unwanted');
+  net.run();
+  for (const body of '01234') a.publish('/topic/t', body);
+  net.run();
+  // The series ends, because nobody wants its first message.
+  b.end('c');
+  net.run();
+  net.tamper = (_, said) => [said];
+  net.break('a-b', null);
+  net.run(1000);
+  t.equal(b.given.join(), 's 0,s 1,s 2,s 3,s 4');
   t.end();
 });
