@@ -32,9 +32,6 @@ export interface Suite {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Tests that put bugs into the code and show that a simulation finds them. */
-const mutants = ['packages/federation/build/test/network/mutants.test.js'];
-
 /** Tests that start the program. */
 const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 
@@ -50,7 +47,7 @@ const sharing = {
 /** Without tests that start programs, and without random searches in code that does not use Node's own modules. */
 const inProcess = {
   folders: ['packages/*/build/test', 'scripts/build'],
-  without: [...commands, '.prop.test.js', ...chaos, ...mutants],
+  without: [...commands, '.prop.test.js', ...chaos],
   fileSecondsMax: 600,
   jobs: 2,
   env: { SHORT_RUN: '1' },
@@ -74,7 +71,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/simulation',
     ],
     files: ['test/build/deploy/manifests.test.js'],
-    without: [...chaos, ...mutants],
+    without: chaos,
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,
@@ -87,12 +84,12 @@ export const suites: readonly [Suite, ...Suite[]] = [
   { name: 'reversed', ...inProcess, ...sharing, isReversed: true },
   {
     name: 'simulation',
-    folders: ['test/build/simulation', 'test/build/turns', 'packages/federation/build/test/network'],
-    files: [...mutants, 'test/build/mutants/parts.test.js'],
+    folders: ['test/build/simulation', 'test/build/turns'],
+    files: ['test/build/mutants/parts.test.js'],
     searchesIn: ['packages/*/build/test', 'test/build/fuzz'],
     fileSecondsMax: 3600,
     jobs: 2,
-    env: { SIMULATION_SEEDS: '100', NETWORK_SEEDS: '1000' },
+    env: { SIMULATION_SEEDS: '100' },
   },
   // Nightly.
   {
