@@ -11,7 +11,7 @@ const seedsMax = 1000;
 /** Runs the mutant from one seed after the other, and returns a description of the first violation; null if there is none. */
 async function search(
   t: Test,
-  { name, trial }: Mutant,
+  { name, trial, network }: Mutant,
   seeds: Iterable<number>,
   workers: number,
 ): Promise<string | null> {
@@ -25,7 +25,8 @@ async function search(
     },
     (_job, { seed, violation }) => {
       t.not(violation?.invariant, workerFailed, violation?.detail ?? name);
-      if (violation !== null) detected = `seed ${seed} of ${trial?.of ?? 'a broker'}: ${violation.invariant}`;
+      if (violation !== null)
+        detected = `seed ${seed} of ${trial?.of ?? (network === undefined ? 'a broker' : 'a network')}: ${violation.invariant}`;
     },
   );
   return detected;

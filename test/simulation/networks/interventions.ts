@@ -103,7 +103,7 @@ async function damageAndRepair({ random, ledger, events, log }: NetworkStage, pr
   const obstacle = findObstacle(data);
   if (obstacle !== null) throw new InvariantViolation('a damaged record can be repaired', obstacle);
   const report = lossText(data, damages);
-  for (const { detail, means } of data.damages) log?.(process.host.name, `${detail}: ${means}: ${report}`);
+  log?.(process.host.name, `repair: ${JSON.stringify(data.damages)}: ${report}`);
   if (damages.length === 0) return;
   if (data.state.broker.replica.linkRecovery.isUnfinished) events.count('repairs that affect links');
   await repairDisk(process.disk, data, async () => {}, process);

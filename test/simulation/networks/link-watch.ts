@@ -17,6 +17,7 @@ interface Control {
   readonly type: string;
   readonly announcement?: { readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[] };
   readonly refused?: readonly unknown[];
+  readonly progress?: { readonly refused: readonly unknown[] };
 }
 
 /** Adds a line about a node, a link or a client to the log of a run. */
@@ -94,7 +95,11 @@ export class LinkWatch {
     else if (destination !== undefined) this.#readMessage(frame, destination, from, to);
   }
 
-  #readControl({ type, announcement, refused = [] }: Control, from: string, to: string): void {
+  #readControl(
+    { type, announcement, progress, refused = progress?.refused ?? [] }: Control,
+    from: string,
+    to: string,
+  ): void {
     if (type === 'ended') this.#events.count('series ended');
     if (refused.length > 0) this.#events.count('transfers refused');
     for (const { path } of announcement?.brokers.flatMap(({ ways }) => ways) ?? [])

@@ -211,9 +211,10 @@ export class NetworkWorkload {
     return subscriber;
   }
 
-  /** Messages can overtake each other only on different routes. Routes change after faults, and while they spread. */
+  /** Messages can overtake each other only after a refusal or on different routes. Routes change after faults, and while they spread. */
   #isOrdered({ owedFrom }: Inbox): boolean {
-    const { scenario, hasHadFaults } = this.#context;
+    const { scenario, hasHadFaults, events } = this.#context;
+    if (events.counts.has('transfers refused')) return false;
     return scenario.hasSingleRoutes || (!hasHadFaults() && owedFrom === 0);
   }
 

@@ -1,19 +1,17 @@
 import { Bridge, BridgeMemory, bridgeWindowBytes, passAll } from '../../src/index.ts';
 import type { BridgeAction, BridgeOptions, ConnectionAction, LocalStore } from '../../src/index.ts';
 import { Side } from '../link/link-bench.ts';
-import { BrokerState } from '../network/broker-state.ts';
-import type { Mail } from '../network/commands.ts';
+import { BenchStore } from '../link/bench-store.ts';
+import type { Mail } from '../link/bench-store.ts';
 import { RemoteBroker, sizeOf } from './remote-broker.ts';
 
 export function mail(id: string, destination: string, path: readonly string[] = []): Mail {
-  return { id, destination, colour: 'red', path, hops: 0, origin: '', to: [] };
+  return { id, destination, path, origin: '', to: [] };
 }
 
 export function ids(count: number, prefix: string = 'm'): readonly string[] {
   return Array.from({ length: count }, (_, i) => `${prefix}${i}`);
 }
-
-const listener = { publish() {}, settled() {} };
 
 /** A real link, a bridge, and a broker that speaks only STOMP. The test decides when actions and events are delivered. */
 export class BridgeBench {
@@ -31,7 +29,7 @@ export class BridgeBench {
 
   constructor(options: Partial<BridgeOptions<Mail>> = {}) {
     this.#options = options;
-    this.near = new Side(new BrokerState('paris'), true, {
+    this.near = new Side(new BenchStore('paris'), true, {
       windowBytesMin: bridgeWindowBytes,
       refusalPause: { ms: 500, msMax: 500 },
       admits: (destination, bytes) => this.bridge?.admits(destination, bytes, this.near.nowMs) ?? true,
@@ -57,7 +55,7 @@ export class BridgeBench {
 
   /** Sends messages to a queue of this broker. The link takes them when it may. */
   send(queue: string, bodies: readonly string[]): void {
-    for (const id of bodies) this.near.state.apply({ type: 'enqueue', mail: mail(id, queue) }, 0, listener);
+    for (const id of bodies) this.near.state.enqueue(mail(id, queue));
   }
 
   connect(): void {
@@ -155,8 +153,8 @@ export class BridgeBench {
         return countFree(queue) > 0 ? null : { code: 'queue-full', message: 'full' };
       },
       bound: () => {
-        const series = this.near.state.bound.get('l');
-        if (series === undefined) return null;
+        const series = this.near.state.series;
+        if (series === null) return null;
         const at = (number: number): { position: number; size: number } | undefined => {
           const bound = series.at(number);
           return bound && { position: bound.position, size: sizeOf(bound.mail) };
@@ -171,9 +169,10 @@ export class BridgeBench {
     const { state, link, demand, nowMs } = this.near;
     for (const [queue, messages] of state.queues) {
       if (demand.routesFor(queue).length === 0) continue;
-      for (const { position, bound, mail } of messages.values()) {
+      for (const stored of messages.values()) {
+        const { bound, mail } = stored;
         if (bound || link.windowAvailable(nowMs) === 0 || !link.passes(queue, sizeOf(mail), nowMs)) continue;
-        state.apply({ type: 'bind', link: 'l', queue, position, account: queue }, nowMs, listener);
+        state.bind(stored);
       }
     }
     this.near.step({ type: 'tick' });

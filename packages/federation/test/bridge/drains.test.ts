@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import type { BridgeOptions } from '../../src/index.ts';
-import type { Mail } from '../network/commands.ts';
+import type { Mail } from '../link/bench-store.ts';
 import { BridgeBench, ids, mail } from './bridge-bench.ts';
 
 const wanted = { credit: 10, durable: false, selectors: null };

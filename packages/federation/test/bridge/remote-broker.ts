@@ -1,5 +1,5 @@
 import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/index.ts';
-import type { Mail } from '../network/commands.ts';
+import type { Mail } from '../link/bench-store.ts';
 
 /** The size of a message follows a colon in its id. */
 export function sizeOf({ id }: Mail): number {

@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import type { BridgeAction } from '../../src/index.ts';
-import type { Mail } from '../network/commands.ts';
+import type { Mail } from '../link/bench-store.ts';
 import { BridgeBench, ids } from './bridge-bench.ts';
 
 const minute = 60_000;

@@ -1,8 +1,7 @@
 import { SimRandom } from '@lockstep/testkit';
 import { NetworkDemand, Link, passAll } from '../../src/index.ts';
 import type { LinkAction, LinkInput, LinkMessage, LinkOptions } from '../../src/index.ts';
-import type { BrokerState } from '../network/broker-state.ts';
-import type { Mail } from '../network/commands.ts';
+import type { BenchStore, Mail } from './bench-store.ts';
 
 const defaults = {
   filter: passAll,
@@ -18,12 +17,11 @@ const defaults = {
 
 /** One broker's side of a link, with a log that commits at once. */
 export class Side {
-  readonly state: BrokerState;
+  readonly state: BenchStore;
   readonly demand: NetworkDemand;
   readonly link: Link<Mail>;
   readonly outbox: LinkMessage<Mail>[] = [];
   readonly closed: string[] = [];
-  readonly dropped: string[] = [];
   /** Messages that the remote side refused, each with the reason. */
   readonly refused: string[] = [];
   nowMs = 0;
@@ -36,7 +34,7 @@ export class Side {
   /** The log refuses everything. */
   losesProposals = false;
 
-  constructor(state: BrokerState, connects: boolean, options: Partial<LinkOptions> = {}) {
+  constructor(state: BenchStore, connects: boolean, options: Partial<LinkOptions> = {}) {
     this.state = state;
     const { broker, incarnation, position } = state;
     this.demand = new NetworkDemand({ broker, incarnation, mastership: position, networkTtl: 8 });
@@ -45,8 +43,8 @@ export class Side {
       { ...defaults, self, name: 'l', connects, sends: true, takes: true, checksInvariants: true, ...options },
       this.demand,
       {
-        bound: () => state.bound.get('l') ?? null,
-        received: (lane) => state.receivedOf(lane),
+        bound: () => state.series,
+        received: (lane) => state.received.get(lane)?.progress,
         isWanted: ({ destination }) => this.demand.routesFor(destination).length > 0,
         refusalFor: () => this.refuses,
         availableCredit: () => [
@@ -80,22 +78,9 @@ export class Side {
 
   /** Puts messages into the queue, and binds them to the link. */
   bind(...ids: readonly string[]): void {
-    const listener = this.#listener;
-    for (const id of ids) {
-      const mail: Mail = { id, destination: '/queue/q', colour: 'red', path: [], hops: 0, origin: '', to: [] };
-      this.state.apply({ type: 'enqueue', mail }, this.nowMs, listener);
-      const { position } = this.state;
-      this.state.apply(
-        { type: 'bind', link: 'l', queue: '/queue/q', position, account: '/queue/q' },
-        this.nowMs,
-        listener,
-      );
-    }
+    for (const id of ids)
+      this.state.bind(this.state.enqueue({ id, destination: '/queue/q', path: [], origin: '', to: [] }));
     this.step({ type: 'tick' });
-  }
-
-  get #listener(): Parameters<BrokerState['apply']>[2] {
-    return { publish: () => {}, settled: ({ id }) => this.dropped.push(id) };
   }
 
   #act(action: LinkAction<Mail>): void {
@@ -110,17 +95,17 @@ export class Side {
         this.outbox.push(action.message);
         break;
       case 'sendBound':
-        this.outbox.push({ ...action, type: 'handOver', message: this.state.bound.get('l')!.at(action.number)!.mail });
+        this.outbox.push({ ...action, type: 'handOver', message: this.state.series!.at(action.number)!.mail });
         break;
       case 'propose':
         if (this.losesProposals) break;
         if (action.command.type === 'settleSeries' || action.command.type === 'endSeries')
           for (const { number, reason } of action.command.refused) {
             // A message that was settled before is no longer bound, and its reason is recorded.
-            const bound = this.state.bound.get('l')!.at(number);
+            const bound = this.state.series!.at(number);
             if (bound !== undefined) this.refused.push(`${bound.mail.id} ${reason}`);
           }
-        this.state.apply(action.command, this.nowMs, this.#listener);
+        this.state.apply(action.command);
         this.step({ type: 'tick' });
         break;
       case 'passOn':

@@ -1,13 +1,13 @@
 import t from 'tap';
 import { faultTexts } from '../../src/index.ts';
-import { BrokerState } from '../network/broker-state.ts';
+import { BenchStore } from './bench-store.ts';
 import { connect, disconnect, Side, talk } from './link-bench.ts';
 
 const want = { credit: 10, durable: false, selectors: null };
 
 function pair(): readonly [paris: Side, lyon: Side] {
-  const paris = new Side(new BrokerState('paris'), true);
-  const lyon = new Side(new BrokerState('lyon'), false);
+  const paris = new Side(new BenchStore('paris'), true);
+  const lyon = new Side(new BenchStore('lyon'), false);
   lyon.demand.setDemand('/queue/q', want);
   return [paris, lyon];
 }
@@ -74,7 +74,7 @@ t.test('bound messages without demand return to their queue when the link reconn
 
 t.test('a broker refuses a link to itself, and links to two brokers of one name', (t) => {
   const [paris] = pair();
-  connect(paris, new Side(new BrokerState('paris'), false));
+  connect(paris, new Side(new BenchStore('paris'), false));
   t.same(paris.closed, [faultTexts['same-id']]);
   t.match(
     paris.link.details,
@@ -131,7 +131,7 @@ t.test('messages bound to one broker stay bound while another broker answers in 
   connect(paris, lyon);
   paris.bind('a');
   disconnect(paris, lyon);
-  const nice = new Side(new BrokerState('nice'), false);
+  const nice = new Side(new BenchStore('nice'), false);
   nice.demand.setDemand('/queue/q', want);
   connect(paris, nice);
   t.same(paris.closed, [faultTexts['bound-to-another']]);
@@ -166,7 +166,7 @@ t.test('a message is dropped if the remote broker reports its destination as gon
   lyon.refuses = 'gone';
   paris.bind('reply');
   talk(paris, lyon);
-  t.same([paris.stored, lyon.stored, paris.dropped], [[], [], ['reply']]);
+  t.same([paris.stored, lyon.stored, paris.state.dropped], [[], [], ['reply']]);
   t.end();
 });
 
@@ -238,7 +238,7 @@ t.test('a link stays within its credit for each destination, and its window in t
   t.equal(paris.link.availableFor('/queue/other', paris.nowMs), 0, 'a destination without demand has no credit');
   paris.link.reserve('/queue/q', 10, paris.nowMs);
   t.equal(paris.link.availableFor('/queue/q', paris.nowMs), 2);
-  const slow = new Side(new BrokerState('slow'), true, { bytesPerSecondMax: 100, inFlightMax: 2 });
+  const slow = new Side(new BenchStore('slow'), true, { bytesPerSecondMax: 100, inFlightMax: 2 });
   const [, other] = pair();
   connect(slow, other);
   t.equal(slow.link.availableFor('/queue/q', slow.nowMs), 2);
@@ -280,7 +280,7 @@ t.test('credit that was reserved in a released series is available in the next o
   connect(paris, lyon);
   paris.link.reserve('/queue/q', 10, paris.nowMs);
   t.equal(paris.link.availableFor('/queue/q', paris.nowMs), 0);
-  paris.state.bound.delete('l');
+  paris.state.series = null;
   paris.step({ type: 'tick' });
   talk(paris, lyon);
   t.equal(paris.link.availableFor('/queue/q', paris.nowMs), 1);

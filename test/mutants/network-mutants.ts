@@ -1,0 +1,156 @@
+import type { NetworkChoices } from '../simulation/networks/network-scenario.ts';
+import type { Mutant, SourceEdit } from './mutant.ts';
+
+const demand = 'federation/build/src/demand/network-demand.js';
+const masterLinks = 'federation/build/src/master/master-links.js';
+const commands = 'core/build/src/state/link-commands.js';
+const recovery = 'core/build/src/state/link-recovery.js';
+const port = 'core/build/src/master/master-link-port.js';
+
+/** The last statement before a new master's links begin. */
+const opening = 'port.connect(this.#remoteDemand);';
+
+const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
+const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
+const outages: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'cutLink'], intervention: null };
+const repairs: NetworkChoices = { shape: 'pair', faults: ['slowLink'], intervention: 'repair' };
+const restores: NetworkChoices = { shape: 'pair', faults: [], intervention: 'restore' };
+
+type NetworkMutant = Mutant & { readonly edits: readonly SourceEdit[] };
+
+function broken(name: string, network: NetworkChoices, ...edits: readonly SourceEdit[]): NetworkMutant {
+  return { name, network, edits };
+}
+
+/** Inserts code after the text. */
+function after(file: string, text: string, code: string): SourceEdit {
+  return { file, from: text, to: `${text} ${code}` };
+}
+
+/** Bugs in links between brokers. This module must not load the edited code. */
+export const networkMutants: readonly NetworkMutant[] = [
+  broken(
+    'routes are not checked for loops',
+    { ...quiet, shape: 'ring' },
+    {
+      file: demand,
+      from: 'return !path.includes(broker);',
+      to: 'return true;',
+    },
+  ),
+  broken('demand is not withdrawn', quiet, after(demand, 'endDemand(destination) {', 'return;')),
+  broken(
+    'received topic messages are not recorded',
+    { ...outages, intervention: 'release' },
+    after('core/build/src/links/received-numbers.js', 'add(number) {', 'return true;'),
+  ),
+  broken(
+    'the record of received topic messages is lost with the master',
+    { ...failOvers, intervention: 'release' },
+    after(port, 'state.links.changes = this.#changes;', 'state.links.seen.clear();'),
+  ),
+  broken('a bound message is given to a local consumer', quiet, {
+    file: commands,
+    from: 'series.bind(this.#removeForLink(queue, account));',
+    to: `const copy = this.#removeForLink(queue, account);
+      series.bind(copy);
+      this.#state.messages.retainShared(copy.position, copy.size);
+      this.#putBack(copy, null);`,
+  }),
+  // A correct receiver asks again for a transfer that its log has dropped.
+  broken(
+    'the receiver accepts transfers out of order',
+    quiet,
+    { file: 'core/build/src/links/received-series.js', from: 'number === received + 1', to: 'number > received' },
+    after(port, 'receiveMessage(received) {', 'if (received.number === 7) return true;'),
+  ),
+  broken(
+    'a new master releases bound messages before their series has ended',
+    failOvers,
+    after(masterLinks, opening, 'for (const link of [...port.boundLinks()]) this.release(link);'),
+  ),
+  broken(
+    'interests are lost with the master',
+    failOvers,
+    after(
+      masterLinks,
+      opening,
+      `for (const { broker } of [...port.interests()])
+        this.#interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }));`,
+    ),
+  ),
+  broken('a link that is down ends the interests behind it', outages, {
+    file: 'federation/build/src/routing/interest-synchronizer.js',
+    from: 'return !durable && unreachableMs >= this.#holdMs;',
+    to: 'return true;',
+  }),
+  broken('a restored broker keeps its incarnation', restores, {
+    file: recovery,
+    from: 'Math.max(Math.floor(nowMs), incarnation + 1)',
+    to: 'incarnation',
+  }),
+  broken(
+    'a series continues with a restored broker',
+    restores,
+    after('federation/build/src/link/outgoing-messages.js', 'mustEnd(series, peer) {', 'return false;'),
+  ),
+  broken('a message never returns to a broker on its path', quiet, {
+    file: 'federation/build/src/routing/message-router.js',
+    from: 'if (visits === 0)',
+    to: 'if (visits > 0) return Infinity; else',
+  }),
+  broken('new credit of a link resumes no queue', quiet, {
+    file: masterLinks,
+    from: 'this.#remoteDemand.resume(account, name);',
+    to: '',
+  }),
+  broken('non-persistent messages overtake those that are being bound', quiet, {
+    file: masterLinks,
+    from: 'this.#links.get(link).keepTransientsBehind();',
+    to: '',
+  }),
+  broken(
+    'a new master does not forward the topic messages that wait',
+    failOvers,
+    after(masterLinks, opening, 'port.topicMessages.takeForwards();'),
+  ),
+  broken('topic copies that return from a series are deleted', outages, {
+    file: commands,
+    from: 'addForward(this.#state, item.forward);',
+    to: ';',
+  }),
+  broken(
+    'a topic copy for one link ends the forward for all brokers',
+    { ...quiet, shape: 'star' },
+    {
+      file: commands,
+      from: 'if (rest.length === 0)',
+      to: 'if (rest.length >= 0)',
+    },
+  ),
+  broken('a forwarded message counts as acknowledged', quiet, {
+    file: commands,
+    from: "'forwarded'",
+    to: "'acknowledged'",
+  }),
+  broken('a link drops the mark of a redelivery', quiet, {
+    file: port,
+    from: '(counts & returnedFlag) !== 0 ||',
+    to: '',
+  }),
+  broken('a received non-persistent message does not wait for the stored ones', quiet, {
+    file: port,
+    from: 'distribution.add(publication, this.#lastStored);',
+    to: 'distribution.add(publication);',
+  }),
+  broken('a repair does not mark the messages that a lost entry may have sent', repairs, {
+    file: recovery,
+    from: 'this.#markQueued(lastUnknown);',
+    to: '',
+  }),
+  broken('a repair gives new numbers to messages in transfer', repairs, {
+    file: commands,
+    from: 'if (this.recovery.isActive)',
+    to: 'if (position < 0)',
+  }),
+];

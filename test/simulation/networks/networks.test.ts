@@ -1,0 +1,54 @@
+import { isShortRun } from '@lockstep/testkit';
+import t from 'tap';
+
+import { runNetwork } from './run-network.ts';
+import type { NetworkOptions } from './run-network.ts';
+
+/** Runs that reach the states in which links have had most faults, whatever their seeds. */
+const chosen: readonly NetworkOptions[] = [
+  { seed: 1, choices: { shape: 'pair', faults: ['slowLink', 'crash', 'breakLink'], intervention: null } },
+  { seed: 2, choices: { shape: 'pair', faults: ['slowLink'], intervention: 'repair' } },
+  { seed: 3, choices: { shape: 'pair', faults: ['slowLink'], intervention: 'restore' } },
+  { seed: 4, choices: { shape: 'ring', faults: ['cutLink', 'pauseLink', 'kill'], intervention: 'release' } },
+];
+const drawn = Array.from({ length: isShortRun ? 0 : 20 }, (_, i): NetworkOptions => ({ seed: i + 1 }));
+
+/** The states that the chosen and the drawn runs must reach together. */
+const rareStates = [
+  'consumers moved',
+  'subscribers moved',
+  'queue messages delivered elsewhere',
+  'queue messages delivered where they were sent',
+  'topic messages delivered elsewhere',
+  'non-persistent messages passed',
+  'requests with a reply',
+  'transfers repeated',
+  'transfers back to a broker on the path',
+  'series ended',
+  'links closed: paused',
+  'networks of one-way links',
+  'repairs that affect links',
+  'crashes of machines with unsynced writes',
+  'leaders whose process ended',
+  'cutLink',
+  'release',
+  'restore',
+];
+
+t.setTimeout(1_800_000);
+
+t.test('a network delivers every message once, while links break and masters fail', async (t) => {
+  const unseen = new Set(isShortRun ? [] : rareStates);
+  for (const options of [...chosen, ...drawn]) {
+    const { violation, seen, faults } = await runNetwork(options);
+    t.equal(violation, null, `${JSON.stringify(options)}: ${violation?.detail ?? 'no violation'}`);
+    for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);
+  }
+  t.same([...unseen], [], 'the runs reached every rare state');
+});
+
+t.test('the same seed gives the same run', async (t) => {
+  const first = await runNetwork(chosen[1]!);
+  t.same(await runNetwork(chosen[1]!), first);
+  t.ok(first.seen['transfers'], 'the run transferred messages');
+});
