@@ -649,6 +649,9 @@ importers:
 
   test:
     dependencies:
+      '@lockstep/cli':
+        specifier: workspace:*
+        version: link:../packages/cli
       '@lockstep/client':
         specifier: workspace:*
         version: link:../packages/client

@@ -41,6 +41,7 @@ const subpaths: Readonly<Record<string, readonly string[]>> = {
   platform: ['./program', './testing'],
   config: ['./yaml'],
   admin: ['./server', './types', './testing'],
+  cli: ['./offline'],
 };
 
 /** No package imports these. */
@@ -88,7 +89,7 @@ for (const [name, allowed] of Object.entries(graph)) {
         [],
         'dependencies',
       );
-      const shown = programs.includes(name) ? [] : ['.', ...(subpaths[name] ?? [])];
+      const shown = [...(programs.includes(name) ? [] : ['.']), ...(subpaths[name] ?? [])];
       t.same(Object.keys(manifest.exports), shown, 'entry points');
       const projects = [`packages/${name}/src`, `packages/${name}/src/node`].filter((path) =>
         existsSync(join(root, path, 'tsconfig.json')),

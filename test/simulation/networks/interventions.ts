@@ -1,5 +1,5 @@
-import { assessDamage, findObstacle, loadOfflineState, lossText, repairDisk, SingleMemberLog } from '@lockstep/broker';
-import type { OfflineData } from '@lockstep/broker';
+import { assessDamage, findObstacle, loadOfflineState, lossText, repairDisk, SingleMemberLog } from '@lockstep/cli/offline';
+import type { OfflineData } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import { becomeSoleMember, surveyData } from '@lockstep/raft-log/offline';
 import type { SimDevice, SimProcess, SimRandom } from '@lockstep/testkit';

@@ -1,4 +1,4 @@
-import type { BrokerNode, BrokerNodeOptions } from '@lockstep/broker';
+import type { BrokerNode, BrokerNodeOptions } from '@lockstep/node';
 import type { BrokerId, Logger } from '@lockstep/kernel';
 import type { SimWorld } from '@lockstep/testkit';
 

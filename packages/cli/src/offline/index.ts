@@ -1,0 +1,7 @@
+/** The parts of `repair` and `recover` that work on any disk, for the simulation of networks. */
+export { assessDamage } from './assess-damage.ts';
+export type { OfflineData } from './offline-data.ts';
+export { loadOfflineState } from './offline-state.ts';
+export { lossText, repairDisk } from './repair.ts';
+export { SingleMemberLog } from './single-member-log.ts';
+export { findObstacle } from './verify.ts';
