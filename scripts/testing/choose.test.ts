@@ -23,8 +23,8 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
     ['unit: scripts/testing/choose.test.ts'],
     'a file that belongs to three suites is chosen once',
   );
-  t.same(chosen('cluster/members', 'federation/test/network/mutants'), [
-    'simulation: packages/federation/test/network/mutants.test.ts',
+  t.same(chosen('cluster/members', 'mutants/parts'), [
+    'simulation: test/mutants/parts.test.ts',
     'cluster: test/cluster/members.test.ts',
   ]);
   t.same(chosen('versions', 'testing/choose'), ['versions: scripts/testing/choose.test.ts']);
