@@ -1,4 +1,11 @@
-import { assessDamage, findObstacle, loadOfflineState, lossText, repairDisk, SingleMemberLog } from '@lockstep/cli/offline';
+import {
+  assessDamage,
+  findObstacle,
+  loadOfflineState,
+  lossText,
+  repairDisk,
+  SingleMemberLog,
+} from '@lockstep/cli/offline';
 import type { OfflineData } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import { becomeSoleMember, surveyData } from '@lockstep/raft-log/offline';

@@ -15,7 +15,7 @@ const transfersMax = 64;
 /** The fields of a link's control messages that the checks need. */
 interface Control {
   readonly type: string;
-  readonly announcement?: { readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[] };
+  readonly advert?: { readonly brokers: readonly { readonly ways: readonly { readonly path: string[] }[] }[] };
   readonly refused?: readonly unknown[];
   readonly progress?: { readonly refused: readonly unknown[] };
 }
@@ -95,14 +95,10 @@ export class LinkWatch {
     else if (destination !== undefined) this.#readMessage(frame, destination, from, to);
   }
 
-  #readControl(
-    { type, announcement, progress, refused = progress?.refused ?? [] }: Control,
-    from: string,
-    to: string,
-  ): void {
+  #readControl({ type, advert, progress, refused = progress?.refused ?? [] }: Control, from: string, to: string): void {
     if (type === 'ended') this.#events.count('series ended');
     if (refused.length > 0) this.#events.count('transfers refused');
-    for (const { path } of announcement?.brokers.flatMap(({ ways }) => ways) ?? [])
+    for (const { path } of advert?.brokers.flatMap(({ ways }) => ways) ?? [])
       if (new Set([to, ...path]).size <= path.length)
         this.#report('no route has a loop', `${from} announces the route ${path.join()} to ${to}`);
   }
