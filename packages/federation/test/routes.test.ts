@@ -111,3 +111,11 @@ t.test('forwardableFor counts the credit of other brokers, and not that of the a
   t.equal(both.forwardableFor('/queue/q', 'b', 0), 0);
   t.end();
 });
+
+t.test('a topic message without demand takes another link to the same neighbour if the first excludes it', (t) => {
+  const links = [link('queues', 'b', 1, { passes: () => false }), link('topics', 'b', 1)];
+  const router = routes(links, { queues: { path: ['b'] } });
+  const { byLink } = router.routeTopicMessage({ ...message, destination: '/topic/ended' }, ['b'], 1000);
+  t.same([...byLink], [['topics', ['b']]]);
+  t.end();
+});

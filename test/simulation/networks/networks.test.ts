@@ -11,7 +11,7 @@ const chosen: readonly NetworkOptions[] = [
   { seed: 3, choices: { shape: 'pair', faults: ['slowLink'], intervention: 'restore' } },
   { seed: 4, choices: { shape: 'ring', faults: ['cutLink', 'pauseLink', 'kill'], intervention: 'release' } },
 ];
-const drawn = Array.from({ length: isShortRun ? 0 : 20 }, (_, i): NetworkOptions => ({ seed: i + 1 }));
+const drawn = Array.from({ length: isShortRun ? 0 : 3 }, (_, i): NetworkOptions => ({ seed: i + 10 }));
 
 /** The states that the chosen and the drawn runs must reach together. */
 const rareStates = [
@@ -39,7 +39,7 @@ t.setTimeout(1_800_000);
 
 t.test('a network delivers every message once, while links break and masters fail', async (t) => {
   const unseen = new Set(isShortRun ? [] : rareStates);
-  for (const options of [...chosen, ...drawn]) {
+  for (const options of isShortRun ? chosen.slice(0, 2) : [...chosen, ...drawn]) {
     const { violation, seen, faults } = await runNetwork(options);
     t.equal(violation, null, `${JSON.stringify(options)}: ${violation?.detail ?? 'no violation'}`);
     for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);

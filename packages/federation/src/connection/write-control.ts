@@ -8,6 +8,7 @@ import type {
   ExclusiveClaim,
   FormerClaims,
 } from '../demand/demand-route.ts';
+import type { LinkFilterOptions } from '../demand/link-filter.ts';
 import type { LinkMessage } from '../link/messages.ts';
 
 /** Messages between two brokers other than the transferred broker messages. */
@@ -60,6 +61,11 @@ function groupRoutes({ isComplete, brokers }: DemandAnnouncement): unknown {
     return { broker, ways: [...byPath.values()], unset };
   };
   return { whole: isComplete, brokers: brokers.map(groupByPath) };
+}
+
+function readFilter(value: unknown): LinkFilterOptions {
+  const { include, exclude } = readObject(value);
+  return { include: readArray(include, readString), exclude: readArray(exclude, readString) };
 }
 
 function readWant(value: unknown): BrokerDemand | null {
@@ -182,6 +188,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['locates'] === true ? { locates: true } : {}),
         ...(fields['closesAccounts'] === true ? { closesAccounts: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
+        ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
       };
     case 'demand':
       return { type, announcement: readAnnouncement(fields['advert']) };

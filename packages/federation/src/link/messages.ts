@@ -1,6 +1,7 @@
 import type { RefusedNumber, SeriesId, SeriesProgress, LinkCommand } from '@lockstep/core';
 
 import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
+import type { LinkFilterOptions } from '../demand/link-filter.ts';
 
 /** The first message in either direction of a connection. */
 export interface LinkHello {
@@ -19,6 +20,8 @@ export interface LinkHello {
   readonly closesAccounts?: boolean;
   /** Those of the other side, which a new master there does not know. */
   readonly formerClaims?: FormerClaims;
+  /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
+  readonly filter?: LinkFilterOptions;
 }
 
 /**

@@ -198,6 +198,11 @@ export class MessageRouter {
     const wanted = this.#demand.routesFor(destination).find((found) => found.broker === broker);
     const found = wanted ?? this.#demand.findRoute(presenceDestination, broker);
     const link = found && this.#links.get(found.link);
-    return link?.passes(destination, bytes, nowMs) === true ? link : undefined;
+    if (link === undefined || link.passes(destination, bytes, nowMs)) return link;
+    if (wanted !== undefined) return undefined;
+    // The general route ignores filters, and the neighbour may have another link for this topic.
+    return [...this.#links.values()].find(
+      (other) => other.peer === link.peer && other.passes(destination, bytes, nowMs),
+    );
   }
 }

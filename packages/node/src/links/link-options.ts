@@ -97,6 +97,12 @@ function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders
   return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }
 
+/** Adds the filter of a duplex link to its hello: only the broker that sends a message can hold it back. */
+export function withFilter(hello: LinkHello, link: LinkSettings | undefined): LinkHello {
+  if (link?.peer !== 'lockstep' || !link.duplex || link.include.length + link.exclude.length === 0) return hello;
+  return { ...hello, filter: filterOf(link) };
+}
+
 /**
  * Options of the local end of a link that another broker has opened. That broker decides about directions and filters.
  */
@@ -110,7 +116,7 @@ export function incomingLinkOptions(hello: LinkHello): BrokerLink {
     connects: false,
     sends: hello.takes,
     takes: hello.sends,
-    filter: passAll,
+    filter: hello.filter === undefined ? passAll : new LinkFilter(hello.filter),
     statics: [],
     preferLocal: true,
   };

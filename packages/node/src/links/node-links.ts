@@ -20,7 +20,7 @@ import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
 import type { LinkTransport, LinkTransportEvents, EstablishedTransport } from './link-transport.ts';
-import { incomingLinkOptions, networkOptions, outgoingLinkOptions } from './link-options.ts';
+import { incomingLinkOptions, networkOptions, outgoingLinkOptions, withFilter } from './link-options.ts';
 import { WakeTimer } from '../wake-timer.ts';
 import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
@@ -86,7 +86,7 @@ export class NodeLinks implements ConnectionHost {
    * value is the hello.
    */
   readonly #unnamed = new Map<LinkTransport, LinkHello | null>();
-  /** Links that other brokers have opened, each with the directions in which messages pass. */
+  /** Links that other brokers have opened, each with its directions and filter. */
   readonly #incomingDirections = new Map<string, string>();
   /** Incarnation of the broker that last opened each of these links. */
   readonly #incarnations = new Map<string, number>();
@@ -266,7 +266,9 @@ export class NodeLinks implements ConnectionHost {
   }
 
   send(name: string, message: LinkMessage<ForwardedMessage>): void {
-    this.#connections.get(name)?.send(message);
+    this.#connections
+      .get(name)
+      ?.send(message.type === 'hello' ? withFilter(message, this.#settings.get(name)) : message);
   }
 
   close(name: string, reason: string): void {
@@ -349,7 +351,7 @@ export class NodeLinks implements ConnectionHost {
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
     const name = incomingLinkName(hello);
-    const directions = `${hello.sends} ${hello.takes}`;
+    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter]);
     const previous = this.#connections.get(name);
     if (previous !== undefined && this.#incarnations.get(name) !== hello.incarnation) {
       // Another broker with a copied configuration: it must not take the messages of the one that is connected.
