@@ -108,6 +108,8 @@ function isSettled({ replica }: Broker, lost: LogPosition): boolean {
   const queues = [...replica.removedLostFrom(lost)];
   // A message to a topic is in several queues. The lost entry does not show in which.
   const isOfTopic = queues.length > 0 && queues.every((queue) => replica.topicOf(queue) !== null);
+  // Nor does it show which other brokers were to get it.
+  if (isOfTopic && replica.hasLinked) return false;
   return isOfTopic ? replica.boundQueues().every((queue) => queues.includes(queue)) : queues.length > 0;
 }
 
