@@ -250,9 +250,10 @@ export class EdgeSessions {
   /** Records topic messages that wait outside the log for earlier requests of their session. */
   #recordUnlogged(session: EdgeSession, messages: readonly TopicPublication[]): void {
     const { state } = this.#parts;
-    for (const { part, destination } of messages) {
+    for (const { part } of messages) {
       if (part !== null) continue;
-      if (state.links.hasRemoteDemand(destination)) session.unloggedSince = -1;
+      // Another broker may ask for the topic while the message waits.
+      if (state.links.hasLinked) session.unloggedSince = -1;
       else session.unloggedSince ||= storedTopicsVersion(state);
     }
   }
