@@ -59,5 +59,11 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'compaction uses the current live records instead of those in the snapshot': 2,
   'no snapshot is taken while the disk is behind': 8,
   'a snapshot lacks a live record': 2,
+  'received topic messages are not recorded': 2,
+  'the record of received topic messages is lost with the master': 2,
+  'interests are lost with the master': 4,
+  'new credit of a link resumes no queue': 2,
+  'a topic copy for one link ends the forward for all brokers': 4,
+  'a link drops the mark of a redelivery': 2,
   'a forwarded topic message overtakes those in the log': 5,
 };

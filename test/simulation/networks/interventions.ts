@@ -101,7 +101,8 @@ function drawByte({ survey: { log, records, paths } }: OfflineData, random: SimR
 }
 
 /** Flips a bit, and runs `lockstep repair --yes`. The ledger learns how many messages the report admits. */
-async function damageAndRepair({ random, ledger, events, log }: NetworkStage, process: SimProcess): Promise<void> {
+async function damageAndRepair(stage: NetworkStage, process: SimProcess): Promise<void> {
+  const { random, ledger, events, log } = stage;
   const intact = await survey(process);
   if (intact.survey.records.count === 0) return;
   process.host.device.rot(...drawByte(intact, random), 1 << random.below(8));
@@ -113,6 +114,9 @@ async function damageAndRepair({ random, ledger, events, log }: NetworkStage, pr
   log?.(process.host.name, `repair: ${JSON.stringify(data.damages)}: ${report}`);
   if (damages.length === 0) return;
   if (data.state.broker.replica.linkRecovery.isUnfinished) events.count('repairs that affect links');
+  const kept = data.state.broker.replica.boundQueues();
+  for (const queue of intact.state.broker.replica.boundQueues())
+    if (!kept.includes(queue)) stage.onLostSubscription(queue);
   await repairDisk(process.disk, data, async () => {}, process);
   const [left] = (await survey(process)).damages.filter(({ kind }) => kind !== 'torn');
   if (left !== undefined) throw new InvariantViolation('a damaged record can be repaired', left.detail);

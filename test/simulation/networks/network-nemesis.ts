@@ -23,6 +23,8 @@ export interface NetworkStage {
   readonly log: NetworkLog | null;
   /** Called when a broker returns with an older state. */
   readonly onRestore: () => void;
+  /** Called with the queue of a durable subscription that a repair has lost. */
+  readonly onLostSubscription: (queue: string) => void;
 }
 
 /** Starts a fault and returns the function that ends it, or null if the fault is impossible now. */

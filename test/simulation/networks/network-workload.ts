@@ -34,9 +34,8 @@ export interface WorkloadContext {
   readonly ledger: Ledger;
   readonly events: EventCounter;
   readonly random: SimRandom;
-  /** Whether a fault is in effect, and whether there has been any. */
+  /** Whether a fault is in effect. */
   readonly isFaulty: () => boolean;
-  readonly hasHadFaults: () => boolean;
 }
 
 /** The clients of a network. Consumers and subscribers begin at once, and producers with `begin`. */
@@ -118,6 +117,12 @@ export class NetworkWorkload {
       if (receiver instanceof Subscriber && receiver.inbox !== null) receiver.inbox.owedFrom = Infinity;
   }
 
+  /** A repair has lost the entry that created this durable subscription, and with it the later messages. */
+  loseDurable(queue: string): void {
+    for (const inbox of this.#context.ledger.inboxes)
+      if (queue.includes(inbox.name.split(' ')[0]!) && inbox.name.startsWith('durable')) inbox.owedFrom = Infinity;
+  }
+
   #featureContext(brokers: readonly SimBroker[]): FeatureContext {
     return {
       clients: this.#clients,
@@ -192,7 +197,7 @@ export class NetworkWorkload {
     const context = this.#featureContext([broker]);
     const name = `consumer${this.receivers.length}`;
     const check = (frame: Frame): null => {
-      this.#context.ledger.delivered(inbox, frame, broker.id, inbox !== this.#queueInbox && this.#isOrdered(inbox));
+      this.#context.ledger.delivered(inbox, frame, broker.id, inbox !== this.#queueInbox && this.#isOrdered);
       return null;
     };
     const options = { destination, checker: null, check, transactions: true, holdMs: [0, 0, 10, 50, 300], ...more };
@@ -206,16 +211,15 @@ export class NetworkWorkload {
     const broker = this.#random.pick(brokers);
     const name = `subscriber${this.receivers.length}`;
     const destination = this.#random.pick(subscribedNames);
-    const subscriber = new Subscriber(name, broker.id, destination, ledger, (inbox) => this.#isOrdered(inbox));
+    const subscriber = new Subscriber(name, broker.id, destination, ledger, () => this.#isOrdered);
     this.receivers.push(subscriber.start(this.#featureContext([broker]), name));
     return subscriber;
   }
 
-  /** Messages can overtake each other only after a refusal or on different routes. Routes change after faults, and while they spread. */
-  #isOrdered({ owedFrom }: Inbox): boolean {
-    const { scenario, hasHadFaults, events } = this.#context;
-    if (events.counts.has('transfers refused')) return false;
-    return scenario.hasSingleRoutes || (!hasHadFaults() && owedFrom === 0);
+  /** Messages can overtake each other after a refusal, and on different routes, which change with the demand. */
+  get #isOrdered(): boolean {
+    const { scenario, events } = this.#context;
+    return scenario.hasSingleRoutes && !events.counts.has('transfers refused');
   }
 
   #move(everyMs: number): void {

@@ -11,7 +11,14 @@ const chosen: readonly NetworkOptions[] = [
   { seed: 3, choices: { shape: 'pair', faults: ['slowLink'], intervention: 'restore' } },
   { seed: 4, choices: { shape: 'ring', faults: ['cutLink', 'pauseLink', 'kill'], intervention: 'release' } },
 ];
-const drawn = Array.from({ length: isShortRun ? 0 : 3 }, (_, i): NetworkOptions => ({ seed: i + 10 }));
+/** Seeds that have found a bug, and one with one-way links and requests. */
+const drawn: readonly NetworkOptions[] = [
+  { seed: 7 },
+  // The first messages of two topics reached a new subscription to a pattern in the wrong order.
+  { seed: 204 },
+  // A repair reported no loss, although another broker had not received the lost topic message.
+  { seed: 220 },
+];
 
 /** The states that the chosen and the drawn runs must reach together. */
 const rareStates = [

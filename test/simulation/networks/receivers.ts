@@ -86,10 +86,10 @@ export class Subscriber extends Receiver {
   knownForMs: number | null = null;
   readonly #name: string;
   readonly #ledger: Ledger;
-  readonly #isOrdered: (inbox: Inbox) => boolean;
+  readonly #isOrdered: () => boolean;
   #connections = 0;
 
-  constructor(name: string, broker: string, destination: string, ledger: Ledger, isOrdered: (inbox: Inbox) => boolean) {
+  constructor(name: string, broker: string, destination: string, ledger: Ledger, isOrdered: () => boolean) {
     super(broker, destination);
     this.#name = name;
     this.#ledger = ledger;
@@ -110,7 +110,7 @@ export class Subscriber extends Receiver {
     const { inbox } = this;
     if (inbox === null) return;
     if (frame.command === 'RECEIPT') this.knownForMs = 0;
-    if (frame.command === 'MESSAGE') this.#ledger.delivered(inbox, frame, this.broker, this.#isOrdered(inbox));
+    if (frame.command === 'MESSAGE') this.#ledger.delivered(inbox, frame, this.broker, this.#isOrdered());
     const error = frame.command === 'ERROR' ? (frame.header('message') ?? '') : null;
     if (error !== null && !error.includes('may have missed messages')) this.errors.push(`${inbox.name}: ${error}`);
   }

@@ -73,13 +73,13 @@ class NetworkRun {
       watch,
       random: random.fork('faults'),
       log: networkLog,
+      onLostSubscription: (queue) => this.#workload.loseDurable(queue),
       onRestore: () => this.#workload.forgetSubscriptions(),
     });
     this.#workload = new NetworkWorkload({
       ...shared,
       random: random.fork('clients'),
       isFaulty: () => this.#nemesis.isFaulty,
-      hasHadFaults: () => this.#nemesis.faultCounts.size > 0,
     });
     this.#step = stepper(brokers[0]!, ...brokers.slice(1));
   }
