@@ -2,21 +2,28 @@ import { rmSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 
+import {
+  brokenBuildNames,
+  brokenBuilds,
+  conduct,
+  describeTotals,
+  hasFakeTime,
+  listCounts,
+  missingPackages,
+  namedScenarios,
+  nemeses,
+  processNemeses,
+  randomFaults,
+  renderPage,
+  ResultsFile,
+  startActiveMq,
+  startLockstep,
+  startRabbitMq,
+  summarize,
+} from '@lockstep/test/chaos';
+import type { BrokenBuild, Nemesis, Scenario, System } from '@lockstep/test/chaos';
 import { buildReleased, newestRelease, SimRandom } from '@lockstep/test/harness';
 
-import { brokenBuildNames, brokenBuilds } from './chaos/broken-builds.ts';
-import type { BrokenBuild } from './chaos/broken-builds.ts';
-import { missingPackages } from './chaos/clients/program-client.ts';
-import { conduct } from './chaos/conductor.ts';
-import { hasFakeTime, nemeses } from './chaos/nemeses/index.ts';
-import type { Nemesis } from './chaos/nemeses/nemesis.ts';
-import { processNemeses } from './chaos/nemeses/process-nemeses.ts';
-import { renderPage } from './chaos/report/page.ts';
-import { ResultsFile } from './chaos/report/results-file.ts';
-import { describeTotals, listCounts, summarize } from './chaos/report/summary.ts';
-import { startLockstep } from './chaos/systems/lockstep.ts';
-import { startActiveMq, startRabbitMq } from './chaos/systems/peers.ts';
-import type { System } from './chaos/systems/system.ts';
 import { commandOf, list, Option, positiveNumber, print, wholeNumber } from './shared/command-line.ts';
 
 const program = commandOf(
@@ -25,6 +32,11 @@ const program = commandOf(
 
 Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.keys(processNemeses).join(', ')}.`,
 )
+  .addOption(
+    new Option('--scenario <name>', 'a scenario with fixed faults, instead of random faults')
+      .choices(Object.keys(namedScenarios))
+      .conflicts(['seconds', 'nemesis', 'setup', 'peers', 'broken']),
+  )
   .option('--seconds <n>', 'duration of the faults in each run, in seconds', positiveNumber, 60)
   .option('--runs <n>', 'number of runs, each with the next seed', positiveNumber, 1)
   .option('--parallel <n>', 'number of runs at the same time', positiveNumber, 1)
@@ -53,7 +65,8 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
 const options = program.opts();
 
 const broken: BrokenBuild | null = options.broken === undefined ? null : brokenBuilds[options.broken];
-const names = options.nemesis ?? broken?.nemeses ?? Object.keys(nemeses);
+const named = options.scenario === undefined ? null : namedScenarios[options.scenario]!;
+const names = named === null ? (options.nemesis ?? broken?.nemeses ?? Object.keys(nemeses)) : [];
 const unknown = names.find((name) => !(name in nemeses));
 if (unknown !== undefined) program.error(`error: there is no fault ${unknown}`);
 if (names.includes('clock') && !hasFakeTime())
@@ -86,42 +99,41 @@ interface Job {
 const results = openResults();
 const running = new Set<System>();
 
-/** The same seed gives the same faults, although their effects depend on the speed of the processes. */
-function jobOf<S extends System>(
+function jobOf(name: string, seed: number, scenario: Scenario): Job {
+  const run = async (): Promise<void> => {
+    const system = await scenario.start();
+    running.add(system);
+    let mustKeep = true;
+    try {
+      const onFault = (what: string): void => print(`${name}, seed ${seed}: ${what}`);
+      const { history, verdict } = await conduct(system, scenario.acts(system), onFault);
+      const summary = summarize(name, seed, history.events, verdict);
+      results.add(summary);
+      const isFine = broken === null ? summary.isClean : summary.broken[broken.breaks]! > 0;
+      mustKeep = !isFine;
+      if (mustKeep) history.save(system.directories[0]!);
+      print(`${name}, seed ${seed}: ${summary.isClean ? 'passed' : 'FAILED'}; ${listCounts(summary.counts)}`);
+      if (!summary.isClean) print(`  violations: ${listCounts(summary.broken)}`);
+      if (broken !== null) print(`  the checker has ${isFine ? '' : 'NOT '}detected the bug`);
+      if (!isFine && (named !== null || name.startsWith('Lockstep'))) process.exitCode = 1;
+    } finally {
+      running.delete(system);
+      await system.stop(mustKeep);
+      if (mustKeep) print(`  logs, data and history: ${system.directories.join(', ')}`);
+    }
+  };
+  return { name, seed, run };
+}
+
+function randomJob<S extends System>(
   name: string,
   seed: number,
   start: () => Promise<S>,
   from: Readonly<Record<string, Nemesis<S>>>,
 ): Job {
-  const run = async (): Promise<void> => {
-    const chosen = Object.fromEntries(Object.entries(from).filter(([kind]) => names.includes(kind)));
-    const system = await start();
-    running.add(system);
-    let mustKeep = true;
-    try {
-      const { history, verdict } = await conduct(system, {
-        seconds: options.seconds,
-        paceMs: options.pace,
-        random: new SimRandom(seed),
-        nemeses: chosen,
-        onFault: (what) => print(`${name}, seed ${seed}: ${what}`),
-      });
-      const summary = summarize(name, seed, history.events, verdict);
-      results.add(summary);
-      const isFine = broken === null ? summary.isClean : summary.broken[broken.breaks]! > 0;
-      mustKeep = !isFine;
-      if (mustKeep) history.save(system.directory);
-      print(`${name}, seed ${seed}: ${summary.isClean ? 'passed' : 'FAILED'}; ${listCounts(summary.counts)}`);
-      if (!summary.isClean) print(`  violations: ${listCounts(summary.broken)}`);
-      if (broken !== null) print(`  the checker has ${isFine ? '' : 'NOT '}detected the bug`);
-      if (!isFine && name.startsWith('Lockstep')) process.exitCode = 1;
-    } finally {
-      running.delete(system);
-      await system.stop(mustKeep);
-      if (mustKeep) print(`  logs, data and history: ${system.directory}`);
-    }
-  };
-  return { name, seed, run };
+  const chosen = Object.fromEntries(Object.entries(from).filter(([kind]) => names.includes(kind)));
+  const plan = { seconds: options.seconds, paceMs: options.pace, random: new SimRandom(seed), nemeses: chosen };
+  return jobOf(name, seed, randomFaults(name, start, plan));
 }
 
 function lockstepJob(seed: number): Job {
@@ -133,17 +145,17 @@ function lockstepJob(seed: number): Job {
   const start = async (): ReturnType<typeof startLockstep> => startLockstep(upgrades ? { ...setup, released } : setup);
   const isPossible = (kind: string): boolean => (kind !== 'lookups' || secured) && (kind !== 'upgrade' || upgrades);
   const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => isPossible(kind)));
-  return jobOf(secured ? 'Lockstep, secured' : 'Lockstep', seed, start, possible);
+  return randomJob(secured ? 'Lockstep, secured' : 'Lockstep', seed, start, possible);
 }
 
 const firstSeed = options.seed ?? Date.now() % 1_000_000;
 const jobs = Array.from({ length: options.runs }, (_, i) => firstSeed + i)
   .flatMap((seed) => [
-    lockstepJob(seed),
+    named === null ? lockstepJob(seed) : jobOf(options.scenario!, seed, named({ seed, paceMs: options.pace })),
     ...(options.peers
       ? [
-          jobOf('RabbitMQ, quorum queues', seed, startRabbitMq, processNemeses),
-          jobOf('ActiveMQ, shared store', seed, startActiveMq, processNemeses),
+          randomJob('RabbitMQ, quorum queues', seed, startRabbitMq, processNemeses),
+          randomJob('ActiveMQ, shared store', seed, startActiveMq, processNemeses),
         ]
       : []),
   ])
@@ -164,8 +176,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
     const stopped = Promise.allSettled([writeReport(), ...systems.map(async (system) => system.stop(true))]);
     void stopped.then(() => {
       // Nothing runs between the two, so no client or watcher misses its files.
-      for (const { directory, linkedDirectory = directory } of systems)
-        for (const path of [directory, linkedDirectory]) rmSync(path, { recursive: true, force: true });
+      for (const path of systems.flatMap(({ directories }) => directories))
+        rmSync(path, { recursive: true, force: true });
       process.exit(130);
     });
   });

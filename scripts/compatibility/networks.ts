@@ -1,5 +1,6 @@
-import { waitForLinks, systems, tallyKey, tallyRows, trials } from '@lockstep/test/compatibility';
-import type { Tally } from '@lockstep/test/compatibility';
+import { conduct, products, tallyOf, trials } from '@lockstep/test/chaos';
+import type { Tally } from '@lockstep/test/chaos';
+import { tallyKey, tallyRows } from '@lockstep/test/compatibility';
 
 import { print } from '../shared/command-line.ts';
 import type { Observation } from './observation.ts';
@@ -12,13 +13,15 @@ export async function observeNetworks({
 }: Observation): Promise<ReadonlyMap<string, Tally>> {
   const seen = new Map<string, Tally>();
   for (const trial of trials.filter(({ name }) => wants(name))) {
-    for (const { name, link } of systems.filter((system) => wantsSystem(system.name))) {
+    for (const { name, link } of products.filter((system) => wantsSystem(system.name))) {
       print(`${trial.name}: ${name}`);
       const brokers = await link(trial.shape);
-      const stop = stopAtSignal(brokers);
+      const stop = stopAtSignal({ stop: async () => brokers.stop(false) });
       try {
-        await waitForLinks(brokers);
-        seen.set(tallyKey(trial.name, name), await trial.run(brokers));
+        const result = await conduct(brokers, [trial.act(brokers)]);
+        const [reason] = result.verdict.unavailable!;
+        if (reason !== undefined) throw new Error(`the trial has not ended: ${reason}`);
+        seen.set(tallyKey(trial.name, name), tallyOf(result));
       } finally {
         await stop();
       }

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { transferMastership } from '@lockstep/test/chaos';
+import type { Place } from '@lockstep/test/chaos';
 import { Network, nodeOptionsFor, patientSettings, until } from '@lockstep/test/harness';
 import type { Launch, ProcessCluster, ProcessNode, SourceEdit } from '@lockstep/test/harness';
 
-import { transferMastership } from '../chaos/nemeses/lockstep-nemeses.ts';
-import type { Place } from '../chaos/systems/system.ts';
 import { parseMetrics } from './metrics.ts';
 import type { Metrics } from './metrics.ts';
 import type { MemoryInUse } from './memory-worker.ts';

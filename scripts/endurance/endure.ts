@@ -1,10 +1,7 @@
+import { History, isClean, judge, lockstepDialect, monotonicMs } from '@lockstep/test/chaos';
+import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 import { until } from '@lockstep/test/harness';
 
-import { isClean, judge } from '../chaos/check/verdict.ts';
-import type { Verdict } from '../chaos/check/verdict.ts';
-import type { ClientContext } from '../chaos/clients/connection.ts';
-import { History, monotonicMs } from '../chaos/history.ts';
-import { lockstepDialect } from '../chaos/systems/lockstep.ts';
 import type { Brokers } from './brokers.ts';
 import { NodeProbe } from './node-sample.ts';
 import type { NodeSample } from './node-sample.ts';

@@ -1,9 +1,5 @@
-import type { ClientContext } from '../chaos/clients/connection.ts';
-import { Consumer } from '../chaos/clients/consumer.ts';
-import { Producer } from '../chaos/clients/producer.ts';
-import { History } from '../chaos/history.ts';
-import { judge } from '../chaos/check/verdict.ts';
-import type { Verdict } from '../chaos/check/verdict.ts';
+import { Consumer, History, judge, Producer } from '@lockstep/test/chaos';
+import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 
 export const permanentQueue = '/queue/endurance-permanent';
 

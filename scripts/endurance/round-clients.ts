@@ -1,9 +1,5 @@
-import type { ClientContext } from '../chaos/clients/connection.ts';
-import { Consumer } from '../chaos/clients/consumer.ts';
-import type { ConsumerPlan } from '../chaos/clients/consumer.ts';
-import { Producer } from '../chaos/clients/producer.ts';
-import type { ProducerPlan } from '../chaos/clients/producer.ts';
-import { Relay } from '../chaos/clients/relay.ts';
+import { Consumer, Producer, Relay } from '@lockstep/test/chaos';
+import type { ClientContext, ConsumerPlan, ProducerPlan } from '@lockstep/test/chaos';
 
 type ProducerOptions = Omit<ProducerPlan, 'first' | 'name' | 'paceMs'> & { readonly paceMs?: number };
 

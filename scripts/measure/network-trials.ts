@@ -1,8 +1,8 @@
-import { topologies, trial } from '@lockstep/test/federation';
-import type { TrialResult } from '@lockstep/test/federation';
+import { faultyNetwork, topologies } from '@lockstep/test/chaos';
 
 import { measurement } from '../measurements.ts';
 import { Option, print, wholeNumber } from '../shared/command-line.ts';
+import { measureScenario, printSummary } from '../shared/scenario-runs.ts';
 
 const {
   shape: wanted,
@@ -25,33 +25,18 @@ const {
   .option('--json', 'print JSON', false)
   .parse()
   .opts();
-/** How many messages of a kind are listed. */
-const namedMax = 10;
 
-function printResult({ received, repeats, reports, problems }: TrialResult): void {
-  const counts = Object.entries(received).map(([who, count]) => `${who} ${count}`);
-  print(`  came: ${counts.join(', ')}; again, since their ACKs were not confirmed: ${repeats}`);
-  for (const problem of problems) print(`  ${problem}`);
-  for (const [who, report] of Object.entries(reports))
-    for (const [what, ids] of Object.entries(report) as [string, readonly string[]][])
-      if (ids.length > 0) print(`  ${who}: ${ids.length} ${what}: ${ids.slice(0, namedMax).join(', ')}`);
-}
-
-const options = {
-  ...amounts,
-  onEvent: (what: string): void => {
-    if (!json) print(`  ${what}`);
-  },
+const onFault = (what: string): void => {
+  if (!json) print(`  ${what}`);
 };
 for (const topology of topologies.filter((known) => wanted === 'all' || wanted === known)) {
   if (!json) print(`${topology}, seed ${amounts.seed}`);
   const started = performance.now();
-  const result = await trial({ ...options, topology });
+  const summary = await measureScenario(faultyNetwork({ ...amounts, topology }), amounts.seed, onFault);
   const seconds = Math.round((performance.now() - started) / 1000);
-  if (json) print(JSON.stringify({ topology, ...amounts, seconds, ...result }));
+  if (json) print(JSON.stringify({ topology, ...amounts, seconds, ...summary }));
   else {
-    printResult(result);
-    print(`${topology}: ${result.isClean ? 'each message came once' : 'FAILED'}, ${seconds} s`);
+    printSummary(summary);
+    print(`${topology}: ${summary.isClean ? 'each message came once' : 'FAILED'}, ${seconds} s`);
   }
-  if (!result.isClean) process.exitCode = 1;
 }

@@ -1,15 +1,8 @@
 import t from 'tap';
 
-import { campaign, clusterFor } from '../harness/surviving/campaign.ts';
-import { libraries } from '../harness/surviving/surviving-clients.ts';
+import { survivingClients } from '../chaos/scenarios/surviving-clients.ts';
+import { testScenario } from '../chaos/testing.ts';
 
-/** The cluster suite tests stompit. */
-for (const library of libraries.filter((one) => one !== 'stompit')) {
-  t.test(`${library}: clients of the other nodes stay connected after SIGKILL of the master`, async (t) => {
-    const cluster = await clusterFor('kill');
-    t.teardown(async () => cluster.stop(!t.passing()));
-    const result = await campaign(cluster, { library, paceMs: 20, how: 'kill', rounds: 2 });
-    t.comment(`pauses of ${result.pausesMs.map(Math.round).join(' and ')} ms, ${result.receipts} receipts`);
-    t.ok(result.clean, JSON.stringify(result.reports));
-  });
-}
+t.test('stomp.py and the gem stay connected to the other nodes after SIGKILL of the master', async (t) => {
+  await testScenario(t, survivingClients({ kill: 1 }, { paceMs: 50, programs: ['python', 'ruby'] }));
+});

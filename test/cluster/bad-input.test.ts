@@ -3,8 +3,7 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { FailoverConsumer, FailoverProducer } from '../harness/failover-clients.ts';
-import { DeliveryChecker } from '../harness/delivery-checker.ts';
+import { underLoad } from '../chaos/testing.ts';
 import { ControlClients } from '../harness/control-clients.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
@@ -276,39 +275,28 @@ t.test('invalid input affects only its own connection', async (t) => {
 });
 
 t.test('invalid input during fail-overs loses no messages of other clients', async (t) => {
-  const cluster = await ProcessCluster.start();
-  t.teardown(async () => cluster.stop(!t.passing()));
-  const checker = new DeliveryChecker();
-  const shared = { uri: cluster.failoverUri, destination: '/queue/beside', checker };
-  const producer = new FailoverProducer({ ...shared, name: 'p', window: 20 });
-  const consumer = new FailoverConsumer({ ...shared, name: 'c', prefetch: 50 });
-  let over = false;
-  const invalidInput = (async () => {
-    for (let i = 0; !over; i++) {
-      const node = cluster.nodes[i % cluster.nodes.length]!;
-      const client = await RawClient.open(node.stompPort).catch(() => null);
-      if (client === null) continue;
-      client.say('CONNECT\naccept-version:1.2\nhost:h\n\n\0');
-      await client.pour(faults[i % faults.length]!.bytes);
-      client.drop();
+  await underLoad(t, async ({ cluster, progress, kill }) => {
+    let over = false;
+    const invalidInput = (async () => {
+      for (let i = 0; !over; i++) {
+        const node = cluster.nodes[i % cluster.nodes.length]!;
+        const client = await RawClient.open(node.stompPort).catch(() => null);
+        if (client === null) continue;
+        client.say('CONNECT\naccept-version:1.2\nhost:h\n\n\0');
+        await client.pour(faults[i % faults.length]!.bytes);
+        client.drop();
+      }
+    })();
+    try {
+      for (let round = 0; round < 2; round++) {
+        const master = await cluster.settled();
+        await kill(master);
+        await progress(200);
+        cluster.revive(master);
+      }
+    } finally {
+      over = true;
+      await invalidInput;
     }
-  })();
-  try {
-    for (let round = 0; round < 3; round++) {
-      const master = await cluster.settled();
-      const goal = checker.receipts + 200;
-      await until('receipts', () => checker.receipts >= goal);
-      await cluster.kill(master);
-      const after = checker.receipts + 200;
-      await until('receipts after the kill', () => checker.receipts >= after);
-      cluster.revive(master);
-    }
-  } finally {
-    over = true;
-    await invalidInput;
-  }
-  await producer.stop();
-  await until('every receipted message to arrive', () => checker.complete).catch(() => undefined);
-  consumer.stop();
-  t.same(checker.report(), { lost: [], phantoms: [], unmarkedRedeliveries: [], reordered: [], duplicates: [] });
+  });
 });

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { underLoad } from '../chaos/testing.ts';
 import { AlarmWatch } from '../harness/alarm-watch.ts';
 import { mayMount, ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { until } from '../harness/until.ts';
 
 const mebibyte = 1024 * 1024;
@@ -36,15 +36,17 @@ function logOf(node: ProcessNode): string {
 }
 
 t.test('a master that cannot write stops with a remedy, and a slave takes over without losing messages', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
+  await underLoad(t, async ({ cluster, progress, run }) => {
     const master = await cluster.settled();
     const child = master.process!;
     const ended = new Promise((resolve) => child.once('close', resolve));
     // A test runner's own handler would let SIGXFSZ end the process.
     t.notMatch(readFileSync(`/proc/${child.pid}/environ`, 'utf8'), 'NODE_OPTIONS');
     // From now on none of its files may grow: the next write fails, as on a full disk.
-    execFileSync('prlimit', ['--pid', String(child.pid), '--fsize=1']);
-    await ended;
+    await run.fault('full', `full disk of ${master.id}`, async () => {
+      execFileSync('prlimit', ['--pid', String(child.pid), '--fsize=1']);
+      await ended;
+    });
     t.same({ code: child.exitCode, signal: child.signalCode }, { code: 1, signal: null });
     await until('the last line', () => logOf(master).includes('this node stops'));
     t.match(

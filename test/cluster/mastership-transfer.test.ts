@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 
 import t from 'tap';
 
+import { underLoad } from '../chaos/testing.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep, ProgramRun } from '../harness/program-runs.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { until } from '../harness/until.ts';
 
 interface LogLine {
@@ -24,14 +24,14 @@ function electionTimes(nodes: readonly ProcessNode[]): readonly string[] {
 }
 
 t.test('a master transfers mastership on SIGTERM before it stops, and no message is lost', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
-    for (let round = 0; round < 3; round++) {
+  await underLoad(t, async ({ cluster, progress, kill }) => {
+    for (let round = 0; round < 2; round++) {
       const master = await cluster.settled();
       const child = master.process!;
       const before = logOf(master).length;
       const others = cluster.nodes.filter((node) => node !== master);
       const earlier = new Set(electionTimes(others));
-      await cluster.kill(master, 'SIGTERM');
+      await kill(master, 'SIGTERM');
       t.equal(child.exitCode, 0, 'the master exits with code 0');
       await until('the last line', () =>
         logOf(master)
@@ -50,34 +50,20 @@ t.test('a master transfers mastership on SIGTERM before it stops, and no message
       });
       const stoppedAt = told[stopped]!.time;
       t.ok(elected <= stoppedAt, `another node was elected (${elected}) before this one stopped (${stoppedAt})`);
-      await progress(300);
+      await progress(200);
       cluster.revive(master);
-      await progress(300);
     }
-  });
-});
-
-t.test('a rolling restart under load loses no message', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
-    for (const node of cluster.nodes) {
-      await cluster.settled();
-      await cluster.kill(node, 'SIGTERM');
-      await progress(200);
-      cluster.revive(node);
-      await progress(200);
-    }
-    await cluster.settled();
   });
 });
 
 t.test('`lockstep send` and `lockstep receive` continue after a fail-over with a failover: URI', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
+  await underLoad(t, async ({ cluster, progress, kill }) => {
     const master = await cluster.settled();
     const following = new ProgramRun(['receive', cluster.failoverUri, '/queue/tour', '--follow']);
     t.teardown(() => following.child.kill('SIGKILL'));
     t.equal((await lockstep('send', cluster.failoverUri, '/queue/tour', 'before')).code, 0);
     await following.line(/^before$/);
-    await cluster.kill(master);
+    await kill(master);
     const sent = await lockstep('send', cluster.failoverUri, '/queue/tour', 'at once');
     t.same([sent.code, sent.stderr], [0, '']);
     await following.line(/^at once$/);

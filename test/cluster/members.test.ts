@@ -5,10 +5,10 @@ import type { Test } from 'tap';
 
 import type { MembersAnswer, NodeStatus } from '@lockstep/node';
 
+import { underLoad } from '../chaos/testing.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { until } from '../harness/until.ts';
 
 const adminOf = (node: ProcessNode): readonly string[] => ['--admin', `127.0.0.1:${node.adminPort}`];
@@ -43,7 +43,7 @@ async function waitUntilReady(cluster: ProcessCluster, node: ProcessNode): Promi
 }
 
 t.test('adding two nodes and removing the master under load loses no message', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
+  await underLoad(t, async ({ cluster, progress, kill }) => {
     const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
     const d = await cluster.join('d');
     const e = await cluster.join('e');
@@ -70,11 +70,11 @@ t.test('adding two nodes and removing the master under load loses no message', a
       return own.includes('removed') && own;
     });
     t.same(alarms, ['removed'], 'there is no alarm about a missing majority');
-    await cluster.kill(master, 'SIGTERM');
+    await kill(master, 'SIGTERM');
     await progress(300);
     // The remaining four nodes tolerate the loss of one.
     const next = await cluster.settled();
-    await cluster.kill(next);
+    await kill(next);
     await progress(300);
     const taken = await lockstep('transfer', ...adminOf(await cluster.master()));
     t.equal(taken.code, 0, taken.stderr);
@@ -83,10 +83,10 @@ t.test('adding two nodes and removing the master under load loses no message', a
 });
 
 t.test('replacing a dead node under load loses no message', async (t) => {
-  await underLoad(t, async (cluster, progress) => {
+  await underLoad(t, async ({ cluster, progress, kill }) => {
     const master = await cluster.settled();
     const dead = cluster.nodes.find((node) => node !== master)!;
-    await cluster.kill(dead);
+    await kill(dead);
     rmSync(dead.data, { recursive: true });
     const d = await cluster.join('d');
     await runAt(t, master, 'members', 'add', `d=127.0.0.1:${d.peerPort}`);
@@ -96,7 +96,7 @@ t.test('replacing a dead node under load loses no message', async (t) => {
       ['a', 'b', 'c', 'd'].filter((id) => id !== dead.id),
     );
     await progress(300);
-    await cluster.kill(master);
+    await kill(master);
     await progress(300);
   });
 });
@@ -104,7 +104,7 @@ t.test('replacing a dead node under load loses no message', async (t) => {
 t.test('a broker with a witness survives the loss of any one node without losing messages', async (t) => {
   await underLoad(
     t,
-    async (cluster, progress) => {
+    async ({ cluster, progress, kill }) => {
       const witness = cluster.nodes[2]!;
       for (let round = 0; round < 3; round += 1) {
         const master = await cluster.settled();
@@ -116,7 +116,7 @@ t.test('a broker with a witness survives the loss of any one node without losing
           t.match(seen, { role: 'witness', alive: true }, `the witness in the status of ${node.id}`);
         }
         const victim = round === 2 ? witness : master;
-        await cluster.kill(victim);
+        await kill(victim);
         await progress(300);
         cluster.revive(victim);
         await until('the slave to be up to date', async () => {

@@ -2,10 +2,10 @@ import { readFileSync } from 'node:fs';
 
 import t from 'tap';
 
+import { underLoad } from '../chaos/testing.ts';
 import { Authority } from '../harness/certificates.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { until } from '../harness/until.ts';
 
 /** The warnings in the node's log, except those about a busy machine. */
@@ -23,10 +23,10 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
   ];
   await underLoad(
     t,
-    async (cluster, progress) => {
+    async ({ cluster, progress, kill }) => {
       for (const node of cluster.nodes) t.same(warnings(node), []);
       const first = await cluster.settled();
-      await cluster.kill(first);
+      await kill(first);
       await progress(200);
 
       const master = await cluster.settled();
@@ -45,7 +45,7 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
         // Both other nodes may refuse each foreign node. Other warnings depend on the machine's speed.
         const refusals = warnings(master).filter((line) => line.includes('refused'));
         t.ok(refusals.length <= 4, refusals.join('\n'));
-        await cluster.kill(first);
+        await kill(first);
       }
       const other = cluster.nodes.find((node) => node !== first && node !== master)!;
       const asOther = await lockstep(

@@ -3,11 +3,12 @@ import { readFile, writeFile } from 'node:fs/promises';
 import type { SettingsView } from '@lockstep/config';
 import t from 'tap';
 
+import type { FaultScript } from '../chaos/scenarios/fail-over.ts';
+import { underLoad } from '../chaos/testing.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { until } from '../harness/until.ts';
 
 const hash = (await lockstep('passwd', 'root', '--password', 'secret')).stdout.trim();
@@ -22,7 +23,7 @@ async function statusOf({ adminPort }: ProcessNode, login: string, path = 'users
 }
 
 t.test('users and policies change under load and through a fail-over, and all nodes end the same', async (t) => {
-  const faults = async (cluster: ProcessCluster, progress: (more: number) => Promise<void>): Promise<void> => {
+  const faults: FaultScript = async ({ cluster, progress, run }) => {
     const master = await cluster.settled();
     const slave = cluster.nodes.find((node) => node !== master)!;
     const edit = async (section: string, name: string, values: object): Promise<number> => {
@@ -30,9 +31,11 @@ t.test('users and policies change under load and through a fail-over, and all no
       return (await cluster.ask(slave, '/api/v1/settings/entries', { method: 'POST', body })).status;
     };
     t.equal(await edit('users', 'root', { password: hash }), 200);
-    const changes = [1, 2, 3].map((i) => edit('destinations', `/queue/q${i}`, { maxMessages: i }));
-    await cluster.kill(master);
-    t.same(await Promise.all([...changes, edit('users', 'bob', { password: hash })]), [200, 200, 200, 200]);
+    await run.fault('kill', `SIGKILL of ${master.id} during changes`, async () => {
+      const changes = [1, 2, 3].map((i) => edit('destinations', `/queue/q${i}`, { maxMessages: i }));
+      await cluster.kill(master);
+      t.same(await Promise.all([...changes, edit('users', 'bob', { password: hash })]), [200, 200, 200, 200]);
+    });
     await progress(200);
     cluster.revive(master);
     await cluster.settled();

@@ -1,6 +1,6 @@
 import { sections } from './behaviours/index.ts';
-import { renderNetworks } from './networks/table.ts';
-import type { Tallies } from './networks/table.ts';
+import { renderNetworks } from './network-table.ts';
+import type { Tallies } from './network-table.ts';
 import { render } from './table.ts';
 import type { Outcomes } from './table.ts';
 

@@ -6,9 +6,9 @@ import { promisify } from 'node:util';
 import type { IProbe } from 'kubernetes-models/v1';
 import t from 'tap';
 
+import { underLoad } from '../chaos/testing.ts';
 import { ControlClients } from '../harness/control-clients.ts';
 import type { ProcessCluster, ProcessNode } from '../harness/process-cluster.ts';
-import { underLoad } from '../harness/under-load.ts';
 import { readPodSettings } from './manifests.ts';
 
 // The suite's runner limits the time of this file.
@@ -55,12 +55,14 @@ t.test('a rolling update loses no receipted message, and clients of the other no
   t.equal(statefulSet.spec?.updateStrategy?.type, 'RollingUpdate');
   await underLoad(
     t,
-    async (cluster) => {
+    async ({ cluster, run }) => {
       // The highest ordinal comes first, and the next pod waits until this one is ready.
       for (const node of cluster.nodes.toReversed()) {
         const [one, other] = cluster.nodes.filter((staying) => staying !== node) as [ProcessNode, ProcessNode];
         const controlClients = await ControlClients.start(one.stompPort, other.stompPort, `/queue/beside-${node.id}`);
-        t.equal(await terminate(cluster, node), 0, `${node.id} stopped in its grace period`);
+        await run.fault('restart', `termination of ${node.id}`, async () => {
+          t.equal(await terminate(cluster, node), 0, `${node.id} stopped in its grace period`);
+        });
         cluster.revive(node);
         t.ok(await becomeReady(node), `${node.id} was ready before its liveness probe failed`);
         await controlClients.progress(100);

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 
 import t from 'tap';
 
+import { products, trials } from '../chaos/scenarios/comparison.ts';
 import {
   behaviours,
   columns,
@@ -10,9 +11,7 @@ import {
   parseNetworks,
   render,
   sections,
-  systems,
   tallyKey,
-  trials,
   unexplained,
 } from '../compatibility/index.ts';
 import type { Outcomes } from '../compatibility/index.ts';
@@ -25,7 +24,7 @@ t.test(
     const outcomes = parse(page);
     const tallies = parseNetworks(page);
     t.equal(pageOf(outcomes, tallies), page);
-    const keys = trials.flatMap(({ name }) => systems.map((system) => tallyKey(name, system.name)));
+    const keys = trials.flatMap(({ name }) => products.map((system) => tallyKey(name, system.name)));
     t.same([...tallies.keys()], keys, 'the page has a result of every trial for every broker');
     for (const column of columns) {
       const missing = behaviours.filter(({ id }) => !outcomes[column].has(id));

@@ -1,7 +1,7 @@
 import type { QueueAccount, QueueStatus } from '@lockstep/core';
 
 import type { ProcessCluster, ProcessNode } from './process-cluster.ts';
-import { lead } from './surviving/rounds.ts';
+import { lead } from './lead.ts';
 import { until } from './until.ts';
 
 /** A node's own counts of one queue. */

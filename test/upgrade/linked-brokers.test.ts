@@ -1,70 +1,59 @@
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { Network } from '../federation/network.ts';
-import { ConsumptionChecker } from '../federation/trials/consumption-checker.ts';
-import { TrialProducer, TrialConsumer } from '../federation/trials/clients.ts';
-import { patientSettings } from '../harness/patient-settings.ts';
+import type { Act } from '../chaos/conductor.ts';
+import { startNetwork } from '../chaos/systems/network.ts';
+import type { NetworkSystem } from '../chaos/systems/network.ts';
+import { testScenario } from '../chaos/testing.ts';
 import type { Launch } from '../harness/program-runs.ts';
 import { buildReleased, newestRelease, releasedVersions } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const today = {};
-const count = 500;
+/** The messages in each direction during each upgrade, and before and after it. */
+const count = 200;
+
+function upgrades({ network, places }: NetworkSystem, order: readonly string[]): Act {
+  return {
+    workload: (clients) => {
+      for (const [i, to] of places.entries()) {
+        const queue = { destination: `/queue/to-${to.node}`, channel: to.node };
+        clients.consume({ name: to.node, ...queue }, clients.at(to));
+        clients.produce({ name: `to.${to.node}`, ...queue, paceMs: 0, isUnique: true }, clients.at(places[1 - i]!));
+      }
+    },
+    faults: async (run) => {
+      const hasArrived = (channel: string, from: number): boolean =>
+        run.history.events.slice(from).some((event) => event.type === 'delivered' && event.channel === channel);
+      const pass = async (): Promise<void> => {
+        const from = run.history.events.length;
+        run.clients.send(count);
+        await until('messages in both directions', () => places.every(({ node }) => hasArrived(node, from)));
+      };
+      await pass();
+      for (const name of order) {
+        const broker = network.broker(name);
+        const [node] = broker.nodes;
+        node!.launch = today;
+        await run.fault('upgrade', `upgrade of ${name}`, async () => broker.kill(node!, 'SIGTERM'), count);
+        broker.revive(node!);
+        await pass();
+      }
+    },
+  };
+}
 
 /** Upgrades the broker that dials the link first, or the other one. */
-async function upgradeInTurn(t: Test, released: Launch, order: readonly string[]): Promise<void> {
-  const network = await Network.start([
-    { name: 'paris', launch: released, settings: patientSettings },
-    { name: 'rome', launch: released, links: ['paris'], settings: patientSettings },
-  ]);
-  t.teardown(async () => network.stop(!t.passing()));
-  const problems: string[] = [];
-  const ids = (from: string): readonly string[] => Array.from({ length: 3 * count }, (_, i) => `${from}-${i}`);
-  const flows = [
-    { from: 'paris', to: 'rome' },
-    { from: 'rome', to: 'paris' },
-  ].map(({ from, to }) => {
-    const unsent = ids(from);
-    const checker = new ConsumptionChecker(new Set(unsent));
-    const destination = `/queue/to-${to}`;
-    const consumer = new TrialConsumer(
-      { name: to, port: network.port(to), destination, kind: 'queue' },
-      checker,
-      problems,
-    );
-    return {
-      unsent: [...unsent],
-      checker,
-      consumer,
-      producer: new TrialProducer(network.port(from), destination, problems),
-      to,
-    };
+async function upgradeInTurn(t: Test, launch: Launch, order: readonly string[]): Promise<void> {
+  const plan = [
+    { name: 'paris', launch },
+    { name: 'rome', launch, links: ['paris'] },
+  ];
+  await testScenario(t, {
+    name: 'upgrade',
+    start: async () => startNetwork(plan),
+    acts: (system) => [upgrades(system, order)],
   });
-  t.teardown(() => {
-    for (const { consumer, producer } of flows) for (const client of [consumer, producer]) client.leave();
-  });
-  await until('the consumers', () => flows.every(({ consumer }) => consumer.isReady));
-
-  const sendMessages = async (): Promise<void> => {
-    for (const { producer, unsent } of flows) producer.send(unsent.splice(0, count));
-    const goals = flows.map(({ checker }) => checker.size + count / 2);
-    await until('half of the messages', () => flows.every(({ checker }, i) => checker.size >= goals[i]!));
-  };
-  await sendMessages();
-  for (const name of order) {
-    const broker = network.broker(name);
-    const [node] = broker.nodes;
-    node!.launch = today;
-    await broker.kill(node!, 'SIGTERM');
-    broker.revive(node!);
-    await broker.settled();
-    await network.linked('rome');
-    await sendMessages();
-  }
-  await until('all messages', () => flows.every(({ checker }) => checker.isComplete));
-  for (const { checker, to } of flows) t.same(checker.report(), { missing: [], doubled: [], unknown: [] }, `to ${to}`);
-  t.same(problems, []);
 }
 
 const orders = [

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { restartAct, survivingSystem } from '../chaos/scenarios/surviving-clients.ts';
+import { testActs } from '../chaos/testing.ts';
 import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
 import { buildReleased, newestRelease, oldestAndNewest } from '../harness/released-build.ts';
 import type { ReleasedVersion } from '../harness/released-build.ts';
-import { restartRound } from '../harness/surviving/rounds.ts';
-import { SurvivingClients } from '../harness/surviving/surviving-clients.ts';
 import { until } from '../harness/until.ts';
 import { accountOf, askAccount, checkCounts, useCountedQueue } from './counts.ts';
 
@@ -25,31 +25,14 @@ const levelOf = (node: ProcessNode): number =>
     0,
     ...[...logOf(node).matchAll(/all members (?:speak|support feature) level (\d+)/g)].map(([, n]) => Number(n)),
   );
-const noViolations = {
-  lost: [],
-  phantoms: [],
-  unmarkedRedeliveries: [],
-  reordered: [],
-  duplicates: [],
-  deliveredTwice: [],
-  disconnects: [],
-  left: [],
-};
 
 /** Restarts a node with another build. Clients of the other nodes must notice nothing but a pause. */
 async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, launch: Launch): Promise<void> {
-  const what = `${node.id} runs ${launch === today ? 'today’s' : 'the released'} build`;
+  t.comment(`${node.id} runs ${launch === today ? 'today’s' : 'the released'} build`);
   await cluster.settled();
-  const others = cluster.nodes.filter((one) => one !== node);
-  const staying = await SurvivingClients.begin(cluster, others, { library: 'stompit', paceMs: 20 });
   node.launch = launch;
-  await restartRound(cluster, staying, node);
-  const { receipts, deliveries, transactions } = staying.checker;
-  const { marked, ...broken } = await staying.end();
-  t.same(broken, noViolations, what);
-  t.comment(
-    `${what}: ${receipts} receipts, ${deliveries} deliveries, ${transactions} transactions, ${marked.length} marked`,
-  );
+  const system = survivingSystem(cluster);
+  await testActs(t, system, [restartAct(system, node, { paceMs: 40 })]);
 }
 
 async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {

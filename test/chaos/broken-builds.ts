@@ -1,0 +1,83 @@
+import type { SourceEdit } from '../harness/index.ts';
+
+import type { Verdict } from './check/verdict.ts';
+
+export interface BrokenBuild {
+  readonly edits: readonly SourceEdit[];
+  /** The faults that reveal the bug, unless the user selects others. */
+  readonly nemeses: readonly string[];
+  /** The rule that it breaks. */
+  readonly breaks: keyof Verdict;
+}
+
+export const brokenBuildNames = [
+  'acknowledges-before-sync',
+  'forgets-duplicates',
+  'dispatches-as-stale-master',
+  'forwards-and-forgets',
+  'counts-one-reason',
+] as const;
+export type BrokenBuildName = (typeof brokenBuildNames)[number];
+
+/** Deliberately broken builds. The checker must detect each of them, or a run without violations proves nothing. */
+export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
+  'acknowledges-before-sync': {
+    edits: [
+      {
+        file: 'driver/storage/group-writer.js',
+        from: "isSynced = this.#options.fsync === 'always'",
+        to: 'isSynced = false',
+      },
+    ],
+    nemeses: ['power'],
+    breaks: 'lost',
+  },
+  'forgets-duplicates': {
+    edits: [
+      { file: 'core/build/src/state/duplicate-ids.js', from: 'return before !== undefined &&', to: 'return false &&' },
+    ],
+    // Its producers lose their connections anyway.
+    nemeses: [],
+    breaks: 'doubled',
+  },
+  'dispatches-as-stale-master': {
+    edits: [
+      {
+        file: 'raft-log/build/src/node/raft-node.js',
+        from: 'leadership.ownTermCommitted && leadership.hasQuorumForRecentRound',
+        to: 'leadership.ownTermCommitted',
+      },
+      {
+        file: 'raft-log/build/src/node/peers.js',
+        from: 'this.hasQuorumWithinElectionTimeout = ',
+        to: 'this.hasQuorumWithinElectionTimeout = true || ',
+      },
+      // Otherwise the successor marks everything that the old master can have dispatched.
+      {
+        file: 'core/build/src/master/attachments.js',
+        from: 'if (this.#awaited.size === 0)',
+        to: 'if (true)',
+      },
+    ],
+    nemeses: ['isolate'],
+    breaks: 'unmarkedRepeats',
+  },
+  'forwards-and-forgets': {
+    edits: [
+      {
+        file: 'core/build/src/master/topic-distribution.js',
+        from: "hasFeature(this.#ports.options, 'confirmedTopics')",
+        to: 'false',
+      },
+    ],
+    nemeses: ['partition', 'isolate', 'transfer'],
+    breaks: 'missed',
+  },
+  'counts-one-reason': {
+    edits: [
+      { file: 'core/build/src/state/queue-accounts.js', from: 'left[reason]++ === 0', to: 'left.acknowledged++ === 0' },
+    ],
+    nemeses: [],
+    breaks: 'miscounted',
+  },
+};

@@ -1,0 +1,99 @@
+import type { LeaveReason } from '../../harness/index.ts';
+
+import type { ChaosEvent, QueueRole } from '../history.ts';
+import { copiesMax } from './messages.ts';
+import type { Message, Records } from './messages.ts';
+
+type Counted = Extract<ChaosEvent, { readonly type: 'counted' }>;
+/** The least and the most, both included. */
+type Range = readonly [number, number];
+type Ranges = Readonly<Partial<Record<'entered' | LeaveReason, Range>>>;
+
+/** What the clients' histories prove about one message. */
+interface Evidence {
+  /** It has entered its queue, and the counts had begun. */
+  readonly isCounted: boolean;
+  /** The most messages that its SENDs have made. */
+  readonly copies: number;
+  /** ACKs that can have taken effect. */
+  readonly acks: number;
+  /** The reason for which it can leave without an ACK. */
+  readonly otherReason: 'expired' | 'autoAcknowledged' | null;
+  /** An ACK has certainly removed it. */
+  readonly isAcknowledged: boolean;
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
+
+/** Returns a function that gives the evidence about a message. */
+function examine({ events, outcomes, autoEnds }: Records): (message: Message) => Evidence {
+  const sinceMs = events.find(({ type }) => type === 'countsBegan')?.atMs ?? Infinity;
+  const isAborted = (transaction?: string): boolean =>
+    transaction !== undefined && outcomes.get(transaction) === 'aborted';
+  const acks = new Map<string, number>();
+  for (const event of events)
+    if (event.type === 'acknowledged' && !isAborted(event.transaction))
+      acks.set(event.id, (acks.get(event.id) ?? 0) + 1);
+  return (message) => {
+    const { id, channel, transaction, sentMs, confirmedMs, ttlMs, deliveries, settledBy } = message;
+    const isConfirmed = transaction === undefined ? confirmedMs !== null : outcomes.get(transaction) === 'committed';
+    const otherReason = ttlMs === undefined ? (autoEnds.has(channel) ? 'autoAcknowledged' : null) : 'expired';
+    // An ACK also gets a receipt if its message has just expired, or an earlier consumer's node has settled it late.
+    const mayHaveLeft = ttlMs !== undefined || (otherReason !== null && deliveries.some(({ isMarked }) => isMarked));
+    return {
+      isCounted: sentMs > sinceMs && (isConfirmed || deliveries.length > 0),
+      copies: isAborted(transaction) ? 0 : copiesMax(message),
+      acks: acks.get(id) ?? 0,
+      otherReason,
+      isAcknowledged: settledBy.length > 0 && !mayHaveLeft,
+    };
+  };
+}
+
+/** The counts that the clients' histories allow for a queue that holds `depth` messages. All others must be 0. */
+function rangesOf({ passesOn }: QueueRole, messages: readonly Evidence[], depth: number): Ranges {
+  const counted = messages.filter(({ isCounted }) => isCounted);
+  const entered: Range = [counted.length, sum(messages.map(({ copies }) => copies))];
+  if (passesOn !== undefined) return { entered, [passesOn]: [entered[0] - depth, entered[1]] };
+  const withoutAck = (reason: Evidence['otherReason']): Range => [
+    counted.filter(({ otherReason, acks }) => otherReason === reason && acks === 0).length - depth,
+    sum(messages.map((one) => (one.otherReason === reason ? one.copies - Number(one.isAcknowledged) : 0))),
+  ];
+  return {
+    entered,
+    acknowledged: [
+      counted.filter(({ isAcknowledged }) => isAcknowledged).length,
+      sum(messages.map(({ copies, acks }) => Math.min(copies, acks))),
+    ],
+    autoAcknowledged: withoutAck('autoAcknowledged'),
+    expired: withoutAck('expired'),
+  };
+}
+
+function findInQueue({ role, nodes }: Counted, messages: readonly Evidence[]): readonly string[] {
+  const { queue, depth, account } = nodes[0]!;
+  const texts = nodes.map((one) => JSON.stringify([one.depth, one.account]));
+  if (new Set(texts).size > 1)
+    return [`${queue}: the nodes differ: ${nodes.map(({ node }, i) => `${node} has ${texts[i]}`).join(', ')}`];
+  const ranges = rangesOf(role, messages, depth);
+  if (account === null) return ranges.entered![0] > 0 ? [`${queue} has no counts`] : [];
+  const left = sum(Object.values(account.left));
+  const found = Object.entries({ entered: account.entered, ...account.left }).flatMap(([name, count]) => {
+    const [least, most] = ranges[name as keyof Ranges] ?? [0, 0];
+    if (count >= least && count <= most) return [];
+    return [`${queue}: ${name} is ${count}, and the clients saw ${Math.max(0, least)} to ${most}`];
+  });
+  if (account.entered === left + depth) return found;
+  return [`${queue}: ${account.entered} have entered, ${left} have left, and ${depth} are present`, ...found];
+}
+
+/** Counts of queues that differ between nodes, do not balance, or contradict what the clients have seen. */
+export function findMiscounted(records: Records): readonly string[] {
+  const evidenceOf = examine(records);
+  const messages = [...records.messages.values()];
+  return records.events.flatMap((event) => {
+    if (event.type === 'imbalance') return [`a node has raised an alarm: ${event.line}`];
+    if (event.type !== 'counted') return [];
+    return findInQueue(event, messages.filter(({ channel }) => channel === event.role.channel).map(evidenceOf));
+  });
+}

@@ -1,0 +1,151 @@
+import { sweepChannel, topicChannel } from '../history.ts';
+import { copiesMax, findMissing } from './messages.ts';
+import type { Records } from './messages.ts';
+
+/** Confirmed, and never delivered, or only to consumers that ended without an ACK. */
+export function findLost(records: Records): readonly string[] {
+  return findMissing(records).map(({ id, channel }) => `${id} of ${channel}`);
+}
+
+/** Left in the broker at the end, or delivered only when every broker had got a further consumer. */
+export function findStuck({ messages, events }: Records): readonly string[] {
+  const swept = [...messages.values()].filter(({ deliveries }) => deliveries[0]?.channel === sweepChannel);
+  return [
+    ...swept.map(({ id, deliveries }) => `${id}, until ${deliveries[0]!.consumer} came`),
+    ...events.flatMap((event) => (event.type === 'leftOver' ? [event.what] : [])),
+  ];
+}
+
+/** Found in a dead letter queue, although no consumer has had it. */
+export function findDeadLetters({ messages, deadLetters }: Records): readonly string[] {
+  return [...deadLetters].filter((id) => messages.get(id)?.deliveries.length === 0);
+}
+
+/**
+ * Confirmed topic messages that a subscription lacks, although they were sent after it began. A subscription that has
+ * ended must have the messages that were confirmed before the last one that it got was sent.
+ */
+export function findMissed({ messages, events }: Records): readonly string[] {
+  const subscriptions = new Map<string, { sinceMs: number; hasEnded: boolean; received: Set<string> }>();
+  for (const event of events) {
+    if (event.type === 'subscribed' && event.channel === topicChannel)
+      subscriptions.set(event.consumer, { sinceMs: event.atMs, hasEnded: false, received: new Set() });
+    const subscription = 'consumer' in event ? subscriptions.get(event.consumer) : undefined;
+    if (event.type === 'received') subscription?.received.add(event.message);
+    if (event.type === 'disconnected' && subscription !== undefined) subscription.hasEnded = true;
+  }
+  const sent = [...messages.values()].filter(({ channel }) => channel === topicChannel);
+  return [...subscriptions].flatMap(([consumer, { sinceMs, hasEnded, received }]) => {
+    const untilMs = hasEnded ? (sent.findLast(({ id }) => received.has(id))?.sentMs ?? 0) : Infinity;
+    return sent
+      .filter(
+        ({ id, sentMs, confirmedMs }) => sentMs > sinceMs && (confirmedMs ?? Infinity) < untilMs && !received.has(id),
+      )
+      .map(({ id }) => `${id} at ${consumer}`);
+  });
+}
+
+/** Delivered, and never sent, or sent in a transaction that was not committed. */
+export function findPhantoms({ messages, outcomes, unknownIds, events }: Records): readonly string[] {
+  const unknown = events.flatMap((one) => (one.type === 'received' && !messages.has(one.message) ? [one.message] : []));
+  const aborted = [...messages.values()].filter(
+    ({ transaction, deliveries }) =>
+      transaction !== undefined && outcomes.get(transaction) === 'aborted' && deliveries.length > 0,
+  );
+  return [
+    ...unknownIds,
+    ...unknown,
+    ...aborted.map(({ id, transaction }) => `${id} of ${transaction}, which was aborted`),
+  ];
+}
+
+/**
+ * Settled more often than it was sent. A delivery that nobody has settled may be repeated: the broker cannot know
+ * whether the consumer has processed the message. Nor can it know that of a consumer at a node whose lease expired.
+ */
+export function findDoubled({ messages, stranded }: Records): readonly string[] {
+  return [...messages.values()]
+    .filter((message) => message.settledBy.length > copiesMax(message))
+    .filter(({ deliveries }) => !deliveries.some(({ consumer }) => stranded.has(consumer)))
+    .map(
+      (message) => `${message.id} of ${message.channel}: ${message.settledBy.length} times for ${copiesMax(message)}`,
+    );
+}
+
+/** Delivered again without `redelivered:true`. */
+export function findUnmarked({ messages }: Records): readonly string[] {
+  return [...messages.values()]
+    .map((message) => ({ message, fresh: message.deliveries.filter(({ isMarked }) => !isMarked) }))
+    .filter(({ message, fresh }) => fresh.length > copiesMax(message))
+    .map(({ message, fresh }) => `${message.id} at ${fresh.map(({ consumer }) => consumer).join(', ')}`);
+}
+
+/**
+ * Delivered again, although an earlier consumer has settled it or is still connected. An unmarked delivery to a consumer
+ * that ends does not count: it may be the first one, which was read late from the socket of a dead node.
+ */
+export function findRepeated({ messages, events, stranded, ended }: Records): readonly string[] {
+  const found: string[] = [];
+  for (const message of messages.values()) {
+    if (message.deliveries.some(({ consumer }) => stranded.has(consumer))) continue;
+    const holders: string[] = [];
+    for (const { consumer, isMarked } of message.deliveries) {
+      const holds = !ended.has(consumer) || message.settledBy.includes(consumer);
+      if ((holds || isMarked) && holders.length >= copiesMax(message))
+        found.push(`${message.id} at ${consumer}, after ${holders.join(', ')}`);
+      if (holds) holders.push(consumer);
+    }
+  }
+  const copies = new Map<string, number>();
+  for (const event of events) {
+    if (event.type !== 'received' || !messages.has(event.message)) continue;
+    const key = `${event.message} at ${event.consumer}`;
+    copies.set(key, (copies.get(key) ?? 0) + 1);
+    if (copies.get(key)! > copiesMax(messages.get(event.message)!)) found.push(key);
+  }
+  return found;
+}
+
+/** At more positions of the log than its SENDs can have filled. */
+export function findStoredTwice({ messages }: Records): readonly string[] {
+  return [...messages.values()].flatMap((message) => {
+    const positions = new Set(message.deliveries.flatMap(({ position }) => position ?? []));
+    return positions.size > copiesMax(message) ? [`${message.id} at ${[...positions].join(', ')}`] : [];
+  });
+}
+
+/** The broker may have received a message as late as its receipt came, and its own time may differ by so much. */
+const expirySlackMs = 2000;
+
+/**
+ * Delivered to a consumer that subscribed when the message had expired. The lifetime of a second copy is unknown: its
+ * SEND has no receipt, and can wait in the socket of a stopped node for any time.
+ */
+export function findExpired({ messages, events }: Records): readonly string[] {
+  const subscribed = new Map<string, number>();
+  for (const event of events) if (event.type === 'subscribed') subscribed.set(event.consumer, event.atMs);
+  return [...messages.values()].flatMap((message) => {
+    const { id, ttlMs, confirmedMs, deliveries } = message;
+    if (ttlMs === undefined || confirmedMs === null || copiesMax(message) > 1) return [];
+    const expiredMs = confirmedMs + ttlMs + expirySlackMs;
+    return deliveries
+      .filter(({ consumer }) => (subscribed.get(consumer) ?? 0) > expiredMs)
+      .map(({ consumer }) => `${id} at ${consumer}`);
+  });
+}
+
+/** ERRORs that no client provoked. A consumer at a node whose lease expired has lost its messages, so its COMMIT must fail. */
+export function findRefused({ events, stranded }: Records): readonly string[] {
+  return events
+    .filter((event) => event.type === 'refused')
+    .filter(({ consumer, reason }) => !(stranded.has(consumer) && reason.includes('no longer holds')))
+    .map(({ consumer, reason }) => `${consumer}: ${reason}`);
+}
+
+/** Faults that prove nothing, because no message was between its SEND and its first delivery when they began. */
+export function findIdleFaults({ messages, events }: Records): readonly string[] {
+  const all = [...messages.values()];
+  const isBusy = (atMs: number): boolean =>
+    all.some(({ sentMs, deliveries }) => sentMs <= atMs && (deliveries[0]?.atMs ?? 0) > atMs);
+  return events.flatMap((event) => (event.type === 'fault' && !isBusy(event.sinceMs) ? [event.what] : []));
+}

@@ -1,0 +1,19 @@
+import { existsSync, readdirSync } from 'node:fs';
+
+import type { LockstepSystem } from '../systems/cluster.ts';
+import { lockstepNemeses } from './lockstep-nemeses.ts';
+import type { Nemesis } from './nemesis.ts';
+import { networkNemeses } from './network-nemeses.ts';
+import { processNemeses } from './process-nemeses.ts';
+
+/** All that Lockstep is put through. Other brokers get `processNemeses` alone. */
+export const nemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> = {
+  ...processNemeses,
+  ...networkNemeses,
+  ...lockstepNemeses,
+};
+
+/** Can clocks of processes be set here? It takes Debian's `faketime`. */
+export function hasFakeTime(): boolean {
+  return readdirSync('/usr/lib').some((name) => existsSync(`/usr/lib/${name}/faketime/libfaketime.so.1`));
+}

@@ -1,0 +1,175 @@
+import { execFileSync } from 'node:child_process';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { until } from '../../harness/index.ts';
+import type { ProcessCluster, ProcessNode } from '../../harness/index.ts';
+
+import type { LockstepSystem } from '../systems/cluster.ts';
+import { pauseBetween, pickNode } from './nemesis.ts';
+import type { Arena, Nemesis } from './nemesis.ts';
+import { loseUnsynced } from './power-loss.ts';
+
+async function pickProcess(arena: Arena<LockstepSystem>): Promise<ProcessNode> {
+  const { id } = await pickNode(arena);
+  return arena.system.cluster.nodes.find((node) => node.id === id)!;
+}
+
+/** Sets a limit of the node's process, for as long as `during` takes or the process lives. */
+async function limited(node: ProcessNode, flag: string, limit: number, during: () => Promise<void>): Promise<void> {
+  const child = node.process!;
+  const pid = ['--pid', String(child.pid)];
+  const before = execFileSync('prlimit', [...pid, `--${flag}`, '--output=SOFT', '--noheadings'], { encoding: 'utf8' });
+  // The hard limit stays, so that the soft one can be raised again.
+  execFileSync('prlimit', [...pid, `--${flag}=${limit}:`]);
+  await during();
+  if (node.process === child) execFileSync('prlimit', [...pid, `--${flag}=${before.trim()}:`]);
+}
+
+async function ask(
+  cluster: ProcessCluster,
+  node: ProcessNode,
+  method: string,
+  path: string,
+  body: object = {},
+): Promise<boolean> {
+  const request = { method, waitMs: 10_000, ...(method === 'DELETE' ? {} : { body }) };
+  return (await cluster.ask(node, `/api/v1/${path}`, request).catch(() => null))?.ok ?? false;
+}
+
+async function isMember(cluster: ProcessCluster, node: ProcessNode, id: string): Promise<boolean> {
+  const answer = await cluster.ask(node, '/api/v1/members');
+  return ((await answer.json()) as readonly { readonly id: string }[]).some((member) => member.id === id);
+}
+
+/** Repeats a change of membership until the master has made it; the answer to an earlier attempt may have been lost. */
+async function changeMembers(cluster: ProcessCluster, id: string, peerPort: number | null): Promise<void> {
+  const isWanted = peerPort !== null;
+  await until(`${id} to be ${isWanted ? 'added' : 'removed'}`, async () => {
+    const master = await cluster.master();
+    const change = isWanted
+      ? ask(cluster, master, 'POST', 'members', { id, address: `${cluster.hostOf(id)}:${peerPort}` })
+      : ask(cluster, master, 'DELETE', `members/${id}`);
+    return (await change) || (await isMember(cluster, master, id).catch(() => !isWanted)) === isWanted;
+  });
+}
+
+/** Returns whether the master has accepted it. */
+export async function transferMastership(cluster: ProcessCluster): Promise<boolean> {
+  return ask(cluster, await cluster.master(), 'POST', 'transfer');
+}
+
+/** What a node's `CHAOS_DISK` is. */
+const diskDirectoryOf = ({ launch }: ProcessNode): string => launch.variables!['CHAOS_DISK']!;
+
+/** `ms`: how much longer each sync takes from now on. */
+function slowDisk(node: ProcessNode, ms: number): void {
+  const file = join(diskDirectoryOf(node), 'slow');
+  if (ms > 0) writeFileSync(file, String(ms));
+  else rmSync(file, { force: true });
+}
+
+/** What can happen to Lockstep alone, since others are told of it in another way. */
+export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> = {
+  power: async ({ system, random }) => {
+    const { nodes } = system.cluster;
+    // Only a broker that takes messages can lose some.
+    await system.cluster.settled();
+    // Slow syncs leave unsynced data, which a power failure can destroy.
+    for (const node of nodes) slowDisk(node, 30);
+    await pauseBetween(random, 1000, 3000);
+    const kept = random.chance(0.5) ? 0 : random.fraction();
+    await Promise.all(nodes.map(async (node) => system.cluster.kill(node)));
+    for (const node of nodes) slowDisk(node, 0);
+    const lost = nodes.map((node) => loseUnsynced(node.data, diskDirectoryOf(node), kept));
+    for (const node of nodes) system.cluster.revive(node);
+    return `power failure of all nodes: ${lost.join(', ')} unsynced writes lost`;
+  },
+  transfer: async ({ system }) => {
+    const done = await transferMastership(system.cluster);
+    return `transfer of mastership${done ? '' : ': refused'}`;
+  },
+  upgrade: async (arena) => {
+    const { cluster } = arena.system;
+    const node = await pickProcess(arena);
+    const { build, ...today } = node.launch;
+    // There is a way back only while another node holds the feature level down.
+    const released = cluster.nodes.find((other) => other !== node && other.launch.build !== undefined)?.launch.build;
+    const goesBack = build === undefined && released !== undefined && arena.random.chance(0.3);
+    await cluster.kill(node, 'SIGTERM');
+    node.launch = goesBack ? { ...today, build: released } : today;
+    cluster.revive(node);
+    return `${node.id} starts with ${goesBack ? 'the released' : 'the current'} version`;
+  },
+  disk: async (arena) => {
+    const node = await pickProcess(arena);
+    const ms = 20 + arena.random.below(400);
+    slowDisk(node, ms);
+    await pauseBetween(arena.random, 1000, 6000);
+    slowDisk(node, 0);
+    return `slow disk of ${node.id}: ${ms} ms a sync`;
+  },
+  full: async (arena) => {
+    const node = await pickProcess(arena);
+    // No file may grow: the next write fails, as on a full disk.
+    await limited(node, 'fsize', 1, async () => pauseBetween(arena.random, 1000, 4000));
+    if (node.process === null) arena.system.cluster.revive(node);
+    return `full disk of ${node.id}`;
+  },
+  descriptors: async (arena) => {
+    const node = await pickProcess(arena);
+    const files = 40 + arena.random.below(20);
+    await limited(node, 'nofile', files, async () => pauseBetween(arena.random, 1000, 4000));
+    if (node.process === null) arena.system.cluster.revive(node);
+    return `${node.id} had ${files} file descriptors`;
+  },
+  memory: async (arena) => {
+    const node = await pickProcess(arena);
+    const { launch } = node;
+    const { cluster } = arena.system;
+    await cluster.kill(node, 'SIGTERM');
+    node.launch = { ...launch, nodeOptions: [...(launch.nodeOptions ?? []), '--max-old-space-size=48'] };
+    cluster.revive(node);
+    await pauseBetween(arena.random, 3000, 8000);
+    await cluster.kill(node, 'SIGTERM');
+    node.launch = launch;
+    cluster.revive(node);
+    return `${node.id} had 48 MiB of memory`;
+  },
+  clock: async (arena) => {
+    const node = await pickProcess(arena);
+    const seconds = arena.random.below(7200) - 3600;
+    const file = join(diskDirectoryOf(node), 'clock');
+    writeFileSync(file, `${seconds < 0 ? '' : '+'}${seconds}\n`);
+    await pauseBetween(arena.random, 2000, 6000);
+    writeFileSync(file, '+0\n');
+    return `clock of ${node.id} set by ${seconds} s`;
+  },
+  lookups: async (arena) => {
+    const { random } = arena;
+    const { cluster } = arena.system;
+    const host = random.chance(0.5) ? '*' : cluster.hostOf(random.pick(cluster.nodes).id);
+    const fails = random.chance(0.5);
+    const delayMs = fails && random.chance(0.5) ? 0 : 1200 + random.below(9000);
+    cluster.secured!.setLookups({ [host]: { delayMs, fails } });
+    // Only new connections need lookups: the others have the node's last address, and the node has none of theirs.
+    const node = await pickProcess(arena);
+    await cluster.kill(node);
+    await pauseBetween(random, 500, 3000);
+    cluster.revive(node);
+    await pauseBetween(random, 3000, 8000);
+    cluster.secured!.setLookups({});
+    const names = host === '*' ? 'all names' : host;
+    return `${fails ? 'failing' : 'slow'} lookups of ${names}: ${delayMs} ms, and a restart of ${node.id}`;
+  },
+  members: async ({ system: { cluster }, random }) => {
+    const id = `m${random.below(1_000_000)}`;
+    const node = await cluster.join(id);
+    await changeMembers(cluster, id, node.peerPort);
+    await pauseBetween(random, 2000, 5000);
+    await changeMembers(cluster, id, null);
+    await cluster.kill(node);
+    cluster.nodes.splice(cluster.nodes.indexOf(node), 1);
+    return `${id} joined and left`;
+  },
+};

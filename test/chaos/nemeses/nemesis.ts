@@ -1,0 +1,26 @@
+import { setTimeout as pause } from 'node:timers/promises';
+
+import type { SimRandom } from '../../harness/index.ts';
+
+import type { System, SystemNode } from '../systems/system.ts';
+
+export interface Arena<S extends System = System> {
+  readonly system: S;
+  readonly random: SimRandom;
+}
+
+/** One kind of fault: strikes and heals, and resolves with a description when it is over. */
+export type Nemesis<S extends System = System> = (arena: Arena<S>) => Promise<string>;
+
+/** Between the two, by chance. */
+export async function pauseBetween(random: SimRandom, fromMs: number, toMs: number): Promise<void> {
+  await pause(fromMs + random.below(toMs - fromMs));
+}
+
+/** The master half of the time, since its faults are the hard ones. */
+export async function pickNode({ system, random }: Arena): Promise<SystemNode> {
+  const wantsMaster = random.chance(0.5);
+  const any = random.pick(system.nodes);
+  const master = wantsMaster ? await system.master() : null;
+  return system.nodes.find(({ id }) => id === master) ?? any;
+}

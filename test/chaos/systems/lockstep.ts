@@ -1,0 +1,108 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { buildReleased, Network, nodeOptionsFor, patientSettings } from '../../harness/index.ts';
+import type { Launch, ProcessCluster, ProcessNode, ReleasedVersion, SourceEdit } from '../../harness/index.ts';
+
+import { fullQueuePrefix } from '../clients/auto-rounds.ts';
+import { clusterSystem } from './cluster.ts';
+import type { LockstepSystem } from './cluster.ts';
+import { openCounts } from './lockstep-counts.ts';
+
+/** What is not consumed stays in its queue. */
+const policy = { maxDeliveries: 0, expired: 'discard' };
+
+const settings = {
+  ...patientSettings,
+  // So small that a short run compacts its journal and takes snapshots.
+  journal: { segmentBytes: '1MiB' },
+  destinations: [
+    { match: `${fullQueuePrefix}>`, ...policy, maxMessages: 1 },
+    { match: '>', ...policy },
+  ],
+};
+
+/** Does a node hold no messages? */
+async function hasNone(cluster: ProcessCluster, node: ProcessNode): Promise<boolean> {
+  return cluster.ask(node, '/metrics', { waitMs: 5000 }).then(
+    async (answer) => /^lockstep_messages 0$/m.test(await answer.text()),
+    () => false,
+  );
+}
+
+export interface LockstepOptions {
+  /** Put into the build as it is loaded. */
+  readonly edits?: readonly SourceEdit[];
+  /** Each node's clock can be set. */
+  readonly hasFakeClocks?: boolean;
+  /** Both brokers have host names, TLS, users and permissions. */
+  readonly secured?: boolean;
+  /** The version with which the three nodes begin. */
+  readonly released?: ReleasedVersion;
+}
+
+/** Debian's libfaketime; the system's loader replaces `$LIB`. */
+const fakeClock = '/usr/$LIB/faketime/libfaketime.so.1';
+const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
+
+/** Three nodes, and one of another broker behind a link. */
+export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
+  const { edits = [], hasFakeClocks = false, secured = false, released } = options;
+  const build = released === undefined ? null : await buildReleased(released);
+  const faults = await mkdtemp(join(tmpdir(), 'chaos-faults-'));
+  const launch = (id: string): Launch => {
+    const directory = join(faults, id);
+    mkdirSync(directory, { recursive: true });
+    const clock = join(directory, 'clock');
+    writeFileSync(clock, '+0\n');
+    const variables = {
+      LD_PRELOAD: fakeClock,
+      FAKETIME_TIMESTAMP_FILE: clock,
+      FAKETIME_CACHE_DURATION: '1',
+      FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    };
+    // Clients meet nodes with and without client threads in one run.
+    const threads = id === 'b' && build === null ? { LOCKSTEP_CLIENT_THREADS: '2' } : {};
+    return {
+      ...(build === null || !['a', 'b', 'c'].includes(id) ? {} : { build }),
+      nodeOptions: ['--import', diskWorker, ...(edits.length > 0 ? nodeOptionsFor(edits) : [])],
+      variables: { CHAOS_DISK: directory, ...threads, ...(hasFakeClocks ? variables : {}) },
+    };
+  };
+  const network = await Network.start([
+    { name: 'far', settings, secured },
+    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, secured, launch },
+  ]);
+  const cluster = network.broker('near');
+  const far = network.broker('far');
+  // Versions before 0.3.0 promise nothing to plain topic subscribers.
+  const hasTopics = released !== '0.1.0' && released !== '0.2.0';
+  const near = clusterSystem(cluster);
+  const features = new Set([...near.dialect.has].filter((one) => hasTopics || one !== 'topics'));
+  return {
+    ...near,
+    linked: clusterSystem(far).places,
+    dialect: { ...near.dialect, has: features },
+    // Versions before 0.4.0 lose more with `ack:auto`.
+    exemptRules: new Set(released === undefined ? [] : (['autoLost'] as const)),
+    settled: async () => {
+      await near.settled();
+      await network.linked('near');
+    },
+    // A message in flight over the link is stored at one end or both.
+    leftovers: async () => {
+      for (const broker of [cluster, far])
+        for (const node of broker.nodes)
+          if (!(await hasNone(broker, node))) return [`node ${node.id} in ${broker.directory} still has messages`];
+      return [];
+    },
+    counts: await openCounts(network, released !== undefined),
+    directories: [cluster.directory, far.directory],
+    stop: async (keep) => {
+      await network.stop(keep);
+      await rm(faults, { recursive: true, force: true });
+    },
+  };
+}
