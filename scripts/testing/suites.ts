@@ -39,11 +39,11 @@ const mutants = ['packages/federation/build/test/network/mutants.test.js'];
 const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 
 /** Minutes of faults and of load on real processes. */
-const chaos = ['scripts/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
+const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
 
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
-  together: ['packages/', 'scripts/build', 'test/build/docs'],
+  together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/docs'],
   alone: [...commands, 'packages/platform/build/test', 'packages/server/build/test/host'],
 };
 
@@ -68,6 +68,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     folders: [
       'packages/*/build/test',
       'scripts/build',
+      'test/build/chaos',
       'test/build/fences',
       'test/build/docs',
       'test/build/fuzz',
