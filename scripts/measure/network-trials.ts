@@ -34,7 +34,7 @@ for (const topology of topologies.filter((known) => wanted === 'all' || wanted =
   const started = performance.now();
   const summary = await measureScenario(faultyNetwork({ ...amounts, topology }), amounts.seed, onFault);
   const seconds = Math.round((performance.now() - started) / 1000);
-  if (json) print(JSON.stringify({ topology, ...amounts, seconds, ...summary }));
+  if (json) print(JSON.stringify({ topology, ...amounts, seconds, ...summary, timeline: undefined }));
   else {
     printSummary(summary);
     print(`${topology}: ${summary.isClean ? 'each message came once' : 'FAILED'}, ${seconds} s`);

@@ -43,7 +43,7 @@ const scenario = survivingClients({ [how]: rounds }, { paceMs: pace, programs, r
 const summary = await measureScenario(scenario, 1);
 const at = (share: number): number => Math.round(quantile(pausesMs, share));
 const pauses = { medianMs: at(0.5), p90Ms: at(0.9), worstMs: at(1) };
-if (json) print(JSON.stringify({ how, library, ...pauses, pausesMs, ...summary }));
+if (json) print(JSON.stringify({ how, library, ...pauses, pausesMs, ...summary, timeline: undefined }));
 else {
   print(`${how}, ${pausesMs.length} rounds: pause ${JSON.stringify(pauses)}`);
   printSummary(summary);

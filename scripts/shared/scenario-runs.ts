@@ -8,12 +8,12 @@ export async function measureScenario(
   scenario: Scenario,
   seed: number,
   onFault?: (what: string) => void,
-): Promise<Omit<RunSummary, 'timeline'>> {
+): Promise<RunSummary> {
   const system = await scenario.start();
   let mustKeep = true;
   try {
     const { history, verdict } = await conduct(system, scenario.acts(system), onFault);
-    const { timeline: _timeline, ...summary } = summarize(scenario.name, seed, history.events, verdict);
+    const summary = summarize(scenario.name, seed, history.events, verdict);
     mustKeep = !summary.isClean;
     if (mustKeep) history.save(system.directories[0]!);
     return summary;
@@ -27,7 +27,7 @@ export async function measureScenario(
 }
 
 /** Prints the counts of a run, and examples of the rules that it has broken. */
-export function printSummary({ counts, broken, examples }: Omit<RunSummary, 'timeline'>): void {
+export function printSummary({ counts, broken, examples }: RunSummary): void {
   print(`  ${listCounts(counts)}`);
   for (const [rule, some] of Object.entries(examples)) print(`  ${rule}, ${broken[rule]} times: ${some.join('; ')}`);
 }
