@@ -96,7 +96,7 @@ export interface SentMessage {
   readonly ttlMs?: number;
   /** It has a `duplicate-id`, so further SENDs of it make no further message. */
   readonly isUnique?: boolean;
-  /** It may be overtaken: it becomes a dead letter, or has several routes through a network. */
+  /** It may be overtaken: it becomes a dead letter, or passes through a network. */
   readonly isUnordered?: boolean;
   /** The broker does not store it: `persistent:false`, or of a topic without durable subscribers. */
   readonly mayBeLost?: boolean;

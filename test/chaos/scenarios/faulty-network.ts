@@ -40,7 +40,7 @@ export interface NetworkOptions {
 }
 
 /** Clients of every broker send to a queue and a topic, and consume both. One sends requests to a distant broker. */
-async function addClients(clients: Clients, { topology, moves }: NetworkOptions): Promise<void> {
+async function addClients(clients: Clients, { moves }: NetworkOptions): Promise<void> {
   const { places } = clients.context;
   const subscribers = new Map<string, Consumer>();
   const contexts = places.map((place) => clients.at(place, place !== places.at(-1)));
@@ -63,9 +63,9 @@ async function addClients(clients: Clients, { topology, moves }: NetworkOptions)
   clients.expect(requests);
   await clients.probe(topic.destination, [...subscribers.values()]);
 
+  // A link may send messages again behind later ones, even where there is only one route.
   const unordered = { paceMs: 0, isUnique: true, isUnordered: true };
-  const hasOneRoute = topology === 'chain' || topology === 'star';
-  const copies = { ...topic, ...unordered, isUnordered: !hasOneRoute, subscribers: [...subscribers.keys()] };
+  const copies = { ...topic, ...unordered, subscribers: [...subscribers.keys()] };
   for (const [i, context] of contexts.entries()) {
     clients.produce({ name: `${places[i]!.node}.queue`, ...queue, ...unordered }, context);
     clients.produce({ name: `${places[i]!.node}.topic`, ...copies }, context);
