@@ -28,7 +28,11 @@ export class LinkProxy {
 
   cut(): void {
     this.#isCut = true;
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    // The reset of a socket that is ending fails, and the process can then never exit.
+    for (const socket of this.#sockets) {
+      if (socket.writable) socket.resetAndDestroy();
+      else socket.destroy();
+    }
   }
 
   /** Drops all that one side sends on the present connections. `near`: the side that has connected. */
