@@ -63,7 +63,7 @@ async function addClients(clients: Clients, { moves }: NetworkOptions): Promise<
   clients.expect(requests);
   await clients.probe(topic.destination, [...subscribers.values()]);
 
-  // A link may send messages again behind later ones, even where there is only one route.
+  // Messages that a link has refused or taken back lose their place, even where there is only one route.
   const unordered = { paceMs: 0, isUnique: true, isUnordered: true };
   const copies = { ...topic, ...unordered, subscribers: [...subscribers.keys()] };
   for (const [i, context] of contexts.entries()) {
