@@ -28,6 +28,11 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
     'cluster: test/cluster/members.test.ts',
   ]);
   t.same(chosen('versions', 'testing/choose'), ['versions: scripts/testing/choose.test.ts']);
+  t.same(
+    chosen('clients,threads', 'clients/tours'),
+    ['clients: test/clients/tours.test.ts', 'threads: test/clients/tours.test.ts'],
+    'each of the named suites runs its files',
+  );
 });
 
 t.test('a name that selects no test file is an error, even among valid names', async (t) => {

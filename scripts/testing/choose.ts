@@ -1,31 +1,26 @@
 import { suites } from './suites.ts';
-import type { Suite } from './suites.ts';
 import { filesOf, isNamedBy } from './test-files.ts';
-
-/** Files that run as their suite says. */
-export interface Choice {
-  readonly suite: Suite;
-  readonly files: readonly string[];
-}
+import type { Choice } from './test-files.ts';
 
 /**
- * The test files that `names` stand for: a suite, parts of paths, or a suite and then parts of paths in it. Without a suite,
- * each file runs as part of the first suite that has it. Returns an error message for a name that stands for nothing.
+ * The test files that `names` stand for: suites joined by commas, parts of paths, or suites and then parts of paths in them. Without
+ * suites, each file runs as part of the first suite that has it. Returns an error message for a name that stands for nothing.
  */
 export function choose(root: string, names: readonly string[]): readonly Choice[] | string {
-  const named = suites.find(({ name }) => name === names[0]);
-  const parts = named === undefined ? names : names.slice(1);
-  const candidates = named !== undefined ? [named] : parts.length === 0 ? [suites[0]] : suites;
+  const [first = suites[0].name, ...rest] = names;
+  const listed = first.split(',').map((name) => suites.find((suite) => suite.name === name));
+  const named = listed.every((suite) => suite !== undefined) ? listed : null;
+  const parts = named === null ? names : rest;
   const chosen = new Set<string>();
-  const choices = candidates.map((suite) => {
-    const files = filesOf(root, suite, parts).filter((file) => !chosen.has(file));
+  const choices = (named ?? suites).map((suite) => {
+    const files = filesOf(root, suite, parts).filter((file) => named !== null || !chosen.has(file));
     for (const file of files) chosen.add(file);
     return { suite, files };
   });
   const unknown = parts.find((part) => ![...chosen].some((file) => isNamedBy(file, part)));
   if (unknown !== undefined) {
-    const place = named === undefined ? 'no test file' : `no test file of the suite ${named.name}`;
-    const hint = named === undefined ? `; the suites are ${suites.map(({ name }) => name).join(', ')}` : '';
+    const place = named === null ? 'no test file' : `no test file of the suite ${first}`;
+    const hint = named === null ? `; the suites are ${suites.map(({ name }) => name).join(', ')}` : '';
     return `${place} has '${unknown}' in its path${hint}`;
   }
   return choices.filter(({ files }) => files.length > 0);

@@ -7,17 +7,30 @@ import type { ChildProcess } from 'node:child_process';
 import { readdir, rm } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
+
+import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
+import type { Suite } from './suites.ts';
 import { repeatPrefix } from './tap-report.ts';
+
+/** Test files that run in one process. */
+export interface Group {
+  readonly suite: Suite;
+  readonly files: readonly string[];
+}
 
 export interface RunOptions {
   /** The working directory of all files, to which their paths are relative. */
   readonly root: string;
-  /** How many processes run at a time on busy cores. */
-  readonly jobs: number;
-  /** How many run at a time while cores are idle, because the tests wait; by default no more. */
-  readonly jobsMax?: number;
-  readonly fileSecondsMax: number;
+  /** Variables for all files, besides those of their suite. */
   readonly env: Readonly<Record<string, string>>;
+}
+
+export interface GroupResult {
+  /** Its part of the TAP stream. */
+  readonly lines: readonly string[];
+  readonly ms: number;
+  /** Includes the programs that it has started. */
+  readonly cpuSeconds: number;
 }
 
 interface Ended {
@@ -38,48 +51,72 @@ const portsOfGroup = 200;
 const firstPort = 10_000;
 const portCount = 22_000;
 
-/** Another file starts if the cores were idle for this share of the time since the previous check. */
-const idleShareMin = 0.35;
+/** Processes that run at the same time on busy cores, and while cores are idle because the tests wait. */
+const jobs = 2;
+const jobsMax = 6;
+/** Another group starts if the cores were idle for this share of the time since the previous check. */
+const idleShareMin = 0.15;
 /** Long enough for a file to begin its work, so that the next check counts it. */
-const idleCheckMs = 3000;
+const idleCheckMs = 2000;
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Calls `line` with every line of the stream, in order. The output of a group stays together. */
+/** Returns the first waiting group that may start beside the running ones. */
+export function nextGroup(waiting: readonly Group[], running: readonly Group[]): Group | undefined {
+  return waiting.find(
+    ({ suite, files }) =>
+      running.filter((other) => other.suite === suite).length < (suite.jobsMax ?? jobsMax) &&
+      // A file that belongs to two suites has one folder for its fixtures.
+      !running.some((other) => other.files.some((file) => files.includes(file))),
+  );
+}
+
+/** Starts the groups in their order, as far as `nextGroup` allows, and calls `report` at the end of each. */
 export async function runFiles(
-  groups: readonly (readonly string[])[],
-  options: RunOptions,
-  line: (text: string) => void,
+  groups: readonly Group[],
+  { root, env }: RunOptions,
+  report: (group: Group, result: GroupResult) => void,
 ): Promise<void> {
-  const running = new Set<ChildProcess>();
+  const children = new Set<ChildProcess>();
   const stop = (signal: NodeJS.Signals): void => {
-    for (const child of running) child.kill('SIGKILL');
+    for (const child of children) child.kill('SIGKILL');
     process.kill(process.pid, signal);
   };
   for (const signal of signals) process.once(signal, stop);
-  const waiting = [...groups];
+  const waiting = new Set(groups);
+  const running = new Map<Group, Promise<void>>();
   let ports = Math.floor(Math.random() * portCount);
-  const runNext = async (): Promise<void> => {
-    const group = waiting.shift();
-    if (group === undefined) return;
+  let cpuCounted = (await cpuSecondsOfChildren()) ?? 0;
+  const run = async (group: Group): Promise<void> => {
     ports = (ports + portsOfGroup) % portCount;
-    const isAlone = group.length === 1;
-    const env = { ...options.env, TEST_FIRST_PORT: String(firstPort + ports), TAP_SAVE_FIXTURE: isAlone ? '1' : '0' };
-    const ended = await runGroup(group, { ...options, env }, running);
-    if (isAlone) await removeFixtures(options.root, group[0]!);
-    for (const text of asSubtests(group, ended)) line(text);
+    const isAlone = group.files.length === 1;
+    const own = { TEST_FIRST_PORT: String(firstPort + ports), TAP_SAVE_FIXTURE: isAlone ? '1' : '0' };
+    const ended = await runGroup(group, { root, env: { ...env, ...group.suite.env, ...own } }, children);
+    // The system adds the time of a process to this sum when the process ends.
+    const cpu = (await cpuSecondsOfChildren()) ?? 0;
+    const cpuSeconds = cpu - cpuCounted;
+    cpuCounted = cpu;
+    if (isAlone) await removeFixtures(root, group.files[0]!);
+    report(group, { lines: [...asSubtests(group.files, ended, cpuSeconds)], ms: ended.ms, cpuSeconds });
+  };
+  const startNext = (): Promise<void> | null => {
+    const group = nextGroup([...waiting], [...running.keys()]);
+    if (group === undefined) return null;
+    waiting.delete(group);
+    const done = run(group).finally(() => running.delete(group));
+    running.set(group, done);
+    return done;
   };
   const work = async (): Promise<void> => {
-    while (waiting.length > 0) await runNext();
+    while (waiting.size > 0) await (startNext() ?? Promise.race(running.values()));
   };
-  const further: Promise<void>[] = [];
   const idle = new IdleCores();
   const timer = setInterval(() => {
-    if (idle.take() >= idleShareMin && running.size < (options.jobsMax ?? options.jobs)) further.push(runNext());
+    if (idle.take() >= idleShareMin && running.size < jobsMax) void startNext();
   }, idleCheckMs);
-  await Promise.all(Array.from({ length: options.jobs }, work));
+  await Promise.all(Array.from({ length: jobs }, work));
   clearInterval(timer);
-  await Promise.all(further);
+  await Promise.all(running.values());
   for (const signal of signals) process.off(signal, stop);
 }
 
@@ -95,11 +132,11 @@ async function removeFixtures(root: string, file: string): Promise<void> {
 }
 
 /** A group of one file runs as the plain program that people start. */
-function runGroup(group: readonly string[], options: RunOptions, running: Set<ChildProcess>): Promise<Ended> {
+function runGroup({ suite, files }: Group, options: RunOptions, running: Set<ChildProcess>): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const started = performance.now();
-    const seconds = options.fileSecondsMax * group.length;
-    const program = group.length === 1 ? group : [join(options.root, togetherProgram), ...group];
+    const seconds = suite.fileSecondsMax * files.length;
+    const program = files.length === 1 ? files : [join(options.root, togetherProgram), ...files];
     const child = spawn(process.execPath, ['--enable-source-maps', ...program], {
       cwd: options.root,
       env: { ...process.env, ...options.env, TAP_TIMEOUT: String(seconds), TAP_FAIL_SKIP: '1' },
@@ -127,13 +164,13 @@ function hasFulfilledPlan(output: string): boolean {
 }
 
 /** The lines of a group's output, with a result for each of its files. */
-export function* asSubtests(group: readonly string[], { output, failure, ms }: Ended): Generator<string> {
+export function* asSubtests(group: readonly string[], { output, failure, ms }: Ended, cpuSeconds = 0): Generator<string> {
   const [first = ''] = group;
   if (group.length === 1) {
     yield `# Subtest: ${first}`;
     for (const text of output.split('\n')) yield `    ${text}`;
     if (failure !== null) yield `    # ${failure}`;
-    yield `${failure === null ? 'ok' : 'not ok'} 1 - ${first} # time=${Math.round(ms)}ms`;
+    yield `${failure === null ? 'ok' : 'not ok'} 1 - ${first} # time=${Math.round(ms)}ms cpu=${cpuSeconds.toFixed(1)}s`;
     return;
   }
   yield* output.split('\n');

@@ -1,19 +1,20 @@
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { createWriteStream, mkdirSync } from 'node:fs';
+import type { WriteStream } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { commandOf, print, wholeNumber } from '../shared/command-line.ts';
-import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
 import { cleanStale } from './clean-stale.ts';
 import { choose } from './choose.ts';
-import type { Choice } from './choose.ts';
 import { runFiles } from './run-files.ts';
+import type { GroupResult } from './run-files.ts';
 import { seededSuite, suites } from './suites.ts';
 import { TapReport } from './tap-report.ts';
 import type { Counts } from './tap-report.ts';
 import { filesOf, groupsOf, hasProperties, sourceOf } from './test-files.ts';
+import type { Choice } from './test-files.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../../..');
 /** How many files are named at the end of a run. */
@@ -23,7 +24,7 @@ const program = commandOf(
   'test',
   'Runs tests. The last line counts them; the exit code is 1 if one failed or was skipped, or if none ran.',
 )
-  .usage('[SUITE] [PART-OF-PATH...] [options]')
+  .usage('[SUITE,...] [PART-OF-PATH...] [options]')
   .argument('[names...]')
   .option('--seeds <n>', 'run the property tests with this many new random seeds', wholeNumber)
   .addHelpText(
@@ -33,6 +34,7 @@ Suites: ${suites.map(({ name }) => name).join(', ')}
 
 pnpm test                     ${suites[0].name}: all tests that need nothing but Node.js
 pnpm test cluster             one suite
+pnpm test clients,browser     several suites, side by side
 pnpm test cluster/members     test files with this in their path, of any suite
 pnpm test simulation storage  test files of one suite`,
   )
@@ -40,42 +42,78 @@ pnpm test simulation storage  test files of one suite`,
 const [names] = program.processedArgs;
 const { seeds } = program.opts();
 
-async function run({ suite, files }: Choice): Promise<Counts> {
-  if (suite.needsConsole === true) {
-    const build = ['--yes', 'pnpm@12', '--filter', '@lockstep/console', 'build'];
-    execFileSync('npx', build, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-  }
-  const env = { ...suite.env };
-  if (suite.needsTarball === true) {
-    env['TEST_TARBALL'] = join(root, 'build/tested.tgz');
-    const pack = ['--yes', 'pnpm@12', 'pack', '--out', env['TEST_TARBALL']];
-    execFileSync('npx', pack, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-  }
-  if (suite.startsProgram?.some((folder) => files.some((file) => file.startsWith(folder)))) {
+/** Builds what the files need, each thing once. No file may do so, because it would replace what others are using. */
+async function prepare(choices: readonly Choice[]): Promise<Record<string, string>> {
+  const pnpm = (...args: readonly string[]): void =>
+    void execFileSync('npx', ['--yes', 'pnpm@12', ...args], { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
+  const needs = new Set(choices.flatMap(({ suite }) => suite.needs ?? []));
+  const tarball = join(root, 'build/tested.tgz');
+  // Packing builds the console, too.
+  if (needs.has('tarball')) pnpm('pack', '--out', tarball);
+  else if (needs.has('console')) pnpm('--filter', '@lockstep/console', 'build');
+  const startsProgram = ({ suite, files }: Choice): boolean =>
+    (suite.startsProgram ?? []).some((folder) => files.some((file) => file.startsWith(folder)));
+  if (choices.some(startsProgram)) {
     execFileSync(process.execPath, ['scripts/package/bundle-program.js'], { cwd: root, stdio: 'inherit' });
   }
-  const [started, cpuBefore] = [performance.now(), await cpuSecondsOfChildren()];
-  const report = new TapReport(print);
-  mkdirSync(join(root, '.tap'), { recursive: true });
-  const raw = createWriteStream(join(root, `.tap/${suite.name}.tap`));
-  await runFiles(groupsOf(suite, files), { root, ...suite, env }, (line) => {
-    raw.write(`${line}\n`);
-    report.line(line);
-  });
-  raw.end();
-  const seconds = Math.round((performance.now() - started) / 1000);
-  const cpu = ((await cpuSecondsOfChildren()) ?? 0) - (cpuBefore ?? 0);
-  print(
-    `# ${suite.name}: ${files.length} files on Node ${process.version}, ${seconds} s, ${Math.round(cpu)} s of CPU time`,
-  );
-  for (const slow of report.slowest(slowestCount)) print(`# ${slow.seconds.toFixed(1)} s ${slow.file}`);
-  const seed = suite.env['PROPERTY_SEED'];
-  for (const source of report.filesFailed) {
-    const file = files.find((one) => sourceOf(one) === source);
-    const repeat = seed === undefined || file === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
-    print(`# failed: ${source}${repeat}`);
+  if (needs.has('releases')) {
+    const { buildReleased, releasedVersions } = await import('@lockstep/test/harness');
+    await Promise.all(releasedVersions.map(buildReleased));
   }
-  return report.counts();
+  return needs.has('tarball') ? { TEST_TARBALL: tarball } : {};
+}
+
+/** Collects the results of one suite, and writes its TAP stream to `.tap/NAME.tap`. */
+class SuiteResults {
+  readonly #choice: Choice;
+  readonly #report = new TapReport(print);
+  readonly #raw: WriteStream;
+  #startedMs = Infinity;
+  #endedMs = 0;
+  #cpuSeconds = 0;
+
+  constructor(choice: Choice) {
+    this.#choice = choice;
+    mkdirSync(join(root, '.tap'), { recursive: true });
+    this.#raw = createWriteStream(join(root, `.tap/${choice.suite.name}.tap`));
+  }
+
+  add({ lines, ms, cpuSeconds }: GroupResult): void {
+    this.#endedMs = performance.now();
+    this.#startedMs = Math.min(this.#startedMs, this.#endedMs - ms);
+    this.#cpuSeconds += cpuSeconds;
+    for (const line of lines) {
+      this.#raw.write(`${line}\n`);
+      this.#report.line(line);
+    }
+  }
+
+  /** Prints the times and the failed files. */
+  finish(): Counts {
+    this.#raw.end();
+    const { suite, files } = this.#choice;
+    const counts = this.#report.counts();
+    const seconds = Math.max(0, Math.round((this.#endedMs - this.#startedMs) / 1000));
+    const times = `${seconds} s, ${Math.round(this.#cpuSeconds)} s of CPU time`;
+    const results = `${counts.passed} passed, ${counts.failed} failed`;
+    print(`# ${suite.name}: ${files.length} files on Node ${process.version}, ${times}, ${results}`);
+    for (const slow of this.#report.slowest(slowestCount)) print(`# ${slow.seconds.toFixed(1)} s ${slow.file}`);
+    const seed = suite.env['PROPERTY_SEED'];
+    for (const source of this.#report.filesFailed) {
+      const file = files.find((one) => sourceOf(one) === source);
+      const repeat = seed === undefined || file === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
+      print(`# failed: ${source}${repeat}`);
+    }
+    return counts;
+  }
+}
+
+/** Runs the files of all suites side by side, so that those of one suite use the cores while those of another wait. */
+async function run(choices: readonly Choice[]): Promise<readonly Counts[]> {
+  const env = await prepare(choices);
+  const results = new Map(choices.map((choice) => [choice.suite, new SuiteResults(choice)]));
+  await runFiles(groupsOf(choices), { root, env }, ({ suite }, result) => results.get(suite)!.add(result));
+  return [...results.values()].map((one) => one.finish());
 }
 
 /** The files with property tests, once for each seed. */
@@ -91,10 +129,12 @@ if (stale.length > 0) print(`# removed ${stale.length} compiled files that have 
 const chosen = seeds === undefined ? choose(root, names) : chooseSeeds(seeds);
 const choices = typeof chosen === 'string' ? program.error(`error: ${chosen}`) : chosen;
 const total = { passed: 0, failed: 0 };
-for (const choice of choices) {
-  const { passed, failed } = await run(choice);
-  total.passed += passed;
-  total.failed += failed;
+// All seeds have the same files, so they take turns.
+for (const together of seeds === undefined ? [choices] : choices.map((choice) => [choice])) {
+  for (const { passed, failed } of await run(together)) {
+    total.passed += passed;
+    total.failed += failed;
+  }
 }
 print(`${total.passed} passed, ${total.failed} failed`);
 process.exitCode = total.failed === 0 && total.passed > 0 ? 0 : 1;

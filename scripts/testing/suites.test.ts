@@ -3,8 +3,10 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { nextGroup } from './run-files.ts';
 import { suites } from './suites.ts';
 import { filesBelow, filesOf, groupsOf } from './test-files.ts';
+import type { Choice } from './test-files.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const files = (name: string): readonly string[] =>
@@ -31,9 +33,10 @@ t.test('every test file belongs to a suite of the gate, and files with short run
 
 t.test('the gate or the nightly run has every suite', (t) => {
   const gate = readFileSync(join(root, '.ci/run'), 'utf8');
+  const names = [...gate.matchAll(/(?:pnpm@12 test|run-suite.js|^ +enqueue) ([a-z ]+)$/gm)].flatMap(([, names]) => names!.split(' '));
   // Without a name, `pnpm test` runs the first one.
   t.same(
-    suites.slice(1).filter(({ name }) => !new RegExp(`(?:pnpm@12 test|run-suite.js) ${name}$`, 'm').test(gate)),
+    suites.slice(1).filter(({ name }) => !names.includes(name)),
     [],
   );
   t.end();
@@ -51,14 +54,29 @@ t.test('the workflow has a job for every part of the gate and of the nightly run
   t.end();
 });
 
-t.test('files in shared folders share processes, and the slowest files start first', (t) => {
+t.test('files in shared folders share processes, and the slowest files of all suites start first', (t) => {
+  const order = (...choices: readonly Choice[]): unknown => groupsOf(choices).map(({ files }) => files);
+  const [unit] = suites;
   const shared = Array.from({ length: 17 }, (_, i) => `packages/core/build/test/${i}.test.js`);
-  const lone = 'packages/cli/build/test/start.test.js';
-  t.same(groupsOf(suites[0], [...shared, lone]), [[lone], shared.slice(0, 16), shared.slice(16)]);
-  const reversed = groupsOf({ ...suites[0], isReversed: true }, shared);
+  const lone = 'test/build/fences/lint-fences.test.js';
+  t.same(order({ suite: unit, files: [...shared, lone] }), [[lone], shared.slice(0, 16), shared.slice(16)]);
+  const reversed = order({ suite: { ...unit, isReversed: true }, files: shared });
   t.same(reversed, [shared.slice(1).toReversed(), shared.slice(0, 1)]);
-  const suite = { ...suites[0], together: [], slowest: ['b.'] };
-  t.same(groupsOf(suite, ['a.test.js', 'b.test.js', 'c.test.js']), [['b.test.js'], ['a.test.js'], ['c.test.js']]);
+  const suite = { ...unit, slowest: ['b', 'd'] };
+  t.same(order({ suite, files: ['a', 'b'] }, { suite, files: ['c', 'd'] }), [['b'], ['d'], ['a'], ['c']]);
+  t.end();
+});
+
+t.test('a file waits while it runs for another suite, or while its suite is at its limit', (t) => {
+  const [free, limited] = [suites[0], { ...suites[0], jobsMax: 1 }];
+  const waiting = [
+    { suite: free, files: ['a'] },
+    { suite: limited, files: ['b'] },
+    { suite: free, files: ['c'] },
+  ];
+  t.equal(nextGroup(waiting, []), waiting[0]);
+  t.equal(nextGroup(waiting, [{ suite: { ...free }, files: ['a'] }]), waiting[1]);
+  t.equal(nextGroup(waiting, [{ suite: limited, files: ['a'] }]), waiting[2]);
   t.end();
 });
 

@@ -15,19 +15,15 @@ export interface Suite {
   readonly alone?: readonly string[];
   /** Files that share a process run in the opposite order. */
   readonly isReversed?: boolean;
-  /** Files that take longest, which start first; beginnings of paths. */
+  /** Files that take longest, which start first and have a process each; beginnings of paths. */
   readonly slowest?: readonly string[];
   /** Folders whose files start the program, which is bundled first: a node then starts in half the time. */
   readonly startsProgram?: readonly string[];
-  /** Its pages are built first. */
-  readonly needsConsole?: boolean;
-  /** The package is packed first, because files that pack at the same time would disturb each other. */
-  readonly needsTarball?: boolean;
+  /** What is built first: the web console, the package with its tarball, the released versions. */
+  readonly needs?: readonly ('console' | 'tarball' | 'releases')[];
   /** Seconds for one file: a guard against hanging. A busy machine may need ten times as long as a quiet one. */
   readonly fileSecondsMax: number;
-  /** Processes that run at the same time on busy cores. */
-  readonly jobs: number;
-  /** Processes that run at the same time while cores are idle; by default no more. */
+  /** The most processes of this suite that run at the same time. Default: as many as the runner starts. */
   readonly jobsMax?: number;
   readonly env: Readonly<Record<string, string>>;
 }
@@ -52,14 +48,20 @@ const inProcess = {
   folders: ['packages/*/build/test', 'scripts/build'],
   without: [...commands, '.prop.test.js', ...chaos, ...mutants],
   fileSecondsMax: 600,
-  jobs: 2,
   env: { SHORT_RUN: '1' },
 };
 
 /** Tests that start brokers and clients as processes. They often wait for elections and alarms; then further files run. */
 function processSuite(name: string, folders: readonly string[], more: Partial<Suite> = {}): Suite {
-  return { name, folders, startsProgram: ['test/build'], fileSecondsMax: 900, jobs: 2, jobsMax: 6, env: {}, ...more };
+  return { name, folders, startsProgram: ['test/build'], fileSecondsMax: 900, env: {}, ...more };
 }
+
+/** Returns the beginnings of the paths of these test files in a folder of `test`. */
+function named(folder: string, ...names: readonly string[]): readonly string[] {
+  return names.map((name) => `test/build/${folder}/${name}.`);
+}
+
+const slowClients = named('clients', 'examples', 'staying', 'tours', 'vanished-clients');
 
 /** The first one is what `pnpm test` runs. */
 export const suites: readonly [Suite, ...Suite[]] = [
@@ -74,11 +76,11 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/simulation',
     ],
     files: ['test/build/deploy/manifests.test.js'],
-    without: [...chaos, ...mutants],
+    without: [...chaos, ...mutants, 'test/build/simulation/steady'],
+    slowest: named('simulation', 'seeds'),
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,
-    jobs: 2,
     env: { SHORT_RUN: '1' },
   },
   // For other versions of Node, once `unit` has passed on one.
@@ -88,46 +90,53 @@ export const suites: readonly [Suite, ...Suite[]] = [
   {
     name: 'simulation',
     folders: ['test/build/simulation', 'test/build/turns', 'packages/federation/build/test/network'],
-    files: [...mutants, 'test/build/mutants/parts.test.js'],
+    files: mutants,
+    slowest: [...named('simulation', 'seeds'), ...named('turns', 'turn-budgets')],
     searchesIn: ['packages/*/build/test', 'test/build/fuzz'],
     fileSecondsMax: 3600,
-    jobs: 2,
-    env: { SIMULATION_SEEDS: '100', NETWORK_SEEDS: '1000' },
+    // The nightly run asks for more.
+    env: { SIMULATION_SEEDS: process.env['SIMULATION_SEEDS'] ?? '40', NETWORK_SEEDS: '1000' },
   },
   // Nightly.
   {
     name: 'mutants',
-    folders: [],
-    files: ['test/build/mutants/whole-brokers.test.js'],
+    folders: ['test/build/mutants'],
     fileSecondsMax: 4 * 3600,
-    jobs: 1,
     env: {},
   },
   // To add a suite of processes: a line here, and one in `.ci/run`.
-  processSuite('clients', ['test/build/clients', 'test/build/compatibility']),
-  // Chromium takes both cores.
-  processSuite('browser', ['test/build/browser'], { needsConsole: true, jobs: 1, jobsMax: 1 }),
+  processSuite('clients', ['test/build/clients', 'test/build/compatibility'], { slowest: slowClients }),
+  // Chromium takes both cores at times. So its files take turns, and begin early.
+  processSuite('browser', ['test/build/browser'], { needs: ['console'], jobsMax: 1, slowest: ['test/build/browser'] }),
   processSuite('cluster', ['test/build/cluster'], {
     files: ['test/build/deploy/rolling-update.test.js'],
-    slowest: ['surviving-clients', 'members', 'damaged-member', 'alarms'].map((name) => `test/build/cluster/${name}.`),
+    slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'settings', 'surviving-clients'),
   }),
   // One to two minutes of CPU time, a third of it npm's build from git.
-  processSuite('package', ['test/build/package'], { files: ['test/build/deploy/image.test.js'], needsTarball: true }),
-  processSuite('embedded', ['test/build/embedded']),
+  processSuite('package', ['test/build/package'], {
+    files: ['test/build/deploy/image.test.js'],
+    needs: ['tarball'],
+    slowest: named('package', 'applications', 'install'),
+  }),
+  processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   processSuite('logins', ['test/build/logins']),
-  processSuite('federation', ['test/build/federation']),
-  // Builds the released version from the repository's history.
-  processSuite('upgrade', ['test/build/upgrade']),
+  processSuite('federation', ['test/build/federation'], {
+    slowest: named('federation', 'activemq', 'client-with-peers', 'move', 'rabbitmq', 'rabbitmq-limits'),
+    // ActiveMQ runs too briefly to gain from Java's optimising compiler.
+    env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
+  }),
+  processSuite('upgrade', ['test/build/upgrade'], { needs: ['releases'], slowest: ['test/build/upgrade'] }),
   // On two cores, `clientThreads: auto` is 0, so most suites do not run what servers run. Chaos has threads on one node.
   processSuite('threads', ['test/build/clients'], {
-    without: ['clock-jump', 'prometheus', 'quickstart'].map((name) => `test/build/clients/${name}.`),
+    without: named('clients', 'clock-jump', 'prometheus', 'quickstart'),
+    slowest: slowClients,
     env: { TEST_CLIENT_THREADS: '2' },
   }),
-  { name: 'chaos', folders: [], files: chaos, startsProgram: chaos, fileSecondsMax: 1200, jobs: 2, env: {} },
+  { name: 'chaos', folders: [], files: chaos, slowest: chaos, startsProgram: chaos, fileSecondsMax: 1200, env: {} },
 ];
 
 /** Property tests with new random seeds, one process for each file, so that a failure can be repeated alone. */
 export function seededSuite(seed: number): Suite {
   const folders = ['packages/*/build/test'];
-  return { name: 'properties', folders, fileSecondsMax: 1200, jobs: 2, env: { PROPERTY_SEED: String(seed) } };
+  return { name: 'properties', folders, fileSecondsMax: 1200, env: { PROPERTY_SEED: String(seed) } };
 }

@@ -1,7 +1,14 @@
 /** Which files belong to a suite, and which of them share a process. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Group } from './run-files.ts';
 import type { Suite } from './suites.ts';
+
+/** Files that run as their suite says. */
+export interface Choice {
+  readonly suite: Suite;
+  readonly files: readonly string[];
+}
 
 /** Files that share a process: enough to make loading their modules cheap, few enough to keep all cores busy to the end. */
 const groupFilesMax = 16;
@@ -49,16 +56,22 @@ export function filesOf(root: string, suite: Suite, parts: readonly string[] = [
   return [...files].filter((file) => isIn(file) && isNamed(file)).toSorted();
 }
 
-/** The slowest files come first, then all others that need a process of their own. */
-export function groupsOf(suite: Suite, files: readonly string[]): readonly (readonly string[])[] {
-  const isShared = (file: string): boolean =>
-    (suite.together ?? []).some((folder) => file.startsWith(folder)) &&
-    !(suite.alone ?? []).some((folder) => file.startsWith(folder));
-  const isSlow = (file: string): boolean => (suite.slowest ?? []).some((start) => file.startsWith(start));
-  const lone = files.filter((file) => !isShared(file));
-  const groups = [...lone.filter(isSlow), ...lone.filter((file) => !isSlow(file))].map((file) => [file]);
-  const shared = files.filter(isShared);
-  if (suite.isReversed === true) shared.reverse();
-  while (shared.length > 0) groups.push(shared.splice(0, groupFilesMax));
-  return groups;
+/**
+ * Returns the groups in the order in which they start: the slowest files of all suites, then the other files that need a process of their
+ * own, and last the shared processes.
+ */
+export function groupsOf(choices: readonly Choice[]): readonly Group[] {
+  const [slow, lone, shared]: [Group[], Group[], Group[]] = [[], [], []];
+  for (const { suite, files } of choices) {
+    const sharing: string[] = [];
+    for (const file of files) {
+      const isIn = (starts: readonly string[] = []): boolean => starts.some((start) => file.startsWith(start));
+      if (isIn(suite.slowest)) slow.push({ suite, files: [file] });
+      else if (isIn(suite.together) && !isIn(suite.alone)) sharing.push(file);
+      else lone.push({ suite, files: [file] });
+    }
+    if (suite.isReversed === true) sharing.reverse();
+    while (sharing.length > 0) shared.push({ suite, files: sharing.splice(0, groupFilesMax) });
+  }
+  return [...slow, ...lone, ...shared];
 }

@@ -49,7 +49,9 @@ class Example {
 }
 
 t.before(async () => {
-  await runCommand(['npx', '--yes', 'pnpm@12', 'run', 'prepack'], { cwd: root });
+  // The suite's runner has built the package, and other files are using it.
+  if (process.env['TEST_TARBALL'] === undefined)
+    await runCommand(['npx', '--yes', 'pnpm@12', 'run', 'prepack'], { cwd: root });
   cpSync(examples, folder, { recursive: true });
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(root, join(folder, 'node_modules/lockstep'));

@@ -15,6 +15,7 @@ const asRoot = ['--user', '--preserve-credentials'];
 
 /**
  * Gives a host an /etc, /opt, /usr/local/bin and /var/lib of its own; `/opt/lockstep` is the repository, without the data of a local cluster.
+ * The built console is a copy, because `pnpm run cluster` builds it again while other tests may be using it.
  * Arguments: an empty folder, the repository, the host's address, the lines of /etc/hosts.
  */
 const setUp = `
@@ -31,6 +32,10 @@ mount -t tmpfs tmpfs /opt
 ln -s "$2" /opt/lockstep
 mkdir -p "$2/.lockstep"
 mount -t tmpfs tmpfs "$2/.lockstep"
+if [ -d "$2/build/console" ]; then
+  cp -a "$2/build/console" "$1/console"
+  mount --bind "$1/console" "$2/build/console"
+fi
 mount -t tmpfs tmpfs /var/lib
 ip link set lo up
 ip address add "$3/24" dev wire

@@ -54,6 +54,9 @@ export async function buildReleased(version: ReleasedVersion): Promise<string> {
     await rm(archive);
     await runIn(unfinished, 'npx', '--yes', 'pnpm@12', 'install', '--frozen-lockfile', '--prefer-offline');
     await runIn(unfinished, 'npx', '--yes', 'pnpm@12', 'exec', 'tsc', '-b', 'packages/broker/src');
+    // Later versions are published as a bundle, which starts in half the time.
+    const bundler = 'scripts/package/bundle-program.js';
+    if (existsSync(join(unfinished, bundler))) await runIn(unfinished, process.execPath, bundler);
     await mkdir(dirname(directory), { recursive: true });
     // Another run may have finished first.
     await rename(unfinished, directory).catch((error: unknown) => {
