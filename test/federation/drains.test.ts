@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { startRabbitMq } from '../compatibility/index.ts';
+import { LinkProxy } from '../harness/link-proxy.ts';
 import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -14,10 +15,14 @@ const queues = ['/queue/plain', '/queue/brief', '/queue/killed', '/queue/transfe
 const remote = await startRabbitMq(null, { version: 4 });
 t.teardown(remote.stop);
 const { port, login, passcode } = remote;
+const line = await LinkProxy.open([port]);
+t.teardown(async () => line.close());
+const prefetch = 100;
 
 /** Starts a Lockstep broker that drains the queues of RabbitMQ. */
 async function startLocal(t: Test, nodes: number): Promise<ProcessCluster> {
-  const link = { name: 'rabbit', peer: 'stomp', uri: `tcp://127.0.0.1:${port}`, login, passcode, drain: queues };
+  const uri = `tcp://127.0.0.1:${line.ports[0]}`;
+  const link = { name: 'rabbit', peer: 'stomp', uri, login, passcode, prefetch, drain: queues };
   const config = JSON.stringify({ ...patientSettings, links: [link] });
   const local = await ProcessCluster.start({ nodes, config, flags: ['--broker', 'local'] });
   t.teardown(async () => local.stop(!t.passing()));
@@ -31,10 +36,18 @@ async function countDrained(local: ProcessCluster, queue: string): Promise<numbe
 
 /** Calls `disrupt` while messages are in transfer, and checks that all of them arrive. */
 async function testMove(t: Test, local: ProcessCluster, queue: string, disrupt: () => Promise<void>): Promise<void> {
-  const sending = sendAll(await client(t, remote), queue);
-  await until('the first messages', async () => (await countDrained(local, queue)) > 0);
+  const sender = await client(t, remote);
+  sender.say(`SEND\ndestination:${queue}\n\nfirst\0`);
+  await until('the link to subscribe', async () => (await countDrained(local, queue)) > 0);
+  // No ACK reaches RabbitMQ, so the transfer cannot end before the disruption.
+  line.mute('near');
+  line.refuse();
+  await sendAll(sender, queue);
+  await until('further messages', async () => (await countDrained(local, queue)) > 1);
+  const drained = await countDrained(local, queue);
+  t.ok(drained <= 1 + prefetch, `the disruption comes after ${drained} of 1001 messages`);
   await disrupt();
-  await sending;
+  line.heal();
   await local.settled();
   const here = await Collector.of(await localClient(local), queue);
   await until('all messages', () => findMissing([here]).length === 0);

@@ -26,8 +26,13 @@ export class LinkProxy {
     return this.#servers.map((server) => (server.address() as AddressInfo).port);
   }
 
-  cut(): void {
+  /** Resets new connections, and leaves the present ones. */
+  refuse(): void {
     this.#isCut = true;
+  }
+
+  cut(): void {
+    this.refuse();
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
