@@ -1,3 +1,4 @@
+// oxlint-disable-next-line import/no-nodejs-modules -- polls, and measures the silence of other brokers
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { RawClient } from '../harness/raw-client.ts';
@@ -70,6 +71,13 @@ export class BehaviourClient {
     return id;
   }
 
+  /** Sends a SUBSCRIBE, and resolves when the server has accepted or refused it, which may take a grace period. */
+  async trySubscribe(headers: Headers): Promise<void> {
+    const receipt = `receipt-${++this.#receipts}`;
+    this.say('SUBSCRIBE', { ...headers, receipt });
+    await this.#wait(() => this.#hasNewError() || this.raw.frames.some((got) => got.headers['receipt-id'] === receipt));
+  }
+
   /** Returns the headers of an ACK for the message in this version. */
   ackHeaders({ headers }: RawFrame): Headers {
     const { ack = '', subscription = '', 'message-id': id = '' } = headers;
@@ -85,43 +93,34 @@ export class BehaviourClient {
     await this.ask('NACK', { ...this.ackHeaders(message), ...headers });
   }
 
-  /** Resolves with the next `count` messages, or with fewer if no more arrive within the server's waiting time. */
+  /** Resolves with the next `count` messages, or with fewer if the frames so far cause no more. */
   async messages(count: number): Promise<readonly RawFrame[]> {
-    const from = this.#messages;
-    const all = (): readonly RawFrame[] => this.raw.frames.filter(({ command }) => command === 'MESSAGE');
-    await this.#wait(() => all().length >= from + count || this.#hasNewError());
-    if (all().length < from + count) this.#refuseOn('messages');
-    const came = all().slice(from, from + count);
-    this.#messages += came.length;
-    return came;
+    await this.#waitForEffects(() => this.#hasMessages(count));
+    return this.#takeMessages(count);
+  }
+
+  /** Like `messages`, for those that a timer of the server causes. */
+  async laterMessages(count: number): Promise<readonly RawFrame[]> {
+    await this.#wait(() => this.#hasMessages(count));
+    return this.#takeMessages(count);
   }
 
   /** Resolves with the next message, which must arrive. */
   async message(): Promise<RawFrame> {
-    const [message] = await this.messages(1);
+    const [message] = await this.laterMessages(1);
     if (message === undefined) throw new UnexpectedRefusal('no message');
     return message;
   }
 
   /** Describes the effect of a possibly invalid frame: whether there is an ERROR, and whether the connection still works. */
   async describeReaction(): Promise<string> {
-    const asked = this.raw.frames.length;
-    await this.#wait(() => this.#hasNewError());
+    await this.#waitForEffects(() => this.#hasNewError());
     const error = this.#takeError();
-    if (this.raw.ended) return error === null ? 'closed' : 'ERROR, closed';
-    const receipt = `receipt-${++this.#receipts}`;
-    if (this.raw.frames.some(({ command }) => command === 'CONNECTED')) {
-      this.say('SEND', { destination: `/topic/probe.${process.pid}`, receipt }, 'probe');
-      await this.#wait(
-        () => this.raw.ended || this.raw.frames.slice(asked).some((f) => f.headers['receipt-id'] === receipt),
-      );
-    } else {
-      await this.#wait(() => this.raw.ended);
-    }
+    const isConnected = this.raw.count('CONNECTED') > 0;
+    const answered = !this.raw.ended && isConnected && (await this.#probe());
     // After an ERROR, the server may answer further frames before it closes the connection.
-    if (error !== null) await this.#wait(() => this.raw.ended);
+    if (error !== null || !isConnected) await this.#wait(() => false);
     if (this.raw.ended) return error === null ? 'closed' : 'ERROR, closed';
-    const answered = this.raw.frames.some(({ headers }) => headers['receipt-id'] === receipt);
     if (error === null) return answered ? 'accepted' : 'no answer';
     return answered ? 'ERROR, usable' : 'ERROR, unresponsive';
   }
@@ -136,10 +135,23 @@ export class BehaviourClient {
 
   /** Waits until a missing answer counts as "nothing". */
   async waitForSilence(): Promise<void> {
-    await this.#wait(() => false);
+    await this.#waitForEffects(() => false);
   }
 
-  /** Resolves with whether the connection ends within this time. */
+  /** Resolves with whether the server ends the connection. `afterMs`: the time that its timers may need. */
+  async ends(afterMs = 0): Promise<boolean> {
+    await this.#wait(() => false, Math.max(afterMs, this.#server.patienceMs));
+    return this.raw.ended;
+  }
+
+  /** Resolves with whether this many heart-beats arrive. `withinMs`: the time that they may need. */
+  async hearsBeats(count: number, withinMs: number): Promise<boolean> {
+    const isHeard = (): boolean => this.raw.beats >= count;
+    await this.#wait(isHeard, Math.max(withinMs, this.#server.patienceMs));
+    return isHeard();
+  }
+
+  /** Lets this time pass, for behaviours that are about a timer of the server. Resolves with whether the connection has ended. */
   async endedWithin(ms: number): Promise<boolean> {
     const started = performance.now();
     await this.#wait(() => performance.now() - started >= ms, ms);
@@ -166,6 +178,40 @@ export class BehaviourClient {
     if (frame !== undefined) return frame;
     this.#refuseOn(what);
     throw new UnexpectedRefusal(`no ${what}`);
+  }
+
+  #hasMessages(count: number): boolean {
+    return this.raw.count('MESSAGE') >= this.#messages + count || this.#hasNewError();
+  }
+
+  #takeMessages(count: number): readonly RawFrame[] {
+    const all = this.raw.frames.filter(({ command }) => command === 'MESSAGE');
+    const came = all.slice(this.#messages, this.#messages + count);
+    if (came.length < count) this.#refuseOn('messages');
+    this.#messages += came.length;
+    return came;
+  }
+
+  /** Resolves with whether a SEND that concerns nobody is answered. Its RECEIPT is removed from the frames. */
+  async #probe(): Promise<boolean> {
+    const receipt = `receipt-${++this.#receipts}`;
+    this.say('SEND', { destination: `/topic/probe.${process.pid}`, receipt }, 'probe');
+    const find = (): number => this.raw.frames.findIndex(({ headers }) => headers['receipt-id'] === receipt);
+    await this.#wait(() => find() >= 0);
+    if (find() < 0) return false;
+    if (this.raw.frames[find()]!.command === 'RECEIPT') this.raw.frames.splice(find(), 1);
+    return true;
+  }
+
+  /** Resolves when the condition holds, or when all effects of the frames so far have arrived. */
+  async #waitForEffects(done: () => boolean): Promise<void> {
+    const { passMarker } = this.#server;
+    if (passMarker === undefined) return this.#wait(done);
+    // The first RECEIPT shows that the server has processed this connection's frames; the second follows all that they have caused.
+    for (let round = 0; round < 2 && !done(); round++) {
+      await passMarker();
+      if (!done() && !this.raw.ended) await this.#probe();
+    }
   }
 
   #hasNewError(): boolean {

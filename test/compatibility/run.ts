@@ -20,10 +20,12 @@ export async function observeAll(
   onOutcome: (behaviour: Behaviour, outcome: string) => void,
 ): Promise<ReadonlyMap<string, string>> {
   const outcomes = new Map<string, string>();
+  const factor = server.passMarker === undefined ? retryFactor : 1;
+  const patient = { ...server, patienceMs: factor * server.patienceMs };
   const one = async (behaviour: Behaviour): Promise<void> => {
     let outcome = await observe(behaviour, server);
     if (expected.has(behaviour.id) && outcome !== expected.get(behaviour.id)) {
-      outcome = await observe(behaviour, { ...server, patienceMs: retryFactor * server.patienceMs });
+      outcome = await observe(behaviour, patient);
     }
     outcomes.set(behaviour.id, outcome);
     onOutcome(behaviour, outcome);

@@ -8,6 +8,11 @@ export interface Server {
   readonly passcode: string;
   /** The time after which a missing answer counts as "nothing". */
   readonly patienceMs: number;
+  /**
+   * For a server that does everything in one order: sends a message on a connection of its own, and resolves when it has arrived. The
+   * effects of earlier frames come before it, so "nothing" needs no waiting time, and `patienceMs` only guards against hanging.
+   */
+  readonly passMarker?: () => Promise<void>;
 }
 
 /** A server that the test has started. */

@@ -311,9 +311,10 @@ const returnedMessages: readonly Behaviour[] = [
     description: 'Messages redelivered after a NACK with `action:delay` and `delay:400`',
     observe: async (context) => {
       const { client, messages } = await consumeThree(context, 'client-individual');
+      const startedMs = performance.now();
       await client.nack(messages[0], { action: 'delay', delay: 400 });
-      const soon = await client.endedWithin(100).then(() => client.raw.count('MESSAGE') > 3);
-      const deliveries = listDeliveries(await client.messages(1));
+      const deliveries = listDeliveries(await client.laterMessages(1));
+      const soon = performance.now() - startedMs < 300;
       return deliveries === 'nothing' ? deliveries : `${deliveries} ${soon ? 'at once' : 'later'}`;
     },
     note: '`action` is a header of Lockstep, which other brokers ignore.',
@@ -444,8 +445,7 @@ const returnedMessages: readonly Behaviour[] = [
       await client.message();
       const other = await context.client();
       await other.subscribe(context.queue(), { ack: 'client-individual' });
-      await client.endedWithin(700);
-      return listDeliveries(await other.messages(1));
+      return listDeliveries(await other.laterMessages(1));
     },
     note: 'This is a header of Lockstep, for consumers that are connected but make no progress.',
   },

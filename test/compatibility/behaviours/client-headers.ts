@@ -44,6 +44,7 @@ function removedSchedule(id: string, action: 'REMOVE' | 'REMOVEALL'): Behaviour 
       await client.send(scheduler, '', { AMQ_SCHEDULER_ACTION: action, ...job });
       // One message may have been in flight.
       await client.endedWithin(200);
+      await client.send(context.queue('later'), '');
       const before = client.raw.count('MESSAGE');
       await client.endedWithin(1_000);
       return client.raw.count('MESSAGE') === before ? 'nothing' : 'more';
@@ -109,7 +110,7 @@ const behaviours: readonly Behaviour[] = [
       await client.send(scheduler, '', { AMQ_SCHEDULER_ACTION: 'REMOVEALL' });
       await client.send(context.queue(), '2', delayed);
       await client.endedWithin(delayed.AMQ_SCHEDULED_DELAY);
-      return listBodies(await client.messages(2));
+      return listBodies([...(await client.laterMessages(1)), ...(await client.messages(1))]);
     },
     note: 'RabbitMQ has no scheduler, and delivers both at once.',
   },

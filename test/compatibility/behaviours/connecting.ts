@@ -124,8 +124,8 @@ export const connectingSection: Section = {
         client.raw.socket.on('data', (chunk: Buffer) => chunks.push(chunk));
         client.connect();
         await client.connected();
-        await client.endedWithin(100);
-        return /\0\r?\n/.test(Buffer.concat(chunks).toString('latin1')) ? 'yes' : 'no';
+        await client.waitForSilence();
+        return /^[^\0]*\0\r?\n/.test(Buffer.concat(chunks).toString('latin1')) ? 'yes' : 'no';
       },
       note: "PHP's extension waits for this line end.",
     },
@@ -150,7 +150,7 @@ export const connectingSection: Section = {
       observe: async (context) => {
         const client = await context.client();
         client.say('DISCONNECT');
-        return (await client.endedWithin(context.server.patienceMs)) ? 'closed' : 'open';
+        return (await client.ends()) ? 'closed' : 'open';
       },
     },
     {
@@ -160,7 +160,7 @@ export const connectingSection: Section = {
         const client = await context.client();
         client.say('SEND', { destination: context.queue(), receipt: 'r' }, '1');
         client.raw.socket.end();
-        await client.endedWithin(context.server.patienceMs);
+        await client.ends();
         const receipt = client.raw.count('RECEIPT') === 1 ? 'RECEIPT' : 'no RECEIPT';
         const other = await context.client();
         await other.subscribe(context.queue());
@@ -240,8 +240,7 @@ export const heartBeatSection: Section = {
       description: 'The server sends heart-beats if the client requests one every 500 ms',
       observe: async (context) => {
         const client = await context.client('1.2', { 'heart-beat': '0,500' });
-        await client.endedWithin(2_600);
-        return client.raw.beats >= 2 ? 'yes' : `${client.raw.beats} in 2.6 s`;
+        return (await client.hearsBeats(2, 2_600)) ? 'yes' : `only ${client.raw.beats}`;
       },
     },
     {
@@ -249,7 +248,7 @@ export const heartBeatSection: Section = {
       description: 'Connection of a client that announced heart-beats every 500 ms, and is silent for 4 s',
       observe: async (context) => {
         const client = await context.client('1.2', { 'heart-beat': '500,0' });
-        const ended = await client.endedWithin(4_000);
+        const ended = await client.ends(4_000);
         const error = client.raw.count('ERROR') > 0 ? 'ERROR, ' : '';
         return `${error}${ended ? 'closed' : 'open'}`;
       },

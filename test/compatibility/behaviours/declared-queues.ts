@@ -9,7 +9,7 @@ const exclusive: Headers = { exclusive: 'true' };
 function fromOtherConnection(
   id: string,
   description: string,
-  say: (context: BehaviourContext, client: BehaviourClient) => void,
+  say: (context: BehaviourContext, client: BehaviourClient) => Promise<void>,
   note: string,
 ): Behaviour {
   return {
@@ -18,7 +18,7 @@ function fromOtherConnection(
     observe: async (context) => {
       await (await context.client()).subscribe(context.queue(), exclusive);
       const client = await context.client();
-      say(context, client);
+      await say(context, client);
       return client.describeReaction();
     },
     note,
@@ -60,13 +60,13 @@ const behaviours: readonly Behaviour[] = [
   fromOtherConnection(
     'exclusive-queue-subscribe',
     'SUBSCRIBE',
-    (context, client) => client.say('SUBSCRIBE', { id: 1, destination: context.queue() }),
+    async (context, client) => client.trySubscribe({ id: 1, destination: context.queue() }),
     activeMq,
   ),
   fromOtherConnection(
     'exclusive-queue-send',
     'SEND to `/queue/N`',
-    (context, client) => client.say('SEND', { destination: context.queue() }, '1'),
+    async (context, client) => client.say('SEND', { destination: context.queue() }, '1'),
     'In RabbitMQ, this SEND declares the queue again, which only its owner may do. A SEND to `/amq/queue/N` is accepted. In Lockstep, both names have the same meaning.',
   ),
   {
@@ -76,7 +76,7 @@ const behaviours: readonly Behaviour[] = [
       const client = await context.client();
       await client.send(context.queue(), '1');
       const other = await context.client();
-      other.say('SUBSCRIBE', { id: 1, destination: context.queue(), ...exclusive });
+      await other.trySubscribe({ id: 1, destination: context.queue(), ...exclusive });
       return other.describeReaction();
     },
     note: activeMq,
@@ -88,7 +88,7 @@ const behaviours: readonly Behaviour[] = [
     description: 'SUBSCRIBE to `/queue/N` with `x-queue-type:stream`',
     observe: async (context) => {
       const client = await context.client();
-      client.say('SUBSCRIBE', {
+      await client.trySubscribe({
         id: 1,
         destination: context.queue(),
         ack: 'client',

@@ -114,10 +114,10 @@ const timed: readonly Behaviour[] = [
     observe: async (context) => {
       const client = await context.client();
       await client.subscribe(context.queue());
+      const startedMs = performance.now();
       await fill(context, ['1', { AMQ_SCHEDULED_DELAY: 700, persistent: 'true' }]);
-      await client.endedWithin(300);
-      const soon = client.raw.count('MESSAGE') > 0;
-      const received = listBodies(await client.messages(1));
+      const received = listBodies(await client.laterMessages(1));
+      const soon = performance.now() - startedMs < 600;
       return received === 'nothing' ? received : soon ? 'at once' : 'later';
     },
     note: 'RabbitMQ needs a plugin for delays, which uses other headers.',
@@ -130,8 +130,9 @@ const timed: readonly Behaviour[] = [
       await client.subscribe(context.queue());
       const times = { AMQ_SCHEDULED_DELAY: 100, AMQ_SCHEDULED_PERIOD: 200, AMQ_SCHEDULED_REPEAT: 2 };
       await fill(context, ['1', { ...times, persistent: 'true' }]);
-      await client.endedWithin(600);
-      return listBodies(await client.messages(5));
+      const due = await client.laterMessages(3);
+      await client.endedWithin(2 * times.AMQ_SCHEDULED_PERIOD);
+      return listBodies([...due, ...(await client.messages(2))]);
     },
     note: 'As above.',
   },
@@ -273,7 +274,7 @@ const selectors: readonly Behaviour[] = [
     description: 'SUBSCRIBE with `selector:kind = `',
     observe: async (context) => {
       const client = await context.client();
-      client.say('SUBSCRIBE', { id: 1, destination: context.queue(), selector: 'kind = ' });
+      await client.trySubscribe({ id: 1, destination: context.queue(), selector: 'kind = ' });
       return client.describeReaction();
     },
     note: 'Lockstep closes the connection after every ERROR. RabbitMQ has no selectors, and ignores the header.',
@@ -308,14 +309,27 @@ const selectors: readonly Behaviour[] = [
   },
 ];
 
-/** Returns the dead letters of this behaviour from ActiveMQ's dead letter queue. */
-async function deadLetters(context: BehaviourContext): Promise<string> {
+/** Returns the dead letters of this behaviour from ActiveMQ's dead letter queue, up to the one with the body `last`. */
+async function deadLetters(context: BehaviourContext, last: string): Promise<readonly RawFrame[]> {
   const client = await context.client();
   await client.subscribe('/queue/ActiveMQ.DLQ', { ack: 'client-individual', ...prefetchHeaders(100) });
-  const all = await client.messages(100);
-  const own = all.filter(({ headers }) => headers['mine'] === context.tag);
+  const own: RawFrame[] = [];
+  while (own.at(-1)?.body.toString() !== last) {
+    const [next] = await client.laterMessages(1);
+    if (next === undefined) break;
+    if (next.headers['mine'] === context.tag) own.push(next);
+  }
   for (const message of own) await client.ack(message);
-  return listBodies(own);
+  return own;
+}
+
+/** Lets a message with these headers expire, followed by a persistent one, and returns the dead letter of the first. */
+async function deadLetterOfExpired(context: BehaviourContext, headers: Headers): Promise<string> {
+  const expiring = { expires: Date.now() + 200, mine: context.tag };
+  const sender = await fill(context, ['1', { ...headers, ...expiring }], ['2', { persistent: 'true', ...expiring }]);
+  await sender.endedWithin(500);
+  await listLeftMessages(context, 1);
+  return listBodies((await deadLetters(context, '2')).filter(({ body }) => body.toString() === '1'));
 }
 
 const deadLetterBehaviours: readonly Behaviour[] = [
@@ -323,12 +337,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
     id: 'dead-letter-expired',
     description: 'Messages in `/queue/ActiveMQ.DLQ` after the expiry of a message with `persistent:true`',
     alone: true,
-    observe: async (context) => {
-      const sender = await fill(context, ['1', { persistent: 'true', expires: Date.now() + 200, mine: context.tag }]);
-      await sender.endedWithin(500);
-      await listLeftMessages(context, 1);
-      return deadLetters(context);
-    },
+    observe: async (context) => deadLetterOfExpired(context, { persistent: 'true' }),
     note: 'RabbitMQ uses dead letter exchanges, which a policy must define for the queue.',
   },
   {
@@ -336,12 +345,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
     description: 'The same for a message without `persistent`',
     note: 'Messages without `persistent:true` do not become dead letters when they expire.',
     alone: true,
-    observe: async (context) => {
-      const sender = await fill(context, ['1', { expires: Date.now() + 200, mine: context.tag }]);
-      await sender.endedWithin(500);
-      await listLeftMessages(context, 1);
-      return deadLetters(context);
-    },
+    observe: async (context) => deadLetterOfExpired(context, {}),
   },
   {
     id: 'dead-letter-headers',
@@ -376,7 +380,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
       const client = await context.client();
       await client.subscribe(context.queue(), { ack: 'client-individual' });
       await client.nack(await client.message(), { requeue: 'false', action: 'dead-letter' });
-      return deadLetters(context);
+      return listBodies(await deadLetters(context, '1'));
     },
     note: 'As above.',
   },

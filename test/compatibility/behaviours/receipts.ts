@@ -76,7 +76,7 @@ export const receiptSection: Section = {
       observe: async (context) => {
         const client = await context.client();
         await client.ask('DISCONNECT');
-        return (await client.endedWithin(context.server.patienceMs)) ? 'RECEIPT, closed' : 'RECEIPT, open';
+        return (await client.ends()) ? 'RECEIPT, closed' : 'RECEIPT, open';
       },
       note: 'In STOMP, the client closes the connection. A server that also closes it leaves no open socket.',
     },

@@ -284,7 +284,7 @@ const durableSubscriptions: readonly Behaviour[] = [
     observe: async (context) => {
       const client = await context.client('1.2', { 'client-id': context.tag });
       await client.subscribe(context.topic(), { id: 'one', 'activemq.subscriptionName': 'd' });
-      client.say('SUBSCRIBE', { id: 'two', destination: context.topic(), 'activemq.subscriptionName': 'd' });
+      await client.trySubscribe({ id: 'two', destination: context.topic(), 'activemq.subscriptionName': 'd' });
       return client.describeReaction();
     },
     note: 'RabbitMQ does not know the header, and creates two subscriptions.',
@@ -294,7 +294,7 @@ const durableSubscriptions: readonly Behaviour[] = [
     description: 'SUBSCRIBE to a queue with `activemq.subscriptionName`',
     observe: async (context) => {
       const client = await context.client('1.2', { 'client-id': context.tag });
-      client.say('SUBSCRIBE', { id: 1, destination: context.queue(), 'activemq.subscriptionName': 'd' });
+      await client.trySubscribe({ id: 1, destination: context.queue(), 'activemq.subscriptionName': 'd' });
       return client.describeReaction();
     },
     note: 'A queue always stores its messages, so the header indicates a mistake.',
@@ -429,7 +429,7 @@ const otherBrokersForms: readonly Behaviour[] = [
       observe: async (context) => {
         const client = await context.client();
         const [name = '', value = ''] = argument.split(':');
-        client.say('SUBSCRIBE', { id: 1, destination: context.queue(), [name]: value });
+        await client.trySubscribe({ id: 1, destination: context.queue(), [name]: value });
         return client.describeReaction();
       },
       note: 'Lockstep accepts an argument that the policy of the queue fulfils. Otherwise the ERROR names the command that sets the policy.',

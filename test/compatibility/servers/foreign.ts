@@ -66,7 +66,7 @@ export async function untilConnects(
   port: number,
   headers: string,
   directory: string,
-  boundMs: number = 120_000,
+  boundMs?: number,
 ): Promise<void> {
   await until(
     'the server to accept connections',
@@ -95,6 +95,7 @@ export async function stopChild(child: ChildProcess): Promise<void> {
   if (hasEnded(child)) return;
   const gone = new Promise((resolve) => child.once('exit', resolve));
   child.kill('SIGTERM');
+  // oxlint-disable-next-line no-restricted-globals -- a guard against hanging
   const timer = setTimeout(() => child.kill('SIGKILL'), 20_000);
   await gone;
   clearTimeout(timer);
