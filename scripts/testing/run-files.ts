@@ -9,14 +9,8 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 
 import { cpuSecondsOfChildren } from '../shared/cpu-time.ts';
-import type { Suite } from './suites.ts';
 import { repeatPrefix } from './tap-report.ts';
-
-/** Test files that run in one process. */
-export interface Group {
-  readonly suite: Suite;
-  readonly files: readonly string[];
-}
+import type { Group } from './test-files.ts';
 
 export interface RunOptions {
   /** The working directory of all files, to which their paths are relative. */
@@ -164,7 +158,11 @@ function hasFulfilledPlan(output: string): boolean {
 }
 
 /** The lines of a group's output, with a result for each of its files. */
-export function* asSubtests(group: readonly string[], { output, failure, ms }: Ended, cpuSeconds = 0): Generator<string> {
+export function* asSubtests(
+  group: readonly string[],
+  { output, failure, ms }: Ended,
+  cpuSeconds = 0,
+): Generator<string> {
   const [first = ''] = group;
   if (group.length === 1) {
     yield `# Subtest: ${first}`;

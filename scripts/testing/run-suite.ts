@@ -101,7 +101,8 @@ class SuiteResults {
     const seed = suite.env['PROPERTY_SEED'];
     for (const source of this.#report.filesFailed) {
       const file = files.find((one) => sourceOf(one) === source);
-      const repeat = seed === undefined || file === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
+      const repeat =
+        seed === undefined || file === undefined ? '' : `; to repeat it: PROPERTY_SEED=${seed} node ${file}`;
       print(`# failed: ${source}${repeat}`);
     }
     return counts;

@@ -33,7 +33,9 @@ t.test('every test file belongs to a suite of the gate, and files with short run
 
 t.test('the gate or the nightly run has every suite', (t) => {
   const gate = readFileSync(join(root, '.ci/run'), 'utf8');
-  const names = [...gate.matchAll(/(?:pnpm@12 test|run-suite.js|^ +enqueue) ([a-z ]+)$/gm)].flatMap(([, names]) => names!.split(' '));
+  const names = [...gate.matchAll(/(?:pnpm@12 test|run-suite.js|^ +enqueue) ([a-z ]+)$/gm)].flatMap(([, names]) =>
+    names!.split(' '),
+  );
   // Without a name, `pnpm test` runs the first one.
   t.same(
     suites.slice(1).filter(({ name }) => !names.includes(name)),

@@ -1,7 +1,6 @@
 /** Which files belong to a suite, and which of them share a process. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Group } from './run-files.ts';
 import type { Suite } from './suites.ts';
 
 /** Files that run as their suite says. */
@@ -9,6 +8,9 @@ export interface Choice {
   readonly suite: Suite;
   readonly files: readonly string[];
 }
+
+/** Files of a suite that run in one process. */
+export type Group = Choice;
 
 /** Files that share a process: enough to make loading their modules cheap, few enough to keep all cores busy to the end. */
 const groupFilesMax = 16;
