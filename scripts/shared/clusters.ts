@@ -15,7 +15,11 @@ export async function withCluster<T>(
   use: (cluster: ProcessCluster) => Promise<T>,
 ): Promise<T> {
   const text = `${isPatient ? patient : ''}${config}`;
-  const cluster = await ProcessCluster.start({ ...options, ...(text === '' ? {} : { config: text }) });
+  const cluster = await ProcessCluster.start({
+    hasDefaultElection: true,
+    ...options,
+    ...(text === '' ? {} : { config: text }),
+  });
   try {
     return await use(cluster);
   } finally {

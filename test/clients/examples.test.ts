@@ -47,7 +47,7 @@ class Program {
   }
 
   async prints(line: string): Promise<void> {
-    await until(`the line ${line}`, () => this.lines.includes(line), 300_000).catch((error: unknown) => {
+    await until(`the line ${line}`, () => this.lines.includes(line)).catch((error: unknown) => {
       throw new Error(`${String(error)}\n${[...this.lines.slice(-5), ...this.errors.slice(-20)].join('\n')}`);
     });
   }

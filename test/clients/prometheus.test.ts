@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url';
 
 import t from 'tap';
 
-import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -20,7 +19,7 @@ function promtool(args: readonly string[], input = ''): string {
 }
 
 async function metricsOf({ adminPort }: ProcessNode): Promise<string> {
-  const answer = await fetch(`http://127.0.0.1:${adminPort}/metrics`, { signal: AbortSignal.timeout(5000) });
+  const answer = await fetch(`http://127.0.0.1:${adminPort}/metrics`);
   return answer.text();
 }
 
@@ -59,7 +58,7 @@ t.test('Prometheus accepts every query of the dashboard', async (t) => {
 });
 
 t.test('nodes measure the times for receipts, end-to-end delivery, replication and fsync', async (t) => {
-  const cluster = await ProcessCluster.start({ config: stableMaster });
+  const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.stop(!t.passing()));
   const master = await cluster.settled();
   const slave = cluster.nodes.find((node) => node !== master)!;

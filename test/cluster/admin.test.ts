@@ -4,7 +4,6 @@ import t from 'tap';
 
 import type { NodeStatus } from '@lockstep/node';
 
-import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -44,7 +43,7 @@ async function connected(port: number): Promise<string> {
 }
 
 t.test('every node reports the state of the broker', async (t) => {
-  const cluster = await ProcessCluster.start({ config: stableMaster });
+  const cluster = await ProcessCluster.start();
   t.teardown(async () => cluster.stop());
   const master = await cluster.settled();
   t.equal((await lockstep('send', cluster.failoverUri, '/queue/q', 'x', '--count', '20')).code, 0);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { freePorts } from '../harness/free-ports.ts';
-import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep, ProgramRun } from '../harness/program-runs.ts';
@@ -21,7 +20,7 @@ function bodyOf(i: number): string {
 }
 
 t.test('a backup of a running broker, taken from a slave, restores every message', async (t) => {
-  const cluster = await ProcessCluster.start({ config: stableMaster });
+  const cluster = await ProcessCluster.start();
   t.teardown(() => cluster.stop(!t.passing()));
   const master = await cluster.settled();
   const producer = await RawClient.connected(master.stompPort);

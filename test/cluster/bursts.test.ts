@@ -50,7 +50,7 @@ t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect c
   t.teardown(() => cluster.stop());
   const master = await cluster.settled();
   const termOf = async (node: ProcessNode): Promise<number> =>
-    (await until('the status of the node', async () => cluster.status(node, 10_000))).term;
+    (await until('the status of the node', async () => cluster.status(node))).term;
   const all: Subscriber[] = [];
   while (all.length < subscribers) {
     const names = Array.from({ length: 50 }, (_, i) => `c${all.length + i}`);
@@ -68,10 +68,7 @@ t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect c
   );
   t.equal(await termOf(master), term, 'the burst causes no election');
   for (const { socket } of all) socket.destroy();
-  await until(
-    'the broker to notice the disconnects',
-    async () => (await cluster.status(master, 10_000))?.connections === 1,
-  );
+  await until('the broker to notice the disconnects', async () => (await cluster.status(master))?.connections === 1);
   t.equal(await termOf(master), term, 'the disconnects cause no election');
   producer.drop();
 });

@@ -15,7 +15,7 @@ async function explain(node: ProcessNode, subject: string): Promise<Explanation>
 
 t.test('every node explains why messages are stuck, also without a majority', async (t) => {
   // Long enough for a busy machine.
-  const config = 'cluster: { electionMs: 3s, masterWait: 10m, lease: 10m }';
+  const config = 'cluster: { masterWait: 10m, lease: 10m }';
   const cluster = await ProcessCluster.start({ config });
   t.teardown(async () => cluster.stop());
   const master = await cluster.settled();

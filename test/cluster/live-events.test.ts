@@ -1,6 +1,5 @@
 import t from 'tap';
 
-import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { until } from '../harness/until.ts';
@@ -43,7 +42,7 @@ async function ask<Answer>(node: ProcessNode, path: string, body?: object): Prom
 type Named = Readonly<Record<'code' | 'about' | 'node', string>>;
 
 t.test('every node accepts messages over HTTP, and streams events and alarms of the broker', async (t) => {
-  const cluster = await ProcessCluster.start({ config: stableMaster });
+  const cluster = await ProcessCluster.start();
   const leaving = new AbortController();
   t.teardown(async () => cluster.stop());
   t.teardown(() => leaving.abort());

@@ -3,7 +3,6 @@ import { readFile } from 'node:fs/promises';
 
 import t from 'tap';
 
-import { stableMaster } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
@@ -11,7 +10,7 @@ import { until } from '../harness/until.ts';
 
 t.setTimeout(0);
 
-const cluster = await ProcessCluster.start({ nodes: 2, config: stableMaster });
+const cluster = await ProcessCluster.start({ nodes: 2 });
 t.teardown(async () => cluster.stop(!t.passing()));
 const master = await cluster.settled();
 const slave = cluster.nodes.find((node) => node !== master)!;

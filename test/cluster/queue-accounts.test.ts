@@ -11,7 +11,6 @@ const password = JSON.stringify((await lockstep('passwd', 'all', '--password', '
 const cluster = await ProcessCluster.start({
   login: 'root:secret',
   config: `
-cluster: { electionMs: 3s }
 users:
   - { name: root, password: ${password}, groups: [root] }
   - { name: shop, password: ${password}, groups: [shop] }

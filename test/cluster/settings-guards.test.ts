@@ -111,7 +111,7 @@ t.test('the last user stays while one node has no local user', async (t) => {
   t.match(await run('users', 'remove', 'shop'), { code: 1, stderr: /leaves node c without users/ });
   await writeFile(fileOf(cluster.directory, 'c'), configOf({}));
   cluster.signal(c, 'SIGHUP');
-  await until('node c to have its user again', async () => (await cluster.status(c, 60_000)) !== null);
+  await until('node c to have its user again', async () => (await cluster.status(c)) !== null);
   t.match(await post('settings/entries', { section: 'users', name: 'shop', action: 'remove' }), done);
 });
 

@@ -55,7 +55,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
     (name) => `${cluster.directory}/${name}`,
   );
   const policy = 'destinations: [{ match: /queue/a, maxMessages: 1 }]';
-  await writeFile(config!, `${policy}\n${link.replace('PORT', String(a.stompPort))}`);
+  await cluster.configure(`${policy}\n${link.replace('PORT', String(a.stompPort))}`);
   for (const node of cluster.nodes) cluster.revive(node);
   await cluster.settled();
 
@@ -68,7 +68,7 @@ t.test('a file is adopted, and no node is open after a restart, as a new member 
     /secrets: \{ lyon: … \}.*delete `destinations` and `links`/s,
   );
   t.notMatch((await run(b, 'settings', 'show')).stdout, 'hidden-word');
-  await writeFile(config!, 'secrets: { lyon: hidden-word }');
+  await cluster.configure('secrets: { lyon: hidden-word }');
   for (const node of cluster.nodes)
     t.equal((await cluster.ask(node, '/api/v1/reload', { method: 'POST' })).status, 200);
 

@@ -36,7 +36,7 @@ export async function linkOf(cluster: ProcessCluster): Promise<LinkView | null> 
     if (process === null) continue;
     try {
       const url = `http://127.0.0.1:${adminPort}/api/v1/links`;
-      const answer = await fetch(url, { signal: AbortSignal.timeout(5000) });
+      const answer = await fetch(url);
       if (answer.ok) return ((await answer.json()) as LinkView[])[0] ?? null;
     } catch {
       continue;

@@ -91,8 +91,7 @@ class GuideRunner {
   async #ask(path: string): Promise<unknown> {
     const headers = { authorization: `Basic ${btoa(`lockstep-admin:${this.read('admin.passcode').trim()}`)}` };
     try {
-      const signal = AbortSignal.timeout(5000);
-      const answer = await fetch(`http://127.0.0.1:${this.#ports[1]}${path}`, { headers, signal });
+      const answer = await fetch(`http://127.0.0.1:${this.#ports[1]}${path}`, { headers });
       return answer.ok ? await answer.json() : null;
     } catch {
       return null;

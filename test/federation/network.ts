@@ -1,6 +1,3 @@
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-
 import type { LinkView } from '@lockstep/node';
 
 import { LinkProxy } from '../harness/link-proxy.ts';
@@ -89,7 +86,7 @@ export class Network {
     const plan = { ...this.#plans.get(name)!, links };
     this.#plans.set(name, plan);
     const broker = this.broker(name);
-    await writeFile(join(broker.directory, 'lockstep.yaml'), await this.#configOf(plan));
+    await broker.configure(await this.#configOf(plan));
     for (const node of broker.nodes) broker.signal(node, 'SIGHUP');
   }
 
@@ -103,9 +100,9 @@ export class Network {
   async ask(name: string, path: string): Promise<unknown> {
     const broker = this.broker(name);
     for (const node of broker.nodes) {
-      if (node.process === null) continue;
+      if (!broker.isRunning(node)) continue;
       const answer: unknown = await broker
-        .ask(node, path, { waitMs: 5000 })
+        .ask(node, path)
         .then(async (response) => (response.ok ? response.json() : null))
         .catch(() => null);
       if (answer !== null) return answer;

@@ -54,7 +54,7 @@ export class AlarmWatch {
   /** Resolves when the end of the alarm is reported everywhere. */
   async resolved(code: string, { resolved, isAdvised }: AlarmReport = {}): Promise<void> {
     const line = resolved ?? new RegExp(`"alarm":"${code}".*"msg":"resolved: `);
-    await until(`the end of ${code} in the API`, async () => (await this.#listed(code)) === null, 240_000);
+    await until(`the end of ${code} in the API`, async () => (await this.#listed(code)) === null);
     await until(`the end of ${code} in the metrics`, async () => !(await this.#metrics()).includes(`code="${code}"`));
     await until(`the end of ${code} in the log`, () => line.test(this.#sources.log()));
     if (isAdvised === false) return;
@@ -87,6 +87,6 @@ export class AlarmWatch {
 
   async #ask(path: string): Promise<string> {
     const url = `http://127.0.0.1:${this.#sources.adminPort}${path}`;
-    return (await fetch(url, { signal: AbortSignal.timeout(10_000) })).text();
+    return (await fetch(url)).text();
   }
 }

@@ -1,3 +1,5 @@
+import { parse } from 'yaml';
+
 import { patience } from './until.ts';
 
 /**
@@ -9,5 +11,11 @@ export const patientSettings: Readonly<Record<'cluster' | 'limits', Readonly<Rec
   limits: { connectMs: `${60 * patience}s`, sendWait: `${120 * patience}s` },
 };
 
-/** The configuration for tests that expect the master to stay. The end of its process still causes an election at once. */
-export const stableMaster: string = JSON.stringify({ cluster: { electionMs: patientSettings.cluster['electionMs'] } });
+/**
+ * Adds the long election timeout to a configuration (YAML) without one, and returns it as JSON. The end of the master's process still
+ * causes an election at once, because the others notice the broken connection.
+ */
+export function withLongElection(config: string): string {
+  const given = (parse(config) ?? {}) as { readonly cluster?: object };
+  return JSON.stringify({ ...given, cluster: { electionMs: patientSettings.cluster['electionMs'], ...given.cluster } });
+}

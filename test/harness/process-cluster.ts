@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import type { NodeStatus } from '@lockstep/node';
 
 import { freePorts } from './free-ports.ts';
+import { withLongElection } from './patient-settings.ts';
 import { PeerWires } from './peer-wires.ts';
 import { spawnProgram } from './program-runs.ts';
 import type { Launch } from './program-runs.ts';
@@ -37,6 +38,11 @@ export interface ProcessClusterOptions {
   readonly launch?: Launch | ((id: string) => Launch);
   /** The nodes' configuration file, as YAML. */
   readonly config?: string;
+  /**
+   * Keeps the product's election timeout, for tests and measurements of it. Otherwise several nodes get a long one, unless `config` sets
+   * it, so that a busy machine causes no election.
+   */
+  readonly hasDefaultElection?: boolean;
   /** `NAME:PASSCODE` of the user as whom the harness calls the admin API. */
   readonly login?: string;
   /** Returns further flags for each node. It is called once for each, before the first start, with the cluster's directory. */
@@ -51,6 +57,11 @@ export interface ProcessClusterOptions {
    */
   readonly secured?: boolean | 'nodes';
 }
+
+/** Only turns a hang into a failure. */
+const answerMsMax = 60_000;
+/** For questions that are repeated: a node may be suspended while it is being asked. */
+const attemptMs = 2000;
 
 type FourPorts = [number, number, number, number];
 
@@ -85,6 +96,10 @@ export class ProcessCluster {
   /** The first members, as `--members` takes them. */
   #founders = '';
   #wires: PeerWires | null = null;
+  /** The content of the configuration file; null without one. */
+  #config: string | null = null;
+  /** Processes that `signal` has suspended. */
+  readonly #suspended = new WeakSet<ChildProcess>();
   /** Null without the option `secured`. */
   readonly secured: SecuredSetup | null;
 
@@ -114,7 +129,7 @@ export class ProcessCluster {
     const directory = await mkdtemp(join(tmpdir(), 'lockstep-cluster-'));
     const setup = secured === false ? null : await SecuredSetup.create(directory, secured === true);
     const cluster = new ProcessCluster(directory, options, setup);
-    if (config !== undefined) await writeFile(join(directory, 'lockstep.yaml'), config);
+    if (config !== undefined || cluster.#hasLongElection) await cluster.configure(config ?? '');
     const ports = await freePorts(count * 4);
     for (let i = 0; i < count; i++) {
       const id = String.fromCodePoint('a'.codePointAt(0)! + i);
@@ -130,6 +145,16 @@ export class ProcessCluster {
       .map(({ id, peerPort }) => `${id}=${cluster.hostOf(id)}:${wires?.ports.get(id) ?? peerPort}`)
       .join(',');
     return cluster;
+  }
+
+  get #hasLongElection(): boolean {
+    return this.#options.nodes !== 1 && this.#options.hasDefaultElection !== true;
+  }
+
+  /** Replaces the configuration file, which nodes read when they start or reload. */
+  async configure(config: string): Promise<void> {
+    this.#config = this.#hasLongElection ? withLongElection(config) : config;
+    await writeFile(join(this.directory, 'lockstep.yaml'), this.#config);
   }
 
   /** The proxies between the nodes, with the option `wired`. */
@@ -170,9 +195,9 @@ export class ProcessCluster {
     [stompPort, wsPort, adminPort, peerPort]: FourPorts,
     own: readonly string[],
   ): Promise<ProcessNode> {
-    const { launch = {}, config = '' } = this.#options;
+    const { launch = {} } = this.#options;
     const place = { id, stompPort, wsPort, adminPort, peerPort, data: join(this.directory, id) };
-    const flags = [...((await this.secured?.configure(place, config)) ?? []), ...own];
+    const flags = [...((await this.secured?.configure(place, this.#config ?? '')) ?? []), ...own];
     const node = { ...place, flags, launch: typeof launch === 'function' ? launch(id) : launch, process: null };
     this.nodes.push(node);
     return node;
@@ -188,7 +213,7 @@ export class ProcessCluster {
     }
     if (this.nodes.length > 1) args.push('--peer-listen', `127.0.0.1:${node.peerPort}`, '--members', this.#founders);
     args.push(...(this.#options.flags ?? []));
-    if (this.#options.config !== undefined) args.push('--config', join(this.directory, 'lockstep.yaml'));
+    if (this.#config !== null) args.push('--config', join(this.directory, 'lockstep.yaml'));
     const launch = this.secured?.launch(node.launch, this.#wires?.addresses.get(node.id)) ?? node.launch;
     const child = spawnProgram([...args, ...node.flags, ...more], launch);
     const output = createWriteStream(`${node.data}.log`, { flags: 'a' });
@@ -216,6 +241,13 @@ export class ProcessCluster {
   signal(node: ProcessNode, signal: 'SIGSTOP' | 'SIGCONT' | 'SIGHUP'): void {
     if (node.process === null) throw new Error(`node ${node.id} is down`);
     node.process.kill(signal);
+    if (signal === 'SIGSTOP') this.#suspended.add(node.process);
+    if (signal === 'SIGCONT') this.#suspended.delete(node.process);
+  }
+
+  /** Whether the node is neither down nor suspended. */
+  isRunning({ process }: ProcessNode): boolean {
+    return process !== null && !this.#suspended.has(process);
   }
 
   /** Sends a request to the node's admin port, with the harness's login. `body` is sent as JSON. Rejects like `fetch`. */
@@ -225,7 +257,7 @@ export class ProcessCluster {
     {
       method = 'GET',
       body,
-      waitMs = 60_000,
+      waitMs = answerMsMax,
     }: { readonly method?: string; readonly body?: object; readonly waitMs?: number } = {},
   ): Promise<Response> {
     const { login = this.ca === undefined ? '' : adminLogin } = this.#options;
@@ -234,14 +266,15 @@ export class ProcessCluster {
       ...(body === undefined ? {} : { 'content-type': 'application/json' }),
     };
     const content = body === undefined ? {} : { body: JSON.stringify(body) };
+    // oxlint-disable-next-line no-restricted-properties -- a guard against hanging
     const request = { method, headers, ...content, signal: AbortSignal.timeout(waitMs) };
     const url = `//127.0.0.1:${adminPort}${path}`;
     return this.ca === undefined ? fetch(`http:${url}`, request) : this.secured!.fetch(`https:${url}`, request);
   }
 
-  /** Null if the node does not answer within `waitMs`. The default is for callers that retry. */
-  async status(node: ProcessNode, waitMs: number = 2000): Promise<NodeStatus | null> {
-    if (node.process === null) return null;
+  /** Null if the node does not run, or does not answer within `waitMs`. */
+  async status(node: ProcessNode, waitMs: number = answerMsMax): Promise<NodeStatus | null> {
+    if (!this.isRunning(node)) return null;
     try {
       const response = await this.ask(node, '/api/v1/status', { waitMs });
       return response.ok ? ((await response.json()) as NodeStatus) : null;
@@ -252,7 +285,7 @@ export class ProcessCluster {
 
   async #ready(node: ProcessNode): Promise<boolean> {
     if (node.process === null) return false;
-    return (await this.ask(node, '/readyz', { waitMs: 2000 }).catch(() => null))?.ok ?? false;
+    return (await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null))?.ok ?? false;
   }
 
   /** Resolves with the master as soon as one serves clients; `except` is ignored. */
@@ -260,7 +293,7 @@ export class ProcessCluster {
     return until('a master that serves clients', async () => {
       for (const node of this.nodes) {
         if (node === except) continue;
-        const status = await this.status(node);
+        const status = await this.status(node, attemptMs);
         if (status?.role === 'master' && (await this.#ready(node))) return node;
       }
       return null;
@@ -271,7 +304,7 @@ export class ProcessCluster {
   async settled(): Promise<ProcessNode> {
     return until('all nodes to agree on a master', async () => {
       const running = this.nodes.filter((node) => node.process !== null);
-      const statuses = await Promise.all(running.map(async (node) => this.status(node)));
+      const statuses = await Promise.all(running.map(async (node) => this.status(node, attemptMs)));
       const master = statuses[0]?.master;
       if (master === null || master === undefined) return null;
       if (statuses.some((status) => status === null || status.master !== master)) return null;

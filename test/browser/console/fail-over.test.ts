@@ -1,13 +1,12 @@
 /** Kills the master while the console is open, and then the node that serves the page. */
 import t from 'tap';
 
-import { stableMaster } from '../../harness/patient-settings.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { createSampleData } from './sample-data.ts';
 
 t.test('the console shows a fail-over, a missing master and an unreachable node, and recovers by itself', async (t) => {
-  const cluster = await ProcessCluster.start({ config: stableMaster });
+  const cluster = await ProcessCluster.start();
   const browser = await startBrowser();
   t.teardown(async () => {
     await browser.close();

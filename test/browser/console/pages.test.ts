@@ -1,12 +1,11 @@
 /** Checks the content, accessibility and layout of every page of the console. */
 import t from 'tap';
 
-import { stableMaster } from '../../harness/patient-settings.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
 import { longLogin, createSampleData } from './sample-data.ts';
 
-const cluster = await ProcessCluster.start({ config: stableMaster });
+const cluster = await ProcessCluster.start();
 const browser = await startBrowser();
 t.teardown(async () => {
   await browser.close();

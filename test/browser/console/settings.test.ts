@@ -7,7 +7,6 @@ import t from 'tap';
 import { connect } from '@lockstep/client';
 import type { SettingsView } from '@lockstep/config';
 
-import { stableMaster } from '../../harness/patient-settings.ts';
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { until } from '../../harness/until.ts';
 import { looks, OpenConsole, startBrowser } from './open-console.ts';
@@ -15,7 +14,7 @@ import { looks, OpenConsole, startBrowser } from './open-console.ts';
 t.setTimeout(0);
 
 const launch = { variables: { LOCKSTEP_USERS: 'rescue:secret:ops' } };
-const cluster = await ProcessCluster.start({ nodes: 2, config: stableMaster, launch, login: 'rescue:secret' });
+const cluster = await ProcessCluster.start({ nodes: 2, launch, login: 'rescue:secret' });
 const browser = await startBrowser();
 t.teardown(async () => {
   await browser.close();
