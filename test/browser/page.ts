@@ -164,6 +164,7 @@ async function useProtocol(library: Library, queue: string): Promise<string[]> {
   await receipted(client, (headers) => much.ack(headers));
   steps.push('5 MB');
   const connections = client.connectedVersion;
+  // oxlint-disable-next-line no-restricted-globals -- heart-beats are the subject
   await new Promise((resolve) => setTimeout(resolve, 4 * BEAT_MS));
   check(client.connected && client.connectedVersion === connections, 'heart-beats keep the connection open');
   await send(queue, { body: 'before' });
@@ -184,6 +185,7 @@ export async function continueAfterKill(name: string, queue: string): Promise<st
       return [body];
     } catch {
       // The connection was just lost, and the library reconnects.
+      // oxlint-disable-next-line no-restricted-globals -- polls
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }

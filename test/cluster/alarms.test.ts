@@ -70,6 +70,7 @@ async function callAdminApi(method: string, path: string): Promise<void> {
 
 t.test('an alarm reports that the process was blocked', async (t) => {
   node.child.kill('SIGSTOP');
+  // oxlint-disable-next-line no-restricted-properties -- the alarm is about this time
   await t.rejects(fetch(`http://${ready.admin}/healthz`, { signal: AbortSignal.timeout(2500) }));
   node.child.kill('SIGCONT');
   t.match(await alarms.raised('event-loop'), { reason: /^this process was blocked for \d/ });

@@ -34,6 +34,7 @@ class NodeClients {
   start(): void {
     const send = (headers: string): void =>
       this.#producer.say(`SEND\ndestination:/topic/news.${this.node.id}\n${headers}\n${this.sent++}\0`);
+    // oxlint-disable-next-line no-restricted-globals -- paces the load
     this.#timer = setInterval(() => {
       send('');
       send(`receipt:${this.sent}\n`);

@@ -1,5 +1,6 @@
 /** Imitates the rolling update of a StatefulSet on processes, with the settings of `deploy/kubernetes`. */
 import { execFile } from 'node:child_process';
+// oxlint-disable-next-line import/no-nodejs-modules -- the kubelet’s timers are the subject
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -20,6 +21,7 @@ const { config, gracePeriodSeconds, liveness, preStop, readiness, statefulSet } 
 async function probe(node: ProcessNode, { httpGet, timeoutSeconds = 1 }: IProbe): Promise<boolean> {
   try {
     const url = `http://127.0.0.1:${node.adminPort}${httpGet?.path ?? ''}`;
+    // oxlint-disable-next-line no-restricted-properties -- the kubelet’s timers are the subject
     return (await fetch(url, { signal: AbortSignal.timeout(timeoutSeconds * 1000) })).ok;
   } catch {
     return false;
@@ -29,6 +31,7 @@ async function probe(node: ProcessNode, { httpGet, timeoutSeconds = 1 }: IProbe)
 /** Stops the node as the kubelet stops a pod. Returns its exit code; null if it had to be killed. */
 async function terminate(cluster: ProcessCluster, node: ProcessNode): Promise<number | null> {
   const child = node.process!;
+  // oxlint-disable-next-line no-restricted-globals -- the kubelet’s timers are the subject
   const kill = setTimeout(() => child.kill('SIGKILL'), gracePeriodSeconds * 1000);
   await run(preStop[0]!, preStop.slice(1));
   await cluster.kill(node, 'SIGTERM');

@@ -86,11 +86,15 @@ function listOutsideCases(): readonly Case[] {
       'packages/cli/test',
       'packages/stomp-server/bench',
       'scripts',
-      'test/cluster',
     ]) {
       cases.push({ file: `${folder}/${name}.ts`, code, rule: null });
     }
+    const isTimer = /timeout|interval|timers/.test(name);
+    for (const file of [`test/cluster/${name}.ts`, `scripts/${name}.test.ts`])
+      cases.push({ file, code, rule: isTimer ? rule : null });
   }
+  const limit = 'export const x: unknown = AbortSignal.timeout(1);';
+  cases.push({ file: 'test/cluster/time-limit.ts', code: limit, rule: properties });
   for (const [name, code, rule] of outside) {
     for (const folder of ['packages/core/test', 'packages/testkit/src', 'packages/testkit/test', 'test/simulation']) {
       cases.push({ file: `${folder}/${name}.ts`, code, rule });

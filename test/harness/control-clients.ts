@@ -35,6 +35,7 @@ export class ControlClients {
     const controlClients = new ControlClients(producer, consumer, destination);
     consumer.frames.length = 0;
     producer.frames.length = 0;
+    // oxlint-disable-next-line no-restricted-globals -- paces the load
     controlClients.#timer = setInterval(() => controlClients.#work(), 10);
     return controlClients;
   }

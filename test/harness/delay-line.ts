@@ -17,6 +17,7 @@ export class DelayLine {
   }
 
   #wait(): void {
+    // oxlint-disable-next-line no-restricted-globals -- imitates a slow network
     setTimeout(
       () => {
         this.#pass(this.#waiting.shift()!.bytes);

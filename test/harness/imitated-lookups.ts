@@ -9,6 +9,7 @@ import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { Socket } from 'node:net';
+// oxlint-disable-next-line import/no-nodejs-modules -- imitates a slow name server
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** By host name; `*` stands for all others. */

@@ -84,6 +84,7 @@ class Wire {
     const pace = this.#ways.bytesPerSecond(this.from!, this.to);
     if (pace === Infinity) return;
     this.#near.pause();
+    // oxlint-disable-next-line no-restricted-globals -- imitates a slow network
     setTimeout(() => this.look(), (bytes * 1000) / pace);
   }
 

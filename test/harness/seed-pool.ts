@@ -33,6 +33,7 @@ function runOn(child: ChildProcess, job: SeedJob): Promise<SeedReport> {
     const onMessage = (report: unknown): void => conclude(report as SeedReport);
     const onExit = (code: number | null): void =>
       conclude(reportOf(job.seed, { invariant: workerFailed, detail: `its process ended (${code ?? 'killed'})` }));
+    // oxlint-disable-next-line no-restricted-globals -- a guard against hanging
     const timer = setTimeout(() => child.kill('SIGKILL'), hungMs);
     const conclude = (report: SeedReport): void => {
       clearTimeout(timer);

@@ -1,3 +1,4 @@
+// oxlint-disable-next-line import/no-nodejs-modules -- polls
 import { setTimeout as pause } from 'node:timers/promises';
 
 /** `TEST_PATIENCE=10` makes the bounds ten times as long, for a machine with far more processes than cores. */

@@ -54,6 +54,7 @@ class Session(stomp.ConnectionListener):
         check(self.passcode == "wrong", "no ERROR: " + str(frame.headers.get("message")))
 
     def on_disconnected(self):
+        self.notifier = threading.current_thread()
         self.lost.set()
 
     def send(self, destination, body, **more):
@@ -182,7 +183,8 @@ last = Session(PORTS)
 last.send(queue_of("kept"), "before")
 print("ready", flush=True)
 check(last.lost.wait(PATIENCE), "the client notices the end of the master")
-time.sleep(0.05)
+# Waits for the library's thread, which still closes the old socket.
+last.notifier.join()
 last.connect()
 last.subscribe(queue_of("kept"), "client-individual")
 last.send(queue_of("kept"), "after")

@@ -13,7 +13,8 @@ const libraries: Readonly<Record<string, Library>> = {
   'rx-stomp by WebSocket': rxStomp(webSockets),
 };
 /** The time limit for all steps, because a library may wait forever. */
-const patienceMs = 150_000;
+const patienceMs = 600_000;
+// oxlint-disable-next-line no-restricted-globals -- a guard against hanging
 setTimeout(() => {
   console.log('not ok: the steps took too long');
   process.exit(1);

@@ -52,6 +52,7 @@ function check(holds: boolean, what: string): void {
 }
 
 async function pause(ms: number): Promise<void> {
+  // oxlint-disable-next-line no-restricted-globals -- heart-beats are the subject
   await new Promise((resolve) => setTimeout(resolve, ms));
 }
 
@@ -168,6 +169,7 @@ export class ProtocolSteps {
     await beating.leave();
     // Blocks the whole program, so that the library sends no heart-beats. It expects none itself, so only the broker can end the connection.
     const silent = await this.#session([beatMs, 0]);
+    // oxlint-disable-next-line no-restricted-properties -- heart-beats are the subject
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3.5 * beatMs);
     await silent.lost;
     ok('heart-beats broken');

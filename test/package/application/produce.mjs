@@ -9,6 +9,7 @@ relay.hang();
 
 let sent = 0;
 let seen = -1;
+// oxlint-disable-next-line no-restricted-globals -- paces the load
 setInterval(() => {
   if (sent > seen) return void (seen = sent);
   console.log(sent);
