@@ -83,14 +83,13 @@ function listOutsideCases(): readonly Case[] {
       'packages/platform/src',
       'packages/server/src/host',
       'packages/cli/src',
-      'packages/cli/test',
       'packages/stomp-server/bench',
       'scripts',
     ]) {
       cases.push({ file: `${folder}/${name}.ts`, code, rule: null });
     }
     const isTimer = /timeout|interval|timers/.test(name);
-    for (const file of [`test/cluster/${name}.ts`, `scripts/${name}.test.ts`])
+    for (const file of [`test/cluster/${name}.ts`, `packages/cli/test/${name}.ts`, `scripts/${name}.test.ts`])
       cases.push({ file, code, rule: isTimer ? rule : null });
   }
   const limit = 'export const x: unknown = AbortSignal.timeout(1);';

@@ -55,6 +55,7 @@ t.test('a second signal ends a stopping node at once', async (t) => {
   const { program } = await started(t, [], { FAKE: 'stuck' });
   program.child.kill('SIGINT');
   await program.line('stopping');
+  // oxlint-disable-next-line no-restricted-globals -- repeats the signal until the node counts it as a second one
   const again = setInterval(() => program.child.kill('SIGINT'), 100);
   const { code, stdout } = await program.ended;
   clearInterval(again);

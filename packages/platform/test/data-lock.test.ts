@@ -129,6 +129,7 @@ t.test('the lock of a released version is respected while its process runs', asy
 t.test('a released version in a container that is not visible is recognised by its growing journal', async (t) => {
   const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
   const directory = t.testdir({ lock: `${UNUSED_PID}\n1\n${boot}\nx\n`, journal: { '1.log': '' } });
+  // oxlint-disable-next-line no-restricted-globals -- paces the load
   const writer = setInterval(() => appendFileSync(`${directory}/journal/1.log`, 'x'), 10);
   await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });
   clearInterval(writer);

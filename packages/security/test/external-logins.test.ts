@@ -1,3 +1,4 @@
+// oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is no sleep
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { Clock } from '@lockstep/kernel';
