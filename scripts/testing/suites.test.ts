@@ -15,7 +15,7 @@ const files = (name: string): readonly string[] =>
     suites.find((suite) => suite.name === name)!,
   );
 
-t.test('every test file belongs to a suite of the gate, and files with short runs also to the simulation', (t) => {
+t.test('every test file belongs to a suite, and files with short runs also to the searches', (t) => {
   const all = ['packages/*/build/test', 'scripts/build', 'test/build'].flatMap((folder) => filesBelow(root, folder));
   const run = new Set(suites.flatMap(({ name }) => files(name)));
   t.same(
@@ -27,7 +27,8 @@ t.test('every test file belongs to a suite of the gate, and files with short run
   const once = all.filter((file) => file.startsWith('packages/') && !unit.has(file));
   t.ok(once.length > 0, 'some files run only in the simulation suite');
   for (const file of once) t.ok(simulation.has(file), file);
-  t.ok(simulation.has('packages/raft-log/build/test/driver/storage/crash.prop.test.js'));
+  for (const file of ['packages/raft-log/build/test/driver/storage/crash.prop', 'test/build/simulation/seeds'])
+    t.ok(files('searches').includes(`${file}.test.js`), file);
   t.end();
 });
 

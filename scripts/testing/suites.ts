@@ -92,12 +92,19 @@ export const suites: readonly [Suite, ...Suite[]] = [
     folders: ['test/build/simulation', 'test/build/turns', 'packages/federation/build/test/network'],
     files: mutants,
     slowest: [...named('simulation', 'seeds'), ...named('turns', 'turn-budgets')],
-    searchesIn: ['packages/*/build/test', 'test/build/fuzz'],
+    searchesIn: ['packages/*/build/test'],
+    without: ['.prop.test.js'],
     fileSecondsMax: 3600,
-    // The nightly run asks for more.
-    env: { SIMULATION_SEEDS: process.env['SIMULATION_SEEDS'] ?? '40', NETWORK_SEEDS: '1000' },
+    env: { SIMULATION_SEEDS: '40', NETWORK_SEEDS: '1000' },
   },
-  // Nightly.
+  // Nightly, like the next one.
+  {
+    name: 'searches',
+    folders: [],
+    searchesIn: ['packages/*/build/test', 'test/build/fuzz', 'test/build/simulation'],
+    fileSecondsMax: 3600,
+    env: { SIMULATION_SEEDS: '100' },
+  },
   {
     name: 'mutants',
     folders: ['test/build/mutants'],
