@@ -182,10 +182,16 @@ main.leave()
 last = Session(PORTS)
 last.send(queue_of("kept"), "before")
 print("ready", flush=True)
-check(last.lost.wait(PATIENCE), "the client notices the end of the master")
-# Waits for the library's thread, which still closes the old socket.
-last.notifier.join()
-last.connect()
+while True:
+    check(last.lost.wait(PATIENCE), "the client notices the end of the master")
+    # Waits for the library's thread, which still closes the old socket.
+    last.notifier.join()
+    try:
+        last.connect()
+        break
+    except stomp.exception.ConnectFailedException:
+        # The port of a killed process may accept one more connection.
+        continue
 last.subscribe(queue_of("kept"), "client-individual")
 last.send(queue_of("kept"), "after")
 held = last.bodies(2)
