@@ -13,7 +13,7 @@ export interface LogOutput {
   close(): void;
 }
 
-/** Number of retries for a stalled reader when the process exits; each waits 100 ms. */
+/** Number of retries without progress after which the exiting process gives up on its reader; each waits 100 ms. */
 const finalRetriesMax = 10;
 
 /**
@@ -25,9 +25,10 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
   const destination = pino.destination({ fd: 1, sync: false, retryEAGAIN: () => retries-- > 0 });
   destination.on('error', () => {});
   const flush = (): void => {
-    retries = finalRetriesMax;
+    const resetRetries = (): void => void (retries = finalRetriesMax);
+    resetRetries();
     try {
-      withoutEndlessRetries(() => destination.flushSync());
+      withoutEndlessRetries(() => destination.flushSync(), resetRetries);
     } catch {
       // The stream is not open yet, or has no reader. Without `destroy`, pino would try again and fail the process.
       destination.destroy();
@@ -58,12 +59,16 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
  * `flushSync` repeats for ever a write that fails because the reader has gone or the disk is full: the process would
  * not end. It calls `writeSync` of `node:fs`, which therefore pretends to write the rest once that has happened.
  */
-function withoutEndlessRetries(flushSync: () => void): void {
+function withoutEndlessRetries(flushSync: () => void, onProgress: () => void): void {
   const { writeSync } = fs;
   let isLost = false;
   const writeOrDrop = (fd: number, text: string): number => {
     try {
-      if (!isLost) return writeSync(fd, text);
+      if (!isLost) {
+        const bytes = writeSync(fd, text);
+        onProgress();
+        return bytes;
+      }
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       // A stalled reader: see `retryEAGAIN`.

@@ -4,12 +4,13 @@ import t from 'tap';
 
 const output = new URL('../../src/host/log-output.js', import.meta.url);
 
-/** Writes more than a pipe holds, and exits. */
+/** Writes many times what a pipe holds, and exits. Another thread writes the first line, and all others wait for it. */
 const program = `
   const { logOutput } = await import('${output.href}');
   process.stdout.isTTY;
   const { stream, flush } = await logOutput(false);
-  for (let i = 0; i < 2000; i++) stream.write('x'.repeat(1000) + '\\n');
+  stream.write('first\\n');
+  for (let i = 0; i < 4000; i++) stream.write('x'.repeat(1000) + '\\n');
   flush();
   process.exit(3);
 `;
@@ -23,14 +24,14 @@ t.test('the program exits even if the reader of its log has stalled', async (t) 
   t.equal(code, 3);
 });
 
-t.test('a reader of the log gets all lines before the program exits', async (t) => {
+t.test('a reader that lags gets all buffered lines before the program exits', async (t) => {
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  let bytes = 0;
-  child.stdout.on('data', (chunk: Buffer) => (bytes += chunk.length));
+  let text = '';
+  child.stdout.on('data', (chunk: Buffer) => (text += chunk.toString()));
   await once(child, 'close');
-  t.equal(bytes, 2000 * 1001);
+  t.equal(text.replace('first\n', '').length, 4000 * 1001);
 });
 
 t.test('the program exits even if the reader of its log has closed the pipe', async (t) => {
