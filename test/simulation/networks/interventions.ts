@@ -12,7 +12,7 @@ import { becomeSoleMember, surveyData } from '@lockstep/raft-log/offline';
 import type { SimDevice, SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
-import type { NetworkFault, NetworkStage } from './network-nemesis.ts';
+import type { NetworkFault, NetworkStage } from './network-fault.ts';
 import type { Intervention } from './network-scenario.ts';
 import type { SimBroker } from './sim-broker.ts';
 

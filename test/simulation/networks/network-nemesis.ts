@@ -1,34 +1,12 @@
-import type { SimRandom, SimWorld } from '@lockstep/testkit';
+import type { SimRandom } from '@lockstep/testkit';
 
-import type { EventCounter } from '../event-counter.ts';
 import { diskFaults } from '../faults/disk-faults.ts';
 import type { Fault } from '../faults/fault.ts';
 import { networkFaults } from '../faults/network-faults.ts';
 import { processFaults } from '../faults/process-faults.ts';
 import { interventions } from './interventions.ts';
-import type { Ledger } from './ledger.ts';
-import type { LinkWatch, NetworkLog } from './link-watch.ts';
+import type { NetworkFault, NetworkStage } from './network-fault.ts';
 import type { LinkPlan, NetworkScenario } from './network-scenario.ts';
-import type { SimBroker } from './sim-broker.ts';
-
-/** The network that a fault affects. */
-export interface NetworkStage {
-  readonly world: SimWorld;
-  readonly scenario: NetworkScenario;
-  readonly brokers: readonly SimBroker[];
-  readonly watch: LinkWatch;
-  readonly ledger: Ledger;
-  readonly events: EventCounter;
-  readonly random: SimRandom;
-  readonly log: NetworkLog | null;
-  /** Called when a broker returns with an older state. */
-  readonly onRestore: () => void;
-  /** Called with the queue of a durable subscription that a repair has lost. */
-  readonly onLostSubscription: (queue: string) => void;
-}
-
-/** Starts a fault and returns the function that ends it, or null if the fault is impossible now. */
-export type NetworkFault = (stage: NetworkStage) => (() => void) | null;
 
 /** Applies a fault of single clusters to one of the brokers. */
 function atBroker(fault: Fault): NetworkFault {

@@ -1,7 +1,7 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { definesQueue, isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
-import { isSameDeclaration, keyOf } from '../model/declaration-encoding.ts';
+import { isSameDeclaration, declarationKey } from '../model/declaration-encoding.ts';
 import { writeBind, writeUnbind } from '../model/commands/declarations.ts';
 import type { Stored } from '../state/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -60,7 +60,7 @@ export class DeclarationChanges {
 
   /** False: the log does not accept commands at present. */
   declare(declaration: Declaration): boolean {
-    const existing = this.#ports.state.declarations.get(keyOf(declaration));
+    const existing = this.#ports.state.declarations.get(declarationKey(declaration));
     if (existing !== undefined && !isSameDeclaration(existing, declaration) && this.#hasLargeQueue(existing))
       return this.remove(existing);
     const out = new ByteWriter(0);
@@ -119,7 +119,7 @@ export class DeclarationChanges {
   #propose(declaration: Declaration, commands: readonly ByteWriter[]): boolean {
     const position = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (position === null) return false;
-    const key = keyOf(declaration);
+    const key = declarationKey(declaration);
     const names = isTopicSource(declaration) ? splitComposite(declaration.topic) : [];
     this.#ports.turns.add(this);
     this.#inFlight.delete(key);

@@ -1,5 +1,5 @@
 import type { Declaration } from '../model/declarations.ts';
-import { keyOf } from '../model/declaration-encoding.ts';
+import { declarationKey } from '../model/declaration-encoding.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
@@ -45,7 +45,7 @@ export class TopicCollectors {
     const wanted = new Map<string, Declaration>();
     for (const { queue, topic, selector } of this.#ports.options.collectors()) {
       const collector: Declaration = { kind: 'collector', queue, topic, selector };
-      wanted.set(keyOf(collector), collector);
+      wanted.set(declarationKey(collector), collector);
     }
     if (!hasFeature(this.#ports.options, 'collectorsAndExpiry')) {
       if (wanted.size > 0) this.#ports.timers.after(levelCheckMs, () => this.invalidate());

@@ -85,7 +85,7 @@ function isSameEncoding(one: EncodedDeclaration, other: EncodedDeclaration): boo
   );
 }
 
-export function keyOf(declaration: Declaration): string {
+export function declarationKey(declaration: Declaration): string {
   return encodeDeclaration(declaration).key;
 }
 

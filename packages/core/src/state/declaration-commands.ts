@@ -1,7 +1,7 @@
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { readDeclaration } from '../model/commands/declarations.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
-import { endedTopicOf, isSameDeclaration, keyOf } from '../model/declaration-encoding.ts';
+import { endedTopicOf, isSameDeclaration, declarationKey } from '../model/declaration-encoding.ts';
 import { definesQueue, isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -12,7 +12,7 @@ import type { ReplicatedState } from './replicated-state.ts';
 export function applyBind(state: ReplicatedState, names: DestinationNames, position: number, input: ByteReader): void {
   const usedMs = input.number();
   const declaration = readDeclaration(input, names);
-  const known = state.declarations.get(keyOf(declaration));
+  const known = state.declarations.get(declarationKey(declaration));
   if (known !== undefined) {
     if (isSameDeclaration(known, declaration)) return state.declarations.set(declaration, known.position, usedMs);
     remove(state, known);

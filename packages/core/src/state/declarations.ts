@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import { endedTopicOf, expiryKey, keyOf } from '../model/declaration-encoding.ts';
+import { endedTopicOf, expiryKey, declarationKey } from '../model/declaration-encoding.ts';
 import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration, DeclarationKind } from '../model/declarations.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
@@ -126,7 +126,7 @@ export class Declarations {
 
   /** Replaces a declaration with the same key. */
   set(declaration: Declaration, position: number, usedMs: number): void {
-    const stored: Stored = { ...declaration, key: keyOf(declaration), position, usedMs };
+    const stored: Stored = { ...declaration, key: declarationKey(declaration), position, usedMs };
     this.delete(stored.key);
     this.#byKey.set(stored.key, stored);
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
@@ -159,7 +159,7 @@ export class Declarations {
       for (const values of index.values()) for (const stored of values) indexed.push(stored);
     let expected = 0;
     for (const stored of this.#byKey.values()) {
-      assert(stored.key === keyOf(stored), 'a declaration has the key of another');
+      assert(stored.key === declarationKey(stored), 'a declaration has the key of another');
       if (stored.kind === 'exclusive' || stored.kind === 'collector' || stored.kind === 'durable-owner') expected++;
       if (!isTopicSource(stored)) expected++;
     }

@@ -5,7 +5,7 @@ import type { UnsentRequest } from './test-bench.ts';
 /** For `BrokerOptions.filterOf`. The selector is a regular expression, which is compared with the body, `!` if redelivered, and `#` with the delivery count. */
 export function filterOf(selector: string): MessageFilter {
   const pattern = new RegExp(selector);
-  const key = keyOf(selector);
+  const key = declarationKey(selector);
   return {
     ...(key === null ? {} : { key }),
     matches: (message, redelivered, count) => pattern.test(`${bodyOf(message)}${redelivered ? '!' : ''}#${count}`),
@@ -13,7 +13,7 @@ export function filterOf(selector: string): MessageFilter {
 }
 
 /** For selectors that begin with `^a` or `^.a`: that character of the body. */
-function keyOf(selector: string): FilterKey | null {
+function declarationKey(selector: string): FilterKey | null {
   const [written, any = '', value = ''] = /^\^(\.?)(\w)(?![?*|])/.exec(selector) ?? [];
   if (written === undefined) return null;
   return { name: `character ${any.length}`, value, valueIn: (message) => bodyOf(message)[any.length] ?? null };
