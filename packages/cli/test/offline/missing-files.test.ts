@@ -138,6 +138,8 @@ t.test('the messages after a missing or damaged snapshot can be exported, but no
   for (const damage of [(path: string) => unlinkSync(path), (path: string) => flip(path, 100)]) {
     const data = copyOf(made);
     damage(snapshotOf(data));
+    // A journal that still begins with its first entry needs no snapshot, and compaction may not have reached it.
+    for (const path of segmentsOf(data)) if (path.endsWith('-00000001.log')) unlinkSync(path);
     t.match(await report(data), { ok: false });
     t.match(await lockstep(['export', data, '-']), { code: 1, stderr: /is damaged, and .*`--partial`/ });
     t.match(await lockstep(['export', data, '-', '--partial']), {
@@ -148,6 +150,6 @@ t.test('the messages after a missing or damaged snapshot can be exported, but no
     // The node's clients sent these messages before and after the snapshot, without a new start of the node.
     const readable = await exportedMessages(t, data, '--partial');
     t.same(readable, expectedMessages(made).slice(-readable.length));
-    t.ok(readable.length > 100, `${readable.length} messages`);
+    t.ok(readable.length > 50, `${readable.length} messages`);
   }
 });
