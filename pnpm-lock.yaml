@@ -670,6 +670,9 @@ importers:
       '@lockstep/node':
         specifier: workspace:*
         version: link:../packages/node
+      '@lockstep/platform':
+        specifier: workspace:*
+        version: link:../packages/platform
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../packages/raft-log

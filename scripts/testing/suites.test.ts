@@ -22,11 +22,12 @@ t.test('every test file belongs to a suite, and files with short runs also to th
     all.filter((file) => !run.has(file)),
     [],
   );
-  const simulation = new Set(files('simulation'));
   const unit = new Set(files('unit'));
-  const once = all.filter((file) => file.startsWith('packages/') && !unit.has(file));
-  t.ok(once.length > 0, 'some files run only in the simulation suite');
-  for (const file of once) t.ok(simulation.has(file), file);
+  t.same(
+    all.filter((file) => file.startsWith('packages/') && !unit.has(file)),
+    [],
+    'the unit tests have all tests of the packages',
+  );
   for (const file of ['packages/raft-log/build/test/driver/storage/crash.prop', 'test/build/simulation/seeds'])
     t.ok(files('searches').includes(`${file}.test.js`), file);
   t.end();
