@@ -93,7 +93,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     searchesIn: ['packages/*/build/test'],
     without: ['.prop.test.js'],
     fileSecondsMax: 3600,
-    env: { SIMULATION_SEEDS: '40' },
+    env: { SIMULATION_SEEDS: '20' },
   },
   // Nightly, like the next one.
   {

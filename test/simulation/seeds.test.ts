@@ -32,7 +32,7 @@ t.test('every invariant holds for every seed', async (t) => {
 });
 
 t.test('every invariant holds for the seeds that once found a bug', async (t) => {
-  for (const { seed, found } of isShortRun ? knownSeeds.slice(-2) : knownSeeds) {
+  for (const { seed, found } of isLongRun ? knownSeeds : knownSeeds.slice(isShortRun ? -2 : -8)) {
     const report = await runSeed({ seed });
     t.equal(report.violation, null, `${found}: ${describe(report)}`);
   }

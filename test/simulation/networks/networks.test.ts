@@ -46,11 +46,14 @@ t.setTimeout(1_800_000);
 
 t.test('a network delivers every message once, while links break and masters fail', async (t) => {
   const unseen = new Set(isShortRun ? [] : rareStates);
-  for (const options of isShortRun ? chosen.slice(0, 2) : [...chosen, ...drawn]) {
+  const run = async (options: NetworkOptions): Promise<void> => {
     const { violation, seen, faults } = await runNetwork(options);
     t.equal(violation, null, `${JSON.stringify(options)}: ${violation?.detail ?? 'no violation'}`);
     for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);
-  }
+  };
+  for (const options of isShortRun ? chosen.slice(0, 2) : [...chosen, ...drawn]) await run(options);
+  // A change of the broker changes all runs, so further seeds make up for a state that they have missed.
+  for (let seed = 1000; unseen.size > 0 && seed < 1060; seed++) await run({ ...chosen[seed % chosen.length]!, seed });
   t.same([...unseen], [], 'the runs reached every rare state');
 });
 
