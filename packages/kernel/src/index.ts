@@ -66,8 +66,6 @@ export type { DestinationKind } from './names/destination-name.ts';
 export {
   activeMqDeadLetterPrefix,
   declaredQueueAddress,
-  escapeWildcards,
-  exchangeAddress,
   fromActiveMqName,
   fromRabbitAddress,
   isRabbitReplyTo,
@@ -75,9 +73,29 @@ export {
   replyQueueAddress,
   resemblesDeadLetterQueue,
   resolveAlias,
+  routingKeyOf,
   toActiveMqName,
   toRabbitAddress,
 } from './names/foreign-names.ts';
+export {
+  addressOfTopic,
+  builtInExchanges,
+  coversExchange,
+  escapeWildcards,
+  exchangeAddress,
+  ExchangeNames,
+  exchangeTypes,
+  isExchangePattern,
+  mentionsExchange,
+  parseExchangeAddress,
+  patternOfKey,
+  rootOfEntry,
+  topicExchange,
+  topicOfKey,
+  topicWithParents,
+  toPatternLevels,
+} from './names/exchange-names.ts';
+export type { Exchange, ExchangeEntry } from './names/exchange-names.ts';
 export {
   advisoryTopicName,
   allConsumerAdvisories,

@@ -1,6 +1,7 @@
 // How RabbitMQ and ActiveMQ write the names of destinations.
 import { bareName, destinationName, isNamedDestination, kindOf, prefixOf, topicNamed } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
+import { escapeWildcards } from './exchange-names.ts';
 
 const declaredQueuePrefix = '/amq/queue/';
 const replyQueuePrefix = '/reply-queue/';
@@ -14,7 +15,8 @@ const aliases: readonly { readonly prefix: string; readonly kind: DestinationKin
 /**
  * Returns the canonical name for one of RabbitMQ's addresses, and any other text unchanged. Exchanges are topics,
  * because their messages go to all subscribers: each key of `amq.direct` becomes a topic, and `amq.fanout` is one topic
- * for all keys. Spring's user destinations often have the form `/exchange/amq.direct/KEY`.
+ * for all keys. Spring's user destinations often have the form `/exchange/amq.direct/KEY`. For exchanges that the
+ * settings list, see `ExchangeNames`.
  */
 export function resolveAlias(text: string): string {
   if (isNamedDestination(text)) return text;
@@ -27,15 +29,19 @@ export function resolveAlias(text: string): string {
 }
 
 /**
- * Makes a routing key literal: a level that is a wildcard gets a `_` in front. Levels that already have this form get
- * one more, to stay distinct.
+ * Returns the routing key in the `destination` of RabbitMQ's MESSAGE, which writes `/`, `%` and each byte outside
+ * printable ASCII as `%` and two hexadecimal digits.
  */
-export function escapeWildcards(key: string): string {
-  return key.replace(/(?<=^|\.)_*[*#>](?=\.|$)/g, '_$&');
-}
-
-export function exchangeAddress(exchange: string, key: string): string {
-  return `/exchange/${exchange}/${key}`;
+export function routingKeyOf(destination: string): string {
+  const [, key = ''] = /^\/(?:exchange\/[^/]*|topic|queue)\/(.*)$/s.exec(destination) ?? [];
+  return key.replace(/(?:%[\dA-F]{2})+/g, (escaped) => {
+    try {
+      return decodeURIComponent(escaped);
+    } catch {
+      // The bytes are not UTF-8.
+      return escaped;
+    }
+  });
 }
 
 /** RabbitMQ's address of a named queue or topic. A slash ends a name there, and `%2F` stands for one within it. */
