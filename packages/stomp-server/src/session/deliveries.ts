@@ -1,5 +1,7 @@
+import { isComposite } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
+import { toExchangeAddress } from './exchange-destinations.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
@@ -138,7 +140,9 @@ export class Deliveries {
     }
     if (ackId === null || subscription.source !== 'queues') this.hasUnrepeatable = true;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
-    const destination = this.#temporary.toClientName(delivery.message.destination);
+    const { exchanges } = subscription;
+    const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
+    const destination = address ?? this.#temporary.toClientName(delivery.message.destination);
     writeMessageFrame(
       this.#writer,
       delivery,

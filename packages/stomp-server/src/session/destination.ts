@@ -10,14 +10,23 @@ import {
   isOwnTemporary,
   isTemporary,
   kindOf,
+  mentionsExchange,
   resolveAlias,
   withDefaultKind,
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
+import { unknownExchange } from './exchange-destinations.ts';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
+import type { ExchangeDestination, ExchangeDestinations } from './exchange-destinations.ts';
 import type { FrameError } from './frame-error.ts';
 import type { TemporaryNames } from './temporary-destinations.ts';
+
+/** The names that depend on the session. */
+export interface SessionNames {
+  readonly temporary: TemporaryNames;
+  readonly exchanges: ExchangeDestinations;
+}
 
 const FORMS =
   'Destinations are /queue/NAME, /topic/NAME, /temp-queue/NAME and /temp-topic/NAME; a bare NAME is /queue/NAME.';
@@ -42,17 +51,21 @@ const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
 export function resolveDestination(
   command: 'SEND' | 'SUBSCRIBE',
   written: string,
-  temporary: TemporaryNames,
+  { temporary, exchanges }: SessionNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): string | FrameError {
   // The caller splits composite destinations where they are allowed.
   if (written.includes(','))
     return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
   // Clients write `destination: /queue/a`. STOMP 1.1 and 1.2 count the blank as part of the value.
-  const text = resolveAlias(withoutOptions(written.trim()));
+  const address = withoutOptions(written.trim());
+  const ofExchange = exchanges.resolve(command, address);
+  if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
+  const text = ofExchange?.topic ?? resolveAlias(address);
   const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
   if (kind === null || !CLIENT_KINDS.has(kind)) {
-    return { message: `${command}: no such kind of destination: ${quoteForError(written)}`, hint: FORMS };
+    const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
+    return unknownExchange(command, address) ?? { message, hint: FORMS };
   }
   const name = bareName(text);
   const canonical = destinationName(kind, command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
@@ -109,6 +122,8 @@ function checkMeaning(command: string, canonical: string): FrameError | null {
   return null;
 }
 
+const NO_EXCHANGES: readonly ExchangeDestination[] = [];
+
 /** Each part costs almost as much as a frame of its own. */
 const PARTS_MAX = 100;
 
@@ -120,28 +135,46 @@ const PARTS_MAX = 100;
 export function resolveDestinations(
   command: 'SEND' | 'SUBSCRIBE',
   written: string,
-  temporary: TemporaryNames,
+  names: SessionNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): readonly string[] | FrameError {
   const texts = written.split(',');
   if (texts.length === 1) {
-    const resolved = resolveDestination(command, written, temporary, unprefixed);
+    const resolved = resolveDestination(command, written, names, unprefixed);
     return typeof resolved === 'string' ? [resolved] : resolved;
   }
   if (texts.length > PARTS_MAX) {
     return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
   }
+  if (texts.some((text) => !hasPrefix(text.trim())) && findExchanges(command, written, names).length > 0) {
+    // The rest of a key would become a topic outside the exchange.
+    const hint = 'A comma separates destinations. In a list with an exchange, each of them needs its prefix.';
+    return { message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`, hint };
+  }
   const parts = new Set<string>();
   let kind: DestinationKind | null = unprefixed === 'topic' ? 'topic' : null;
   for (const text of texts) {
     const part = text.trim();
-    const resolved = resolveDestination(command, kind === null ? part : withDefaultKind(kind, part), temporary);
+    const resolved = resolveDestination(command, kind === null ? part : withDefaultKind(kind, part), names);
     if (typeof resolved !== 'string') return resolved;
     // The canonical name of a temporary destination does not show its type, but the client's name does.
     kind ??= kindOf(isOwnTemporary(part) ? part : resolved);
     parts.add(resolved);
   }
   return [...parts];
+}
+
+/** Returns the parts of a destination that use the name of a declared exchange. */
+export function findExchanges(
+  command: 'SEND' | 'SUBSCRIBE',
+  written: string,
+  { exchanges }: SessionNames,
+): readonly ExchangeDestination[] {
+  if (!mentionsExchange(written)) return NO_EXCHANGES;
+  return written.split(',').flatMap((part) => {
+    const found = exchanges.resolve(command, withoutOptions(part.trim()));
+    return found === null || 'message' in found ? [] : [found];
+  });
 }
 
 /** The single name under which the broker knows the destination or destinations of a SEND. */

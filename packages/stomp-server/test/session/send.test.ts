@@ -102,7 +102,7 @@ t.test('a SEND to an invalid destination is refused with the reason', async () =
     ['/exchange/amq.topic/a.#', 'SEND: a wildcard in a destination: /exchange/amq.topic/a.#'],
     ['/topic/ActiveMQ.Advisory.Queue', 'SEND: to an advisory topic: /topic/ActiveMQ.Advisory.Queue'],
     ['/queue/', 'SEND: destination without a name: /queue/'],
-    ['/exchange/other/k', 'SEND: no such kind of destination: /exchange/other/k'],
+    ['/exchange/other/k', 'SEND: no such exchange: /exchange/other/k'],
     ['/', 'SEND: no such kind of destination: /'],
     ['/queue/a\nb', 'SEND: control character in destination /queue/a\\u{a}b'],
     [`/queue/${'é'.repeat(128)}`, `SEND: destination longer than 255 bytes: /queue/${'é'.repeat(53)}...`],

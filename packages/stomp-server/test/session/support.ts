@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, ExchangeNames } from '@lockstep/kernel';
 import { fullAccess } from '../../src/access.ts';
 import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/codec/index.ts';
 import { InputBudget } from '../../src/input-budget.ts';
@@ -86,6 +86,7 @@ export class SessionBench {
   /** The permissions that the client gets with its CONNECT. */
   access: Access = fullAccess;
   appliedPosition = 0;
+  exchanges: ExchangeNames = ExchangeNames.none;
   policy: Partial<DestinationPolicy> = {};
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
@@ -103,7 +104,7 @@ export class SessionBench {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
     const options = { session: this.id, self, limits: { ...defaultStompLimits, ...limits }, budget };
-    this.session = new Session(options, this.#writer, this, {
+    this.session = new Session({ ...options, exchanges: () => this.exchanges }, this.#writer, this, {
       onConnected: () => this.opened++,
       checkLogin: (claim) => {
         this.onClaim(claim);
