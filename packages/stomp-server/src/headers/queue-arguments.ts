@@ -1,7 +1,7 @@
 import { defaultPolicy, splitComposite } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
 import { isNamedDestination, queueNamed } from '@lockstep/kernel';
-import { quoteForError, unsupportedFeature } from '../session/frame-error.ts';
+import { quoteForError, quoteForShell, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeaderSource } from './header-rule.ts';
 
@@ -152,9 +152,4 @@ export function refuseQueueArguments(
 /** The milliseconds of `x-expires`; null: it is absent, or no time above 0. */
 export function readQueueExpiry(source: HeaderSource): number | null {
   return positiveNumber(source.header('x-expires') ?? '');
-}
-
-/** An operator copies the command into a shell, and its words come from a client. */
-function quoteForShell(word: string): string {
-  return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
 }

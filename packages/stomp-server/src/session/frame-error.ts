@@ -19,6 +19,11 @@ export function quoteForError(text: string): string {
   return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
 }
 
+/** An operator copies the command into a shell, and its words come from a client. */
+export function quoteForShell(word: string): string {
+  return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
+}
+
 export function describeUser(user: string | null): string {
   return user === null ? 'a client without a login' : `user ${quoteForError(user)}`;
 }

@@ -1,5 +1,5 @@
 import { isComposite, splitComposite } from '@lockstep/core';
-import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
+import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic, mentionsExchange } from '@lockstep/kernel';
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
@@ -12,6 +12,7 @@ import { envelopeOfSend } from './message-frame.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
+import type { ExchangeNames } from '@lockstep/kernel';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
@@ -30,6 +31,8 @@ export class SendHandler {
   #lastResolved = '';
   /** The generation of the permissions with which the cached destination was checked. */
   #lastGeneration = 0;
+  /** The exchanges with which the cached destination was resolved; null: it does not depend on them. */
+  #lastExchanges: ExchangeNames | null = null;
   #isJobCommand = false;
 
   constructor(context: SessionContext, subscribing: SubscribeHandler) {
@@ -41,9 +44,7 @@ export class SendHandler {
   destinationsOf(frame: Frame): readonly string[] {
     const written = frame.header('destination');
     if (written === undefined || frame.header('transaction') !== undefined) return [];
-    if (written === this.#lastWritten && routingOf(frame, written) === this.#lastRouting) {
-      return splitComposite(this.#lastResolved);
-    }
+    if (this.#isCached(written, routingOf(frame, written))) return splitComposite(this.#lastResolved);
     const parts = this.#resolveDestinations(frame, written, unresolvedTemporaryNames);
     return 'message' in parts ? [] : parts;
   }
@@ -53,7 +54,7 @@ export class SendHandler {
     if (written === undefined) return missingHeader('SEND', 'destination', frame.version);
     const { access } = this.#context;
     const routing = routingOf(frame, written);
-    if (written !== this.#lastWritten || routing !== this.#lastRouting || access.generation !== this.#lastGeneration) {
+    if (!this.#isCached(written, routing) || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
       const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
       if ('message' in parts) return parts;
@@ -64,6 +65,7 @@ export class SendHandler {
       this.#lastRouting = routing;
       this.#lastResolved = resolved;
       this.#lastGeneration = access.generation;
+      this.#lastExchanges = mentionsExchange(written) ? this.#context.exchanges.declared : null;
       this.#isJobCommand = parts.includes(jobCommandTopic);
     }
     const destination = this.#lastResolved;
@@ -101,6 +103,11 @@ export class SendHandler {
     // The broker has copied what it keeps.
     frame.releaseBody();
     return null;
+  }
+
+  #isCached(written: string, routing: string | undefined): boolean {
+    if (written !== this.#lastWritten || routing !== this.#lastRouting) return false;
+    return this.#lastExchanges === null || this.#lastExchanges === this.#context.exchanges.declared;
   }
 
   /** `REMOVEALL` deletes all jobs, and cancels delayed messages in the queues to which the client may write. */
@@ -146,7 +153,7 @@ export class SendHandler {
   #resolveReplyTo(written: string): string | FrameError {
     const { temporary } = this.#context;
     const isNew = !temporary.has(written);
-    const name = resolveDestination('SEND', written, temporary);
+    const name = resolveDestination('SEND', written, this.#context);
     return typeof name === 'string' && isNew ? (this.#subscribing.awaitReplies(written, name) ?? name) : name;
   }
 
@@ -172,7 +179,8 @@ export class SendHandler {
   #resolveDestinations(frame: Frame, written: string, temporary: TemporaryNames): readonly string[] | FrameError {
     const asked = readHeaders(frame, routingHeaders);
     if ('message' in asked) return asked;
-    return resolveDestinations('SEND', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+    const names = { temporary, exchanges: this.#context.exchanges };
+    return resolveDestinations('SEND', written, names, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   }
 }
 

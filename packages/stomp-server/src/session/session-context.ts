@@ -3,10 +3,11 @@ import { isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/ker
 import { fullAccess, explainDenial } from '../access.ts';
 import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
 import { Deliveries } from './deliveries.ts';
+import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
-import type { SessionId } from '@lockstep/kernel';
+import type { ExchangeNames, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
@@ -24,6 +25,8 @@ export interface SessionOptions {
   readonly limits: StompLimits;
   /** Shared by all connections of the node. */
   readonly budget: InputBudget;
+  /** Returns the exchanges of the settings in force. Absent: there are none. */
+  readonly exchanges?: (() => ExchangeNames) | undefined;
 }
 
 export type SessionBroker = Pick<
@@ -67,6 +70,7 @@ export class SessionContext {
   /** Names the temporary destinations of this connection. */
   readonly temporaryOwner: string;
   readonly temporary: TemporaryDestinations;
+  readonly exchanges: ExchangeDestinations;
   readonly deliveries: Deliveries;
   readonly transactions: OpenTransactions;
   readonly unanswered: PendingBrokerRequests = new PendingBrokerRequests();
@@ -87,6 +91,7 @@ export class SessionContext {
       const token = this.unanswered.add(command, written, undefined, 0);
       broker.submit({ type: 'registerOwner', session, token, owner });
     });
+    this.exchanges = new ExchangeDestinations(options.exchanges);
     this.deliveries = new Deliveries(writer, this.temporary, broker);
     this.transactions = new OpenTransactions(limits, budget);
   }

@@ -217,7 +217,9 @@ export class Session {
     this.#close(OVER);
     if (ending.fault !== null) {
       const { hint, headers } = ending.fault;
-      const message = this.context.temporary.toClientText(ending.fault.message);
+      const { temporary, exchanges, deliveries } = this.context;
+      const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
+      const message = exchanges.toClientText(temporary.toClientText(ending.fault.message), subscribed);
       const body = hint === undefined ? message : `${message}\n${hint}`;
       writeError(this.context.writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
     } else if (ending.receipt !== undefined && this.context.unanswered.count === 0)

@@ -53,7 +53,7 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const request = readSubscribe(frame, this.#context.temporary, this.#context.clientId);
+    const request = readSubscribe(frame, this.#context, this.#context.clientId);
     if ('message' in request) return request;
     const { destination, options } = request;
     const refused = this.#context.refuseQueueArguments(frame, destination);
@@ -80,7 +80,7 @@ export class SubscribeHandler {
   }
 
   #addSubscription(
-    { id, destination, mode, prefetchMessages, attributes, options }: ParsedSubscribe,
+    { id, destination, mode, prefetchMessages, attributes, options, exchanges }: ParsedSubscribe,
     receipt: string | undefined,
   ): FrameError | null {
     if (this.#context.deliveries.findById(id) !== undefined) {
@@ -107,6 +107,7 @@ export class SubscribeHandler {
     const { byAckId } = this.#context.deliveries;
     const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
+    if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
@@ -173,16 +174,16 @@ export class SubscribeHandler {
   /** STOMP 1.0, UNSUBSCRIBE: a destination can identify a subscription, too. */
   #findSubscription(id: string | undefined): Subscription | undefined {
     if (id === undefined) return undefined;
-    const { deliveries, writer, temporary } = this.#context;
+    const { deliveries, writer } = this.#context;
     const subscription = deliveries.findById(id);
     if (subscription !== undefined || writer.version !== '1.0') return subscription;
-    const resolved = resolveDestination('SUBSCRIBE', id, temporary);
+    const resolved = resolveDestination('SUBSCRIBE', id, this.#context);
     return typeof resolved === 'string' ? deliveries.findByDestination(resolved) : undefined;
   }
 
   #topicOf(written: string | undefined): string | undefined {
     if (written === undefined) return undefined;
-    const resolved = resolveDestination('SUBSCRIBE', written, this.#context.temporary);
+    const resolved = resolveDestination('SUBSCRIBE', written, this.#context);
     return typeof resolved === 'string' && isNamedTopic(resolved) ? resolved : undefined;
   }
 

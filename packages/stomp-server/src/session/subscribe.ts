@@ -18,14 +18,15 @@ import {
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
-import { withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
+import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
 import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
+import type { SessionNames } from './destination.ts';
+import type { ExchangeDestination } from './exchange-destinations.ts';
 import type { FrameError } from './frame-error.ts';
-import type { TemporaryDestinations } from './temporary-destinations.ts';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -35,6 +36,8 @@ export interface ParsedSubscribe {
   readonly prefetchMessages: number;
   readonly attributes: ConsumerAttributes | null;
   readonly options: SubscriptionOptions | null;
+  /** Absent: the client has not used the name of a declared exchange. */
+  readonly exchanges?: readonly ExchangeDestination[];
 }
 
 type RequestedHeaders = SubscribeHeaders & DurableHeaders;
@@ -50,7 +53,7 @@ const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
 /** STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. */
 export function readSubscribe(
   frame: Frame,
-  temporary: TemporaryDestinations,
+  names: SessionNames,
   clientId: string | null,
 ): ParsedSubscribe | FrameError {
   const written = frame.header('destination');
@@ -60,7 +63,7 @@ export function readSubscribe(
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
   if ('message' in asked) return asked;
-  const parts = resolveDestinations('SUBSCRIBE', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+  const parts = resolveDestinations('SUBSCRIBE', written, names, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if ('message' in parts) return parts;
   const destination = toSendDestination(parts);
   const attributes = toConsumerAttributes(asked);
@@ -71,7 +74,8 @@ export function readSubscribe(
   if (declares !== null && 'message' in declares) return declares;
   const options = toSubscriptionOptions(asked, durableName, declares, destination);
   if (options !== null && 'message' in options) return options;
-  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options };
+  const exchanges = findExchanges('SUBSCRIBE', written, names);
+  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options, exchanges };
 }
 
 function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {

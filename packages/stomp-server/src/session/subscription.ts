@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { AckMode } from '@lockstep/core';
+import type { ExchangeDestination } from './exchange-destinations.ts';
 
 /** A message that the client has received and not settled. */
 export interface UnacknowledgedMessage {
@@ -50,6 +51,8 @@ export class Subscription {
   readonly prefetchBytes: number;
   readonly isBrowser: boolean;
   readonly source: MessageSource;
+  /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
+  exchanges: readonly ExchangeDestination[] | null = null;
   /** The tags of acknowledged messages for the next settlement, or with `ack:auto` those of the writer's messages. */
   unsubmittedTags: number[] = [];
   /** Messages with `ack:auto` that have been written, and may still be sent. */
