@@ -43,7 +43,7 @@ export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
 export { readLines } from './export/decode-file.ts';
 export type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';
-export type { LinkPeer, LinkSettings } from './links/link-settings.ts';
+export type { LinkedExchange, LinkPeer, LinkSettings } from './links/link-settings.ts';
 export {
   descriptorShares,
   entryBytesMax,

@@ -22,7 +22,7 @@ export interface RemoteDelivery<M> {
 
 export interface RemoteSubscription {
   readonly id: string;
-  /** A name, or a pattern with ActiveMQ. */
+  /** A name, or a pattern with ActiveMQ or for an exchange. */
   readonly destination: string;
   /** null: everything. */
   readonly selector: string | null;

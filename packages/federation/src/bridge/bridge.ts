@@ -36,7 +36,7 @@ export interface BridgeOptions<M> {
   readonly fetches: boolean;
   /** Queues that are drained: their messages are fetched without demand here. Names, or with ActiveMQ also patterns. */
   readonly drains: readonly string[];
-  /** Names of destinations whose messages are sent without announced demand. */
+  /** Destinations whose messages are sent without announced demand: names, or the patterns of exchanges. */
   readonly listed: readonly string[];
   /** The pattern of the queues here that stand for reply queues of the remote broker; null: it has none. */
   readonly replies: string | null;
@@ -280,7 +280,7 @@ export class Bridge<M extends BridgedMessage> {
   #wantedNames(): readonly string[] {
     const { fetches, listed, filter } = this.#options;
     if (!fetches) return [];
-    if (this.#consumers === null) return listed.filter((name) => this.#localDemand.brokersFor(name).length > 0);
+    if (this.#consumers === null) return listed.filter((name) => this.#localDemand.overlaps(name));
     return removeCovered([...this.#localDemand.destinations].flatMap((name) => filter.passingParts(name)));
   }
 

@@ -32,6 +32,11 @@ export class LocalDemandView {
     return [...this.#wanted].filter(([, { pattern }]) => pattern.covers(destination)).map(([name]) => name);
   }
 
+  /** Whether there is demand for some destination that this name or pattern matches. */
+  overlaps(destination: string): boolean {
+    return [...this.#wanted.values()].some(({ pattern }) => pattern.overlaps(destination));
+  }
+
   /** The brokers with demand for it. */
   brokersFor(destination: string): readonly string[] {
     const brokers = new Set<string>();

@@ -13,6 +13,7 @@ import { bridgeOptions } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 import { openLinkConnection, heartBeatMs } from './link-transport.ts';
 import type { EstablishedTransport, LinkTransportEvents } from './link-transport.ts';
+import { LinkedExchanges } from './linked-exchanges.ts';
 import { RabbitQueues } from './rabbit-queues.ts';
 
 export interface LinkConnectorPorts {
@@ -107,6 +108,7 @@ export class LinkConnector {
       // The other addresses of the URI may belong to brokers with other queues and consumers.
       dial: async () => dial(link, client.broker),
       rabbit: options.product === 'rabbitmq' ? state.queues : null,
+      exchanges: new LinkedExchanges(link.exchanges ?? []),
       converted: link.peer === 'activemq' ? link.drains : [],
       listed: [...options.listed, ...link.drains],
     };

@@ -1,5 +1,16 @@
+import type { Exchange } from '@lockstep/kernel';
+
 export const linkPeers = ['lockstep', 'activemq', 'stomp'] as const;
 export type LinkPeer = (typeof linkPeers)[number];
+
+/** An entry of a link's `include` that names an exchange of the other broker. */
+export interface LinkedExchange {
+  /** As the other broker knows it: `/exchange/NAME/KEY`. */
+  readonly address: string;
+  readonly exchange: Exchange;
+  /** Its topics here: a name or a pattern. */
+  readonly pattern: string;
+}
 
 /** A link to another logical broker, as the configuration has it. */
 export interface LinkSettings {
@@ -9,6 +20,8 @@ export interface LinkSettings {
   readonly duplex: boolean;
   /** Patterns of destinations; empty: everything. */
   readonly include: readonly string[];
+  /** The exchanges whose patterns are in `include`. Absent: none. */
+  readonly exchanges?: readonly LinkedExchange[];
   readonly exclude: readonly string[];
   readonly statics: readonly string[];
   /** Queues of the other broker whose messages come here unasked. */

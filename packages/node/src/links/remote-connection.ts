@@ -8,6 +8,9 @@ import { readRelayedMessage, sendRelayedMessage } from '@lockstep/stomp-server';
 import { StompError } from '@lockstep/stomp-server/codec';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
+import type { LinkedExchange } from './link-settings.ts';
+import { topicOfFetched } from './linked-exchanges.ts';
+import type { LinkedExchanges } from './linked-exchanges.ts';
 import type { RabbitQueues } from './rabbit-queues.ts';
 
 /** Time for the remote broker to confirm DISCONNECT. It may first write all the messages that it has prefetched. */
@@ -26,6 +29,7 @@ export interface RemoteConnectionPorts {
   readonly dial: () => Promise<ClientConnection>;
   /** null: the remote broker is no RabbitMQ. */
   readonly rabbit: RabbitQueues | null;
+  readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */
   readonly listed: readonly string[];
   /** Subscriptions at an ActiveMQ that get map and object messages as JSON. Others get those without their content. */
@@ -44,6 +48,8 @@ export class RemoteConnection {
   readonly #addresses = new Map<string, string>();
   /** Subscriptions whose SUBSCRIBE has no reply yet. */
   readonly #unconfirmed = new Set<string>();
+  /** The subscriptions to exchanges, by their ids. They end with the connection. */
+  readonly #exchanges = new Map<string, LinkedExchange>();
   #disconnectTimer: Timer | null = null;
   #isOver = false;
 
@@ -141,15 +147,17 @@ export class RemoteConnection {
   #receive(frame: Frame): void {
     const { rabbit, listed, clock } = this.#ports;
     const id = frame.header('message-id') ?? '';
+    const [subscription, destination] = [frame.header('subscription') ?? '', frame.header('destination') ?? ''];
+    const exchange = this.#exchanges.get(subscription);
     const message = {
       ...readRelayedMessage(frame, clock.wallMs(), rabbit && ((replyTo) => rabbit.localReplyTo(replyTo, listed))),
-      destination: frame.header('destination') ?? '',
+      destination: exchange === undefined ? destination : topicOfFetched(exchange, destination),
       path: frame.header(pathHeader)?.split(',') ?? [],
       origin: '',
       to: [],
     };
     const delivery = {
-      subscription: frame.header('subscription') ?? '',
+      subscription,
       ack: frame.header('ack') ?? id,
       id,
       // RabbitMQ's quorum queues set this header.
@@ -162,11 +170,11 @@ export class RemoteConnection {
 
   #send(client: ClientConnection, action: Extract<Action, { type: 'send' }>): void {
     const { message, receipt, transaction } = action;
-    const { rabbit, clock } = this.#ports;
+    const { rabbit, exchanges, clock } = this.#ports;
     const headers: [string, string][] = [[pathHeader, message.path.join(',')]];
     if (transaction !== null) headers.push(['transaction', transaction]);
     sendRelayedMessage(client, message, {
-      destination: this.#addressOf(message.destination),
+      destination: exchanges.addressOf(message.destination) ?? this.#addressOf(message.destination),
       receipt,
       persistent: action.isPersistent && action.message.attributes?.persistence !== 'no',
       headers,
@@ -177,9 +185,11 @@ export class RemoteConnection {
 
   /** Uses the headers of ActiveMQ and of RabbitMQ; each ignores the other's. */
   #subscribe(client: ClientConnection, { id, destination, selector, prefetch }: RemoteSubscription): void {
+    const exchange = this.#ports.exchanges.find(destination);
+    if (exchange !== undefined) this.#exchanges.set(id, exchange);
     const headers: [string, string][] = [
       ['id', id],
-      ['destination', this.#addressOf(destination)],
+      ['destination', exchange?.address ?? this.#addressOf(destination)],
       ['ack', 'client-individual'],
       ['activemq.prefetchSize', String(prefetch)],
       ['prefetch-count', String(prefetch)],

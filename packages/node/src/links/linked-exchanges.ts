@@ -1,0 +1,35 @@
+import { DestinationPattern } from '@lockstep/core';
+import { addressOfTopic, routingKeyOf, topicOfKey } from '@lockstep/kernel';
+
+import type { LinkedExchange } from './link-settings.ts';
+
+/** Translates between the topics of this broker and the exchanges that a link includes. */
+export class LinkedExchanges {
+  readonly #byPattern: ReadonlyMap<string, LinkedExchange>;
+  readonly #patterns: readonly (readonly [DestinationPattern, LinkedExchange])[];
+
+  constructor(exchanges: readonly LinkedExchange[]) {
+    this.#byPattern = new Map(exchanges.map((linked) => [linked.pattern, linked]));
+    this.#patterns = exchanges.map((linked) => [DestinationPattern.parse(linked.pattern)!, linked]);
+  }
+
+  /** Returns the exchange that a subscription to this name or pattern stands for. */
+  find(subscribed: string): LinkedExchange | undefined {
+    return this.#byPattern.get(subscribed);
+  }
+
+  /** Returns the address to which a message of the topic is sent; null: no included exchange has this topic. */
+  addressOf(topic: string): string | null {
+    const linked = this.#patterns.find(([pattern]) => pattern.covers(topic))?.[1];
+    return linked === undefined ? null : addressOfTopic(linked.exchange, topic);
+  }
+}
+
+/**
+ * Returns the topic of a fetched message. Only the key of its `destination` counts: the message may have been published
+ * to another exchange that is bound to this one.
+ */
+export function topicOfFetched({ exchange }: LinkedExchange, destination: string): string {
+  // A comma would make the name a list of destinations, and no name has control characters.
+  return topicOfKey(exchange, routingKeyOf(destination).replace(/[,\p{Cc}]/gu, encodeURIComponent));
+}
