@@ -3,6 +3,7 @@ import { LinkFilter } from '@lockstep/federation';
 import {
   allVirtualTopics,
   consumerPrefix,
+  parseExchangeAddress,
   queueNamed,
   topicNamed,
   virtualTopicOf,
@@ -22,8 +23,14 @@ import type { YamlFile } from './yaml-file.ts';
 
 /** Returns warnings about valid settings that are probably mistakes, one line each. */
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
+  const listsFanout = values.exchanges?.some(({ name }) => name === 'amq.fanout') === true;
   const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, link }) => {
-    const allowed = explainPattern(pattern) ?? (link === undefined ? null : explainDrain(link, pattern));
+    const isOfLink = path[0] === 'links' && path[2] === 'include' && values.links?.[Number(path[1])]?.peer === 'stomp';
+    if (isOfLink && parseExchangeAddress(pattern) !== null) return [];
+    const allowed =
+      (listsFanout ? explainFanout(pattern) : null) ??
+      explainPattern(pattern) ??
+      (link === undefined ? null : explainDrain(link, pattern));
     return allowed === null
       ? []
       : [{ where: merged.origin(path), key: path.join('.'), given: `'${pattern}'`, allowed }];
@@ -142,10 +149,18 @@ export function listPatterns({ permissions, destinations, links }: ConfigValues)
 
 /** Returns a warning about wildcards that match nothing or only themselves, or null. */
 function explainPattern(pattern: string): string | null {
+  if (parseExchangeAddress(pattern) !== null)
+    return 'matches nothing: use the topics of the exchange, for example /topic/chat.> for the exchange chat';
   const levels = pattern.replace(/^\/[a-z-]+\//, '').split('.');
   if (levels.includes('#')) return 'matches nothing: use > where RabbitMQ uses #, for example /queue/orders.>';
   if (!levels.some((level) => level.length > 1 && /[*>]/.test(level))) return null;
   return 'matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>';
+}
+
+/** Without an entry in `exchanges`, `amq.fanout` is one topic, and settings from that time name only this one. */
+function explainFanout(pattern: string): string | null {
+  if (pattern !== topicNamed('amq.fanout')) return null;
+  return `matches only messages without a key, because \`exchanges\` lists amq.fanout: write ${pattern}.>`;
 }
 
 /** Returns a warning if the messages of ActiveMQ's virtual topics would arrive more than once, or null. */

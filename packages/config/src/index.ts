@@ -5,6 +5,7 @@ export { ConfigError } from './config-error.ts';
 export { credentials, trustRemedy } from './credentials.ts';
 export type { LoginFlags } from './credentials.ts';
 export { destinationKey } from './destination-schema.ts';
+export { exchangeKey } from './exchange-schema.ts';
 export { configurationDocument } from './documentation.ts';
 export { configJsonSchema } from './json-schema.ts';
 export { idAllowed, idKey, idPattern, parseAddress, reachableAddressKey, textKey, valueKey } from './leaves.ts';
@@ -35,6 +36,7 @@ export { changeSettings, documentCharactersMax, documentOf } from './settings/ch
 export type { ChangeRequest, SettingsHost } from './settings/change-settings.ts';
 export {
   entriesOf,
+  entryKeys,
   findDifferences,
   formatDifference,
   formatValue,

@@ -1,7 +1,9 @@
 import { parseBrokerUri, StompClientError } from '@lockstep/client/connection';
+import type { ExchangeNames } from '@lockstep/kernel';
 import type { z } from 'zod';
 
 import { patternKey } from './destination-schema.ts';
+import { toLinkedExchange } from './exchange-schema.ts';
 import {
   bytesKey,
   countKey,
@@ -92,7 +94,7 @@ export const link: z.ZodObject = sectionKey('', {
     'Transfer messages in both directions, so that the other broker needs no link of its own. With `false`, they only go from here to there. With `peer: stomp`, queue messages come here while a consumer here or beyond wants them, and go there at other times.',
   ).prefault(false),
   include: patterns(
-    'Destinations whose messages can pass. Replies to temporary destinations always pass. Default: all.',
+    'Destinations whose messages can pass. Replies to temporary destinations always pass. With `peer: stomp`, an entry can be `/exchange/NAME/KEY` for one of `exchanges`. Default: all.',
   ).prefault([]),
   exclude: patterns('Destinations whose messages cannot pass, even if `include` matches them.').prefault([]),
   static: patterns(
@@ -145,6 +147,7 @@ const defaultVirtualHost = '/';
 /** `absolute`: makes the path at this key of the link absolute. */
 export function linkSettings(
   values: LinkValues,
+  exchanges: ExchangeNames,
   absolute: (key: readonly string[], path: string) => string,
 ): LinkSettings {
   const { name, peer, uri, duplex, include, exclude, preferLocal, tls } = values;
@@ -152,12 +155,14 @@ export function linkSettings(
     const path = tls?.[key];
     return path === undefined ? null : absolute(['tls', key], path);
   };
+  const linked = include.map((text) => (peer === 'stomp' ? toLinkedExchange(text, exchanges) : null));
   return {
     name,
     peer,
     uri,
     duplex,
-    include,
+    include: include.map((text, i) => linked[i]?.pattern ?? text),
+    ...(linked.some((one) => one !== null) && { exchanges: linked.filter((one) => one !== null) }),
     exclude,
     preferLocal,
     statics: values.static,

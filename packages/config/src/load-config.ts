@@ -1,5 +1,5 @@
-import { assert, suggestName } from '@lockstep/kernel';
-import type { Address, BrokerId, NodeId } from '@lockstep/kernel';
+import { assert, ExchangeNames, suggestName } from '@lockstep/kernel';
+import type { Address, BrokerId, ExchangeEntry, NodeId } from '@lockstep/kernel';
 import type {
   ClusterOptions,
   DestinationRule,
@@ -90,6 +90,7 @@ interface SettledValues {
   readonly clientThreads: number | 'auto';
   readonly keepAliveMs: number;
   readonly destinations: readonly DestinationRule[];
+  readonly exchanges: readonly ExchangeEntry[];
   readonly duplicates: DuplicateOptions;
   readonly links: readonly LinkSettings[];
   /** Absolute path. */
@@ -245,7 +246,8 @@ function settle(
   absolute: (path: ConfigPath, text: string) => string,
   memoryBytes: number,
 ): SettledValues {
-  const { cluster, journal, log, limits, listeners } = values;
+  const { cluster, journal, log, limits, listeners, exchanges = [] } = values;
+  const exchangeNames = new ExchangeNames(exchanges);
   const { sendWait, transactionAge, ...otherLimits } = limits;
   const node = values.node as NodeId;
   const named = listeners !== undefined;
@@ -281,8 +283,9 @@ function settle(
     tls: values.tls === undefined ? null : certificatePaths(values.tls, absolute),
     ...settleSecurity(values, absolute),
     destinations: values.destinations ?? [],
+    exchanges,
     links: (values.links ?? []).map((link, i) =>
-      linkSettings(link, (key, file) => absolute(['links', i, ...key], file)),
+      linkSettings(link, exchangeNames, (key, file) => absolute(['links', i, ...key], file)),
     ),
     duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
     secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),

@@ -1,5 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
-import { formatAddress, isLoopback, isNamedDestination, isNamedQueue } from '@lockstep/kernel';
+import { formatAddress, isLoopback, isNamedDestination, isNamedQueue, parseExchangeAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import { messageBytesMax, segmentBytesMax } from '@lockstep/node';
 import { hasLogins, hasUserWithinLevel, USER_PLACEHOLDER } from '@lockstep/security';
@@ -7,6 +7,7 @@ import { hasLogins, hasUserWithinLevel, USER_PLACEHOLDER } from '@lockstep/secur
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { hasValidBareName } from './destination-schema.ts';
 import { quoteValue } from './config-error.ts';
+import { checkExchanges, checkLinkedExchanges } from './exchange-schema.ts';
 import { listPatterns } from './find-warnings.ts';
 import { idAllowed, idPattern } from './leaves.ts';
 import { listenerKinds } from './access-schema.ts';
@@ -171,7 +172,11 @@ function listed({ peer, include, static: statics, drain }: LinkValues, index: nu
     'must be a name without wildcards if the link has `peer: stomp`, such as /queue/orders or /topic/prices';
   const isName = (text: string): boolean => isNamedDestination(text) && !hasWildcard(text);
   const find = (key: string, names: readonly string[]): Finding[] =>
-    names.flatMap((text, i) => (isName(text) ? [] : [{ path: [...path, key, i], given: quoteValue(text), allowed }]));
+    names.flatMap((text, i) =>
+      isName(text) || (key === 'include' && parseExchangeAddress(text) !== null)
+        ? []
+        : [{ path: [...path, key, i], given: quoteValue(text), allowed }],
+    );
   return [...find('include', include), ...find('static', statics), ...find('drain', drain)];
 }
 
@@ -315,7 +320,9 @@ export function checkRules(
     checkLdap,
     checkOidc,
     collectedTopics,
+    checkExchanges,
     links,
+    checkLinkedExchanges,
     membership,
     provenMembers,
     timing,

@@ -1,12 +1,13 @@
 import { z } from 'zod';
 
-import type { Address } from '@lockstep/kernel';
+import type { Address, ExchangeEntry } from '@lockstep/kernel';
 
 import type { DestinationRule, LimitOptions } from '@lockstep/node';
 import { listener, permission, tls, user } from './access-schema.ts';
 import type { ListenerValues, PermissionValues, TlsValues, UserValues } from './access-schema.ts';
 import { destinationKey, duplicatesKey } from './destination-schema.ts';
 import type { DuplicateValues } from './destination-schema.ts';
+import { exchangeKey } from './exchange-schema.ts';
 import {
   addressKey,
   bytesKey,
@@ -49,6 +50,7 @@ export interface ConfigValues extends LoginValues {
   readonly permissions?: readonly PermissionValues[] | undefined;
   readonly hosts?: readonly string[] | undefined;
   readonly destinations?: readonly DestinationRule[] | undefined;
+  readonly exchanges?: readonly ExchangeEntry[] | undefined;
   readonly duplicates: DuplicateValues;
   readonly links?: readonly LinkValues[] | undefined;
   readonly secrets?: Readonly<Record<string, string>> | undefined;
@@ -338,6 +340,11 @@ const top = sectionKey('', {
     '[{ match: /queue/orders.>, maxDeliveries: 10, deadLetter: individual }]',
     'Policies of destinations. The first entry that matches a destination applies. Missing keys, and destinations without a matching entry, have the defaults. `lockstep queues NAME` shows the policy of a queue: see docs/operate/queue-admin.md#which-policy-applies. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
+  exchanges: listKey(
+    exchangeKey,
+    '[{ name: chat, type: topic }]',
+    "RabbitMQ's exchanges that clients can use as `/exchange/NAME/KEY`: see docs/clients/topics.md#rabbitmqs-exchanges. The first entry that matches a name applies. Keep them in the settings of the broker: see docs/operate/settings.md.",
+  ).optional(),
   duplicates: duplicatesKey.prefault({}),
   links: listKey(
     link,
@@ -388,6 +395,7 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   oidc: Object.keys(oidc.shape),
   permissions: Object.keys(permission.shape),
   destinations: Object.keys(destinationKey.shape),
+  exchanges: Object.keys(exchangeKey.shape),
   duplicates: Object.keys(duplicatesKey.shape),
   links: Object.keys(link.shape),
   'links.tls': Object.keys(linkTls.shape),

@@ -15,6 +15,7 @@ export const documentKeys: readonly string[] = [
   'users',
   'permissions',
   'destinations',
+  'exchanges',
   'links',
   'hosts',
   'ldap',

@@ -174,6 +174,7 @@ export class ClientServer {
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
       budget: this.budget,
+      exchanges: this.#options.exchangeNames,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,
       producers: this.producers,

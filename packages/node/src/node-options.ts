@@ -5,6 +5,7 @@ import type {
   Clock,
   Connection,
   Disk,
+  ExchangeNames,
   Listener,
   Logger,
   MutualTls,
@@ -50,6 +51,8 @@ export interface BrokerNodeOptions {
     DestinationPolicies,
     'policyOf' | 'limitsQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
   >;
+  /** Returns the exchanges of the settings in force. Absent: there are none. */
+  readonly exchangeNames?: () => ExchangeNames;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
   /** Absent: core's defaults. */

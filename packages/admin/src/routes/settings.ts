@@ -38,7 +38,8 @@ const flag = (description: string): z.ZodType<boolean> =>
 const wholeNumber = z.int({ error: 'must be a whole number' }).min(0, { error: 'must be at least 0' });
 const map = z.record(z.string(), z.unknown(), { error: 'must be an object' });
 const document = map.meta({
-  description: 'The keys `users`, `permissions`, `destinations`, `links` and `hosts` of the configuration file',
+  description:
+    'The keys `users`, `permissions`, `destinations`, `exchanges`, `links` and `hosts` of the configuration file',
 });
 
 const historyItem = z.object({
@@ -118,10 +119,10 @@ const replace = {
 };
 
 const edit = {
-  summary: 'Change one user, permission, policy or link',
+  summary: 'Change one user, permission, policy, exchange or link',
   body: inputOf({
-    section: z.enum(['users', 'permissions', 'destinations', 'links'], {
-      error: 'must be users, permissions, destinations or links',
+    section: z.enum(['users', 'permissions', 'destinations', 'exchanges', 'links'], {
+      error: 'must be users, permissions, destinations, exchanges or links',
     }),
     name: z.string({ error: 'must be a string' }).meta({ description: '`name` or `match` of the entry' }),
     action: z

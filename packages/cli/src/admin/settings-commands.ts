@@ -33,7 +33,7 @@ function addDocumentCommands(program: Command): void {
   const settings = addJsonCommand(
     program,
     'settings',
-    'show or change the users, permissions, policies, links and hosts of the whole broker',
+    'show or change the users, permissions, policies, exchanges, links and hosts of the whole broker',
   );
   act(settings, (commands, flags) => commands.showSettings(flags));
   act(
@@ -109,7 +109,14 @@ function addUserCommands(program: Command): void {
   );
 }
 
-function addPatternCommands(program: Command, name: 'policies' | 'permissions', noun: string, example: string): void {
+/** `noun`: an entry, with its article. `example`: the arguments of `set`. */
+function addPatternCommands(
+  program: Command,
+  name: 'policies' | 'permissions' | 'exchanges',
+  noun: string,
+  example: string,
+): void {
+  const entry = name === 'exchanges' ? '<name>' : '<match>';
   const section = name === 'policies' ? 'destinations' : name;
   const group = addJsonCommand(program, name, `list or change the ${name} of the whole broker`);
   if (name === 'policies') {
@@ -123,15 +130,15 @@ function addPatternCommands(program: Command, name: 'policies' | 'permissions', 
     commands.listEntries(section, flags),
   );
   act(
-    addChange(group, 'set <match> [key=value...]', `add a ${noun}, or change some of its keys`)
+    addChange(group, `set ${entry} [key=value...]`, `add ${noun}, or change some of its keys`)
       .option('--position <n>', 'its place in the list, from 1 (default: before the first entry that covers it)')
-      .addHelpText('after', `\nExample: lockstep ${name} set '/queue/orders.>' ${example}`),
+      .addHelpText('after', `\nExample: lockstep ${name} set ${example}`),
     (commands, flags, [match, ...pairs]) => commands.setEntry(section, match!, pairs, flags),
   );
-  act(addChange(group, 'unset <match> <key...>', `remove keys from a ${noun}`), (commands, flags, [match, ...keys]) =>
+  act(addChange(group, `unset ${entry} <key...>`, `remove keys from ${noun}`), (commands, flags, [match, ...keys]) =>
     commands.unsetKeys(section, match!, keys, flags),
   );
-  const remove = addChange(group, 'remove <match>', `remove a ${noun}`);
+  const remove = addChange(group, `remove ${entry}`, `remove ${noun}`);
   act(name === 'permissions' ? remove.option(...allowOpen) : remove, (commands, flags, [match]) =>
     commands.removeEntry(section, match!, flags),
   );
@@ -144,6 +151,7 @@ function addPatternCommands(program: Command, name: 'policies' | 'permissions', 
 export function addSettingsCommands(program: Command): void {
   addDocumentCommands(program);
   addUserCommands(program);
-  addPatternCommands(program, 'permissions', 'permission', 'read=shop,ops write=shop admin=ops');
-  addPatternCommands(program, 'policies', 'policy', 'maxMessages=100000 whenFull=reject');
+  addPatternCommands(program, 'permissions', 'a permission', "'/queue/orders.>' read=shop,ops write=shop admin=ops");
+  addPatternCommands(program, 'policies', 'a policy', "'/queue/orders.>' maxMessages=100000 whenFull=reject");
+  addPatternCommands(program, 'exchanges', 'an exchange', 'chat type=topic');
 }

@@ -1,4 +1,4 @@
-import { configJsonSchema, entriesOf, formatValue, getIn, passwordOf } from '@lockstep/config';
+import { configJsonSchema, entriesOf, entryKeys, formatValue, getIn, passwordOf } from '@lockstep/config';
 import type { EntryEdit, EntrySection } from '@lockstep/config';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
 import { hashUnlessSame } from '@lockstep/security';
@@ -62,13 +62,13 @@ export async function listEntries(section: EntrySection, flags: SettingsFlags): 
   const { document, localKeys } = await readSettings(flags);
   const entries = entriesOf(document, section);
   if (flags.json === true) return printText(jsonText(entries));
-  const rows = entries.map(({ match, ...values }, index) => {
+  const rows = entries.map(({ [entryKeys[section]]: name, ...values }, index) => {
     const pairs = Object.entries(values).map(([key, value]) => {
       return `${key}=${Array.isArray(value) ? value.join(',') : formatValue(value)}`;
     });
-    return [String(index + 1), String(match), pairs.join(' ')];
+    return [String(index + 1), String(name), pairs.join(' ')];
   });
-  if (rows.length > 0) return printText(textTable(['position', 'match', 'values'], rows));
+  if (rows.length > 0) return printText(textTable(['position', entryKeys[section], 'values'], rows));
   const isLocal = localKeys.includes(section) && !Object.hasOwn(document, section);
   const hint = isLocal ? "; those in the node's file apply, and `lockstep settings adopt` copies them" : '';
   printText(`the settings of the broker have no ${section === 'destinations' ? 'policies' : section}${hint}`);

@@ -85,7 +85,8 @@ export async function adoptSettings(file: string | undefined, flags: SettingsFla
   const hidden = named === null ? {} : { document: named.document };
   const result = (await confirmChange('/api/v1/settings/adopt', hidden, flags)) as AdoptionResult;
   if (flags.json === true || flags.dryRun === true) return;
-  if (result.keys.length === 0) return printText('the file has no users, permissions, destinations, links or hosts');
+  if (result.keys.length === 0)
+    return printText('the file has no users, permissions, destinations, exchanges, links or hosts');
   const secrets = named?.secrets.map(({ name, path }) => ({ name, key: path.join('.') })) ?? result.secrets;
   const steps = [
     ...secrets.map(({ name, key }) => `move the value of ${key} to \`secrets: { ${name}: … }\``),

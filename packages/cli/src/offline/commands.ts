@@ -52,7 +52,7 @@ export function addOfflineCommands(program: Command): void {
     .option('--partial', 'omit messages that are damaged in the file instead of refusing the import')
     .option(
       '--settings',
-      'also replace the settings of the broker (users, permissions, policies, links) with those in the file',
+      'also replace the settings of the broker (users, permissions, policies, exchanges, links) with those in the file',
     )
     .option('--allow-open', 'with --settings: allow settings that remove the last user, all permissions or everything')
     .option('--broker <id>', 'for a new directory: id of the logical broker (default: lockstep)')

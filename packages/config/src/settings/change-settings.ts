@@ -12,6 +12,7 @@ import type { SettingsDocument } from '../settings-document.ts';
 import { findDifferences, summarizeDifferences } from './differences.ts';
 import type { ChangeResult, Difference, FileOverride } from './answers.ts';
 import { SettingsRefusal } from './edit-document.ts';
+import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
 import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
@@ -109,6 +110,7 @@ async function planChange(
     differences.length === 0 ? unreviewed : await reviewChange(node, request, { old, document, differences });
   if (differences.length > 0) warnings.push(...checkAdministrators(before.security, after.security, request));
   if (review.problems.length > 0) throw new SettingsRefusal('refused', review.problems.join('\n'));
+  warnings.push(...(await describeExchangeChanges(node, host.clock, before.exchanges, after.exchanges)));
   return {
     document: text,
     differences,

@@ -7,7 +7,13 @@ import type { SettingsDocument } from '../settings-document.ts';
 import type { Difference } from './answers.ts';
 
 /** The sections that are lists of entries, with the key that identifies an entry. */
-export const entryKeys = { users: 'name', permissions: 'match', destinations: 'match', links: 'name' } as const;
+export const entryKeys = {
+  users: 'name',
+  permissions: 'match',
+  destinations: 'match',
+  exchanges: 'name',
+  links: 'name',
+} as const;
 export type EntrySection = keyof typeof entryKeys;
 export type SettingsEntry = Readonly<Record<string, unknown>>;
 
@@ -43,7 +49,7 @@ function compareEntries(section: EntrySection, before: SettingsDocument, after: 
   }
   const oldOrder = [...old.keys()].filter((id) => fresh.has(id));
   const freshOrder = [...fresh.keys()].filter((id) => old.has(id));
-  if (entryKeys[section] === 'match' && !isDeepStrictEqual(oldOrder, freshOrder)) {
+  if (section !== 'users' && section !== 'links' && !isDeepStrictEqual(oldOrder, freshOrder)) {
     const details = `new order: ${[...fresh.values()].map(({ name }) => name).join(', ')}`;
     differences.push({ change: 'changed', section, name: null, details });
   }

@@ -1,4 +1,5 @@
 import { DestinationPattern } from '@lockstep/core';
+import { coversExchange } from '@lockstep/kernel';
 import { withUserLevel } from '@lockstep/security';
 
 import { quoteValue } from '../config-error.ts';
@@ -34,7 +35,13 @@ export interface EntryEdit {
   readonly position?: number | undefined;
 }
 
-const nouns = { users: 'user', permissions: 'permission', destinations: 'policy', links: 'link' } as const;
+const nouns = {
+  users: 'user',
+  permissions: 'permission',
+  destinations: 'policy',
+  exchanges: 'exchange',
+  links: 'link',
+} as const;
 
 /** Returns the changed document, which is not validated. @throws SettingsRefusal */
 export function editEntry(document: SettingsDocument, edit: EntryEdit): SettingsDocument {
@@ -52,7 +59,7 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
     // A misspelt key stays, so that the validation reports it.
     const isSet = ([one, value]: [string, unknown]): boolean => value !== null || !knownKeys[section]!.includes(one);
     const entry = Object.fromEntries(Object.entries({ [key]: name, ...old, ...values }).filter(isSet));
-    entries.splice(position ?? (index === -1 ? findPlace(entries, name) : index), 0, entry);
+    entries.splice(position ?? (index === -1 ? findPlace(section, entries, name) : index), 0, entry);
   }
   if (entries.length > 0) return { ...document, [section]: entries };
   return Object.fromEntries(Object.entries(document).filter(([one]) => one !== section));
@@ -64,8 +71,12 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 }
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
-function findPlace(entries: readonly SettingsEntry[], pattern: string): number {
-  const index = entries.findIndex(({ match }) => typeof match === 'string' && hides(match, pattern));
+function findPlace(section: EntrySection, entries: readonly SettingsEntry[], pattern: string): number {
+  const index = entries.findIndex(({ name, match }) =>
+    section === 'exchanges'
+      ? coversExchange(String(name), pattern)
+      : typeof match === 'string' && hides(match, pattern),
+  );
   return index === -1 ? entries.length : index;
 }
 

@@ -20,6 +20,7 @@ const newerValues: readonly (readonly [Feature, name: string, isUsed: (document:
     '`countLostConnections`',
     (document) => entriesOf(document, 'destinations').some((entry) => 'countLostConnections' in entry),
   ],
+  ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [
     'issuerKeys',

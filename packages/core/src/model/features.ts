@@ -35,6 +35,8 @@ export const featureLevels = {
   userDestinations: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
+  /** The settings have `exchanges`, and links can include them. */
+  exchanges: 5,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -1,5 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails, DeadLetterCounts } from '@lockstep/core';
-import { suggestName } from '@lockstep/kernel';
+import { mentionsExchange, suggestName } from '@lockstep/kernel';
 
 import { formatWhereabouts } from './account-reasons.ts';
 import {
@@ -107,7 +107,10 @@ export function findSimilarName(
 
 /** `nearest` is an existing queue with a similar name. */
 export function unknownDestinationReason(name: string, nearest: string | null): Reason {
-  const hint = nearest === null ? 'check the name' : `did you mean ${nearest}?`;
+  const check = mentionsExchange(name)
+    ? 'for an exchange, ask about its topic, such as /topic/chat.KEY'
+    : 'check the name';
+  const hint = nearest === null ? check : `did you mean ${nearest}?`;
   const text = `${name} is unknown: it has no messages and no consumers; ${hint}`;
   return { code: 'unknown-destination', text, nearest };
 }

@@ -4,7 +4,7 @@ import { AdminAuthenticator } from '@lockstep/admin';
 import type { AdminAuthenticatorOptions, ProcessLimits } from '@lockstep/admin';
 import { ConfigError, FileOverrides, readSecret, readStoredDocument } from '@lockstep/config';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
-import { formatAddress, isLoopback } from '@lockstep/kernel';
+import { ExchangeNames, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address, Disk } from '@lockstep/kernel';
 import { DestinationPolicies, DurationCounts } from '@lockstep/node';
 import type { AlarmCheck, BrokerNodeOptions, RunningNode } from '@lockstep/node';
@@ -150,13 +150,9 @@ export class NodeHost {
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
     const stored = readStoredDocument(settings.data);
-    const clientTransports = new ClientTransports(
-      withStored(settings, stored),
-      certificates.listeners,
-      sockets,
-      log,
-      clock,
-    );
+    const atStart = withStored(settings, stored);
+    const exchangeNames = new ExchangeNames(atStart.exchanges);
+    const clientTransports = new ClientTransports(atStart, certificates.listeners, sockets, log, clock);
     this.#clientTransports = clientTransports;
     const { security } = clientTransports;
     security.follow(() => progressOf(this.#node, stored !== null, settings.cluster.witness === true));
@@ -187,6 +183,7 @@ export class NodeHost {
     const node = await startNode({
       ...settings,
       destinations,
+      exchangeNames: () => reloader.exchangeNames ?? exchangeNames,
       alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
       links: { settings: settings.links, dialOf: links.dialOf },
       version,

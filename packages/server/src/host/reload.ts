@@ -10,7 +10,7 @@ import {
 } from '@lockstep/config';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import type { SettingsRevision } from '@lockstep/core';
-import { formatAddress, isLoopback } from '@lockstep/kernel';
+import { ExchangeNames, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import type { DestinationPolicies, OperatorServices, SettingsCheck, SettingsFollower } from '@lockstep/node';
 import type { HttpsListener, LinkDialler, NodeNetwork } from '@lockstep/platform';
@@ -54,8 +54,8 @@ export interface ReloadOptions {
 }
 
 /**
- * Changes users, permissions, hosts, certificates, policies of destinations, links and the log level of a running node:
- * when its file is reloaded, and for each revision of the broker's settings. An invalid file changes nothing.
+ * Changes users, permissions, hosts, certificates, policies of destinations, exchanges, links and the log level of a
+ * running node: when its file is reloaded, and for each revision of the broker's settings. An invalid file changes nothing.
  */
 export class Reloader implements SettingsFollower {
   #options: ReloadOptions | null = null;
@@ -63,6 +63,7 @@ export class Reloader implements SettingsFollower {
   #local: NodeSettings | null = null;
   #document: SettingsDocument | null = null;
   #settings: NodeSettings | null = null;
+  #exchangeNames: ExchangeNames | null = null;
   #certificates: readonly CertificateFile[];
   #refusal: string | null = null;
   #gaps: readonly string[] = [];
@@ -75,6 +76,11 @@ export class Reloader implements SettingsFollower {
   /** The settings in force; null: those of the start. */
   get settings(): NodeSettings | null {
     return this.#settings;
+  }
+
+  /** The exchanges in force; null: those of the start. */
+  get exchangeNames(): ExchangeNames | null {
+    return this.#exchangeNames;
   }
 
   /** The node's own configuration as it was read last; null before `begin`. */
@@ -189,6 +195,7 @@ export class Reloader implements SettingsFollower {
     });
     clientTransports.security.reload(fresh.security);
     destinations.reload(fresh.destinations);
+    this.#exchangeNames = new ExchangeNames(fresh.exchanges);
     links.renew(trust);
     node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
     [this.#settings, this.#gaps] = [fresh, gaps];

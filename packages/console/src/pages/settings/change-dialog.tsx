@@ -141,6 +141,7 @@ const nouns: Readonly<Record<string, string>> = {
   users: 'user',
   permissions: 'permission',
   destinations: 'policy',
+  exchanges: 'exchange',
   links: 'link',
 };
 const verbs = { added: 'Adds', removed: 'Removes', changed: 'Changes' } as const;
