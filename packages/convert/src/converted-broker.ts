@@ -1,6 +1,7 @@
 import { destinationKey, user } from '@lockstep/config';
 import type { ConfiguredListenerKind, TlsValues } from '@lockstep/config';
 import { queueNamed } from '@lockstep/kernel';
+import type { ExchangeEntry } from '@lockstep/kernel';
 
 import { isPattern } from './patterns.ts';
 import { formatKeys } from './report.ts';
@@ -68,6 +69,7 @@ export interface ConvertedBroker {
   destinations: readonly (ConvertedPolicy & { readonly match: string })[];
   /** The entries of `destinations` with `topics`, one for each queue and selector. */
   collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
+  exchanges?: readonly ExchangeEntry[] | undefined;
   hosts?: readonly string[] | undefined;
   /** The link that fetches the old broker's messages. */
   move?: ConvertedLink | undefined;

@@ -104,7 +104,7 @@ function withPasscode(link: ConvertedLink): ConvertedLink {
 
 /** Returns the contents of a logical broker's files, by their names. */
 export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Promise<ReadonlyMap<string, string>> {
-  const { access, move, laterLinks, hosts } = broker;
+  const { access, move, laterLinks, hosts, exchanges } = broker;
   const files = new Map<string, string>();
   const users = await Promise.all(
     (access?.users ?? []).map(async ({ name, groups, hash, plainPassword }) => {
@@ -125,7 +125,7 @@ export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Prom
 
   const permissions = access === null ? undefined : formatPermissions(access);
   const destinations = formatDestinations(broker);
-  const text = toYaml({ hosts, users: [...users, ...administrators], permissions, destinations, links });
+  const text = toYaml({ hosts, users: [...users, ...administrators], permissions, destinations, exchanges, links });
   const entries = toYaml({ links: laterLinks.map(withPasscode) }).replace(links.length === 0 ? '' : 'links:\n', '');
   const later =
     entries === ''

@@ -63,6 +63,37 @@ t.test('bindings, arguments and policies become entries of destinations', async 
   t.notMatch(report, 'hunter2');
 });
 
+t.test('exchanges keep their names, with topics that do not overlap', async (t) => {
+  const types = { chat: 'topic', 'chat.eu': 'direct', ActiveMQ: 'fanout', hash: 'x-consistent-hash', 'a,b': 'topic' };
+  const { settings, report } = await convertTexts(t, {
+    'definitions.json': JSON.stringify({
+      exchanges: [
+        ...Object.entries(types).map(([name, type]) => ({ name, type })),
+        { name: 'inner', type: 'topic', internal: true },
+      ],
+      queues: [{ name: 'work' }],
+      bindings: [binding('chat', '>.*', 'work'), binding('chat.eu', '*.a/b', 'work')],
+    }),
+  });
+  t.same(
+    settings.exchanges.map((entry) => Object.values(entry).join(' ')),
+    [
+      'amq.direct direct',
+      'amq.fanout fanout',
+      'amq.headers headers',
+      'amq.match headers',
+      'chat topic',
+      'chat.eu direct /topic/chat-eu',
+      'ActiveMQ fanout /topic/ActiveMQ-2',
+    ],
+  );
+  t.same(
+    settings.destinations.flatMap(({ topics = [] }) => topics),
+    ['/topic/chat._>.*', '/topic/chat-eu._*.a/b'],
+  );
+  t.same(report.match(/(?<=in place of )\S+KEY/g)?.toSorted(), ['/exchange/a,b/KEY', '/exchange/hash/KEY']);
+});
+
 t.test('each virtual host is a broker with its own users, and guest stays local', async (t) => {
   const files = {
     'definitions.json': JSON.stringify({

@@ -1,11 +1,17 @@
+import { exchangeKey } from '@lockstep/config';
 import {
   allTopics,
   bareName,
+  builtInExchanges,
+  isExchangePattern,
+  topicExchange,
+  toPatternLevels,
   escapeWildcards,
   exchangeAddress,
   reservedTopicPrefixes,
   topicNamed,
 } from '@lockstep/kernel';
+import type { ExchangeEntry } from '@lockstep/kernel';
 import { collectTopics, freeName } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { covers, intersect, isPattern } from '../patterns.ts';
@@ -13,13 +19,6 @@ import type { Verdict } from '../report.ts';
 import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 
-const BUILT_IN = {
-  'amq.topic': 'topic',
-  'amq.direct': 'direct',
-  'amq.fanout': 'fanout',
-  'amq.headers': 'headers',
-  'amq.match': 'headers',
-};
 /** Bindings between exchanges can multiply. */
 const ROUTES_MAX = 10_000;
 
@@ -48,6 +47,14 @@ const EMPTY_KEY = topicNamed(' ');
 /** Returns the topic of a routing key that has no wildcards. */
 function literalKey(key: string): string {
   return key === '' ? EMPTY_KEY : topicNamed(escapeWildcards(key));
+}
+
+/** Returns the entry of `exchanges` with which clients go on using the name; null if there can be none. */
+function toEntry({ name, type, prefix, isInternal }: Exchange): ExchangeEntry | null {
+  if (name === topicExchange || isInternal || isExchangePattern(name)) return null;
+  const topic = prefix.slice(0, -1);
+  const entry = { name, type, ...(topic !== topicNamed(name) && { topic }) };
+  return exchangeKey.safeParse(entry).success ? (entry as ExchangeEntry) : null;
 }
 
 function toSelector(binding: Definition): string | null {
@@ -79,16 +86,16 @@ export class Exchanges {
       list.push(binding);
       this.#bindings.set(binding.text('source'), list);
     }
-    for (const [name, type] of Object.entries(BUILT_IN)) {
+    for (const [name, type] of builtInExchanges) {
       this.#exchanges.set(name, {
         name,
         type,
-        prefix: topicNamed(name === 'amq.topic' ? '' : `${name}.`),
+        prefix: topicNamed(name === topicExchange ? '' : `${name}.`),
         isInternal: false,
       });
     }
     // One exchange must not get the messages of another, so no prefix begins another one or a bound key of amq.topic.
-    const bound = (this.#bindings.get('amq.topic') ?? []).map((binding) =>
+    const bound = (this.#bindings.get(topicExchange) ?? []).map((binding) =>
       topicNamed(`${binding.text('routing_key').split('.')[0]}.`),
     );
     const taken = [...reservedTopicPrefixes, ...bound];
@@ -112,8 +119,8 @@ export class Exchanges {
 
   /** Returns the exchange to which a topic or a narrower pattern than its own belongs. */
   ofTopic(pattern: string): Exchange {
-    const exchange = this.all.find(({ name, prefix }) => name !== 'amq.topic' && covers(`${prefix}>`, pattern));
-    return exchange ?? this.#exchanges.get('amq.topic')!;
+    const exchange = this.all.find(({ name, prefix }) => name !== topicExchange && covers(`${prefix}>`, pattern));
+    return exchange ?? this.#exchanges.get(topicExchange)!;
   }
 
   /** Returns the names of the queues that get a message. `key`: null for the keys with which `from` gets messages. */
@@ -128,23 +135,32 @@ export class Exchanges {
     return [...new Set(fitting.map(({ queue }) => queue))];
   }
 
-  /** Lets the queues collect the topics of their bindings, and reports exchanges and bindings. */
+  /** Lists the exchanges, lets the queues collect the topics of their bindings, and reports both. */
   convert(broker: ConvertedBroker): void {
+    broker.exchanges = this.all.flatMap((exchange) => toEntry(exchange) ?? []);
     for (const definition of this.#definitions.exchanges) definition.report(...this.#describe(definition));
     for (const binding of this.#definitions.bindings) binding.report(...this.#convertBinding(binding, broker));
   }
 
   #describe({ name, fields }: Definition): readonly Verdict[] {
     const exchange = this.#exchanges.get(name);
-    if (exchange === undefined || /^amq\.(?:topic|direct|fanout)$/.test(name)) return [['unneeded', 'It is built in.']];
+    if (exchange === undefined || builtInExchanges.has(name)) return [['unneeded', 'It is built in.']];
     const change = `Producers send to ${exchange.prefix}KEY in place of ${exchangeAddress(name, 'KEY')}, and without a key to ${exchange.prefix.slice(0, -1)}.`;
     const verdicts: Verdict[] = [
       exchange.isInternal
         ? ['converted', 'Its bindings count for the exchanges that lead to it.']
-        : ['todo', `It becomes the topics ${exchange.prefix}>. ${change}`],
+        : toEntry(exchange) === null
+          ? [
+              'todo',
+              `\`exchanges\` cannot have this name or type, so it becomes the topics ${exchange.prefix}>. ${change}`,
+            ]
+          : [
+              'converted',
+              `An entry of \`exchanges\`: clients go on using ${exchangeAddress(name, 'KEY')}, which is the topic ${exchange.prefix}KEY.`,
+            ],
     ];
     if (fields['type'] === 'x-delayed-message')
-      verdicts.push(['todo', 'They delay a message with `AMQ_SCHEDULED_DELAY` in place of `x-delay`.']);
+      verdicts.push(['todo', 'Producers delay a message with `AMQ_SCHEDULED_DELAY` in place of `x-delay`.']);
     if ('alternate-exchange' in fieldsOf(fields['arguments']))
       verdicts.push(['todo', 'There is no alternate exchange: a message that no queue collects is dropped.']);
     return verdicts;
@@ -177,7 +193,7 @@ export class Exchanges {
       }
       const others = this.all.filter(
         (one) =>
-          source.name === 'amq.topic' &&
+          source.name === topicExchange &&
           one !== source &&
           this.#bindings.has(one.name) &&
           intersect(`${one.prefix}>`, topic) !== null,
@@ -204,10 +220,7 @@ export class Exchanges {
     const key = binding.text('routing_key');
     if (type === 'fanout' || type === 'headers') return ANY_KEY;
     if (type !== 'direct' && type !== 'topic') return null;
-    const pattern =
-      type === 'direct' || key === ''
-        ? literalKey(key)
-        : topicNamed(key.replace(/(?<=^|\.)>(?=\.|$)/g, '').replace(/(?<=^|\.)#(?=\.|$)/g, '>'));
+    const pattern = type === 'direct' || key === '' ? literalKey(key) : topicNamed(toPatternLevels(key));
     return isPattern(pattern) ? pattern : null;
   }
 
