@@ -722,6 +722,9 @@ importers:
       ajv:
         specifier: ^8.17.1
         version: 8.20.0
+      amqplib:
+        specifier: ^2.4.4
+        version: 2.4.4
       axe-core:
         specifier: ^4.14.1
         version: 4.14.1
@@ -746,6 +749,9 @@ importers:
       selfsigned:
         specifier: ^5.5.0
         version: 5.5.0
+      stomp-client:
+        specifier: ^0.9.0
+        version: 0.9.0
       yaml:
         specifier: ^2.9.1
         version: 2.9.1
@@ -2183,6 +2189,10 @@ packages:
   ajv@8.20.0:
     resolution: {integrity: sha512-Thbli+OlOj+iMPYFBVBfJ3OmCAnaSyNn4M1vz9T6Gka5Jt9ba/HIR56joy65tY6kx/FCF5VXNB819Y7/GUrBGA==}
 
+  amqplib@2.4.4:
+    resolution: {integrity: sha512-IY11nvnVG1rGFqWt6Wb6HST5DjEF0lkstjqonhyfVFn4ASsQwcAqPUdgP0lpCxHRYU8w+BaVz8ZCqkxrhrnI4Q==}
+    engines: {node: '>=18'}
+
   ansi-escapes@7.3.0:
     resolution: {integrity: sha512-BvU8nYgGQBxcmMuEeUEmNTvrMVjJNSH7RgW24vXexN4Ven6qCvy4TntnvlnwnMLTVlcRQQdbRY8NKnaIoeWDNg==}
     engines: {node: '>=18'}
@@ -3597,6 +3607,10 @@ packages:
   statuses@2.0.2:
     resolution: {integrity: sha512-DvEy55V3DB7uknRo+4iOGT5fP1slR8wQohVdknigZPMpMstaKJQWhwiYBACJE3Ul2pTnATihhBYnRhZQHGBiRw==}
     engines: {node: '>= 0.8'}
+
+  stomp-client@0.9.0:
+    resolution: {integrity: sha512-PhA1ZXhl991jffOe9+cBaxGOuNUa1lQ0AkAYQFg3ogyiztbZ4wdvMnrpC/P7cEeSPIByE0LYQ56tQFyGVQEjYA==}
+    engines: {node: '>= 0.10'}
 
   stompit@1.0.0:
     resolution: {integrity: sha512-He+ZV41LyCs4WNpMT9WFAuhQ6cUNhzfa+PsRlf7qxGIfMhDCUncnD9V7Cwvo8tzvpnwVyRB2BDG3R7I2Gbv4Ww==}
@@ -5221,6 +5235,8 @@ snapshots:
       json-schema-traverse: 1.0.0
       require-from-string: 2.0.2
 
+  amqplib@2.4.4: {}
+
   ansi-escapes@7.3.0:
     dependencies:
       environment: 1.1.0
@@ -6683,6 +6699,8 @@ snapshots:
   statuses@1.5.0: {}
 
   statuses@2.0.2: {}
+
+  stomp-client@0.9.0: {}
 
   stompit@1.0.0:
     dependencies:

@@ -1,6 +1,7 @@
 import {
   behaviours,
   columns,
+  comparedExchanges,
   observeAll,
   parse,
   sections,
@@ -18,7 +19,7 @@ import type { Observation } from './observation.ts';
 const starts: Readonly<Record<Server['name'], () => Promise<RunningServer>>> = {
   Lockstep: startLockstep,
   ActiveMQ: startActiveMq,
-  RabbitMQ: startRabbitMq,
+  RabbitMQ: async () => startRabbitMq(null, { exchanges: comparedExchanges }),
 };
 
 /**

@@ -1,4 +1,5 @@
 /** A suite of behaviours for several servers, and the page with the results. */
+export { comparedExchanges } from './behaviours/exchanges.ts';
 export { behaviours, sections } from './behaviours/index.ts';
 export { observeAll } from './run.ts';
 export type { Certificate, RestartableServer, RunningServer, Server } from './server.ts';

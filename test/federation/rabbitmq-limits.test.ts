@@ -1,9 +1,11 @@
 /** Tests links to RabbitMQ 3.10 and 4.2 where one of the two brokers can't take a message. */
+import { connect } from 'amqplib';
 import t from 'tap';
 import type { Test } from 'tap';
 
 import { startRabbitMq } from '../compatibility/index.ts';
 import type { RabbitMq } from '../compatibility/index.ts';
+import { freePorts } from '../harness/free-ports.ts';
 import { until } from '../harness/until.ts';
 import { Collector } from './bridged-broker.ts';
 import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
@@ -143,12 +145,66 @@ async function testTooLarge(t: Test, remote: RabbitMq): Promise<void> {
   t.same(await bodiesOf(await Collector.of(await client(t, remote), '/amq/queue/large'), 1), [large]);
 }
 
+const exchanges = { chat: 'topic', all: 'fanout' };
+
+async function testExchanges(t: Test, remote: RabbitMq, amqpPort: number): Promise<void> {
+  const link = { duplex: true, include: ['/exchange/chat/room.#', '/exchange/all'] };
+  const local = await LinkedLockstep.start(t, remote, link, {
+    exchanges: Object.entries(exchanges).map(([name, type]) => ({ name, type })),
+  });
+  const rooms = await Collector.of(await local.client(), '/exchange/chat/room.*');
+  const all = await Collector.of(await local.client(), '/exchange/all');
+  const outside = await Collector.of(await local.client(), '/topic/outside');
+  const connection = await connect(`amqp://127.0.0.1:${amqpPort}`);
+  const channel = await connection.createChannel();
+  const publish = (exchange: string, key: string, body = 'AMQP'): boolean =>
+    channel.publish(exchange, key, Buffer.from(body));
+  const seen = ({ messages }: Collector): readonly string[] =>
+    messages
+      .filter(({ body }) => body.toString() !== 'probe')
+      .map(({ headers, body }) => `${headers['destination']} ${body.toString()}`);
+  await until('the link to subscribe', () => {
+    for (const exchange of Object.keys(exchanges)) publish(exchange, 'room.0', 'probe');
+    return rooms.messages.length > 0 && all.messages.length > 0;
+  });
+
+  const { queue } = await channel.assertQueue('', { exclusive: true });
+  await channel.bindQueue(queue, 'chat', 'room.2');
+  await sendBodies(await local.client(), '/exchange/chat/room.2', ['STOMP']);
+  const there = await until('the message at RabbitMQ', async () => (await channel.get(queue)) || null);
+  t.match(there.fields, { exchange: 'chat', routingKey: 'room.2' }, 'a SEND here reaches the exchange there');
+
+  await channel.bindExchange('chat', 'amq.topic', 'room.bound');
+  for (const key of ['lobby', 'room.1', 'room.é:5%/', 'room.*']) publish('chat', key);
+  publish('amq.topic', 'room.bound');
+  const long = 'k'.repeat(255);
+  for (const key of ['', 'a,/topic/outside', 'a\nb', long, 'last']) publish('all', key);
+  await until('the messages', () => seen(rooms).length >= 5 && seen(all).at(-1)?.includes('last') === true);
+  await connection.close();
+  const keys = ['2 STOMP', '1 AMQP', 'é:5%%2F AMQP', '* AMQP', 'bound AMQP'];
+  t.same(
+    seen(rooms),
+    keys.map((key) => `/exchange/chat/room.${key}`),
+    'each message comes once, with its key',
+  );
+  t.same(
+    seen(all),
+    ['', '/a%2C%2Ftopic%2Foutside', '/a%0Ab', `/${long}`, '/last'].map((key) => `/exchange/all${key} AMQP`),
+  );
+  t.same(outside.bodies, [], 'no key leads out of its exchange');
+}
+
 for (const version of [3, 4] as const) {
   t.test(`RabbitMQ ${version}`, async (t) => {
     // RabbitMQ 4 ends the connection without an ERROR at a frame of 4 MiB.
     const settings = version === 3 ? 'max_message_size = 4194304' : 'stomp.hide_server_info = true';
-    const remote = await startRabbitMq(null, { version, settings, queues, bindings: { 'order.#': 'routed' } });
+    const [amqpPort] = (await freePorts(1)) as [number];
+    const bindings = { 'order.#': 'routed' };
+    const remote = await startRabbitMq(null, { version, settings, queues, exchanges, bindings, amqpPort });
     t.teardown(remote.stop);
+    t.test('an AMQP producer reaches the subscribers of its exchange here', async (t) =>
+      testExchanges(t, remote, amqpPort),
+    );
     t.test('a message that is too large for this broker stays at RabbitMQ', async (t) => testTooLarge(t, remote));
     t.test('with one link for many queues', async (t) => {
       const [drained, sent] = [drain, statics].map((names) => names.map((name) => `/queue/${name}`));

@@ -4,6 +4,7 @@ import { clientHeaderSection } from './client-headers.ts';
 import { connectingSection, heartBeatSection } from './connecting.ts';
 import { declaredQueueSection } from './declared-queues.ts';
 import { errorSection } from './errors.ts';
+import { exchangeSection } from './exchanges.ts';
 import { bodySection, headerSection } from './frames.ts';
 import { queueSection } from './queues.ts';
 import { receiptSection } from './receipts.ts';
@@ -29,6 +30,7 @@ export const sections: readonly Section[] = [
   formSection,
   clientHeaderSection,
   declaredQueueSection,
+  exchangeSection,
   relaySection,
 ];
 

@@ -410,7 +410,7 @@ const otherBrokersForms: readonly Behaviour[] = [
       client.say('SEND', { destination: '/exchange/elsewhere/K' }, '1');
       return client.describeReaction();
     },
-    note: 'Lockstep has no exchanges.',
+    note: 'Lockstep and RabbitMQ refuse an exchange that is not declared.',
   },
   {
     id: 'queue-type',

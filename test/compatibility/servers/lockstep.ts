@@ -1,12 +1,16 @@
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { RawClient } from '../../harness/raw-client.ts';
+import { comparedExchanges } from '../behaviours/exchanges.ts';
 import type { RunningServer } from '../server.ts';
+
+const exchanges = Object.entries({ ...comparedExchanges, 'amq.direct': 'direct', 'amq.fanout': 'fanout' });
 
 /** The passcode of the only user is `guest`, as with the other servers. */
 const config = `
 users:
   - name: guest
     password: scrypt$ln=14,r=8,p=1$XY6Agtp5XC0LQsvdHliqmA$lDtxAcWqyePz6ecEWGny+dqdFIt+jsnRefV+wZvYRUk
+exchanges: ${JSON.stringify(exchanges.map(([name, type]) => ({ name, type })))}
 `;
 
 /** Starts a broker with one node and its own data directory. */

@@ -33,6 +33,8 @@ export interface RabbitMqOptions {
   /** The folder with the shared secret of the cluster. */
   readonly home: string;
   readonly port: number;
+  /** Default: it does not listen for AMQP. */
+  readonly amqpPort?: number | undefined;
   /** The port for other nodes, and the port of Erlang's port mapper. */
   readonly distribution: number;
   readonly mapper: number;
@@ -75,10 +77,11 @@ export async function spawnPortMapper(port: number, directory: string): Promise<
  * port mapper must run.
  */
 export async function spawnRabbitMq(options: RabbitMqOptions): Promise<ChildProcess> {
-  const { directory, port, distribution, settings = '' } = options;
+  const { directory, port, amqpPort, distribution, settings = '' } = options;
   const command = rabbitMqProgram('rabbitmq-server', options.version);
   await mkdir(join(directory, 'log'), { recursive: true });
-  const lines = `listeners.tcp = none\nstomp.listeners.tcp.1 = 127.0.0.1:${port}\nlog.file.level = warning\n${settings}`;
+  const amqp = amqpPort === undefined ? 'listeners.tcp = none' : `listeners.tcp.1 = 127.0.0.1:${amqpPort}`;
+  const lines = `${amqp}\nstomp.listeners.tcp.1 = 127.0.0.1:${port}\nlog.file.level = warning\n${settings}`;
   await writeFile(join(directory, 'rabbitmq.conf'), lines);
   await writeFile(join(directory, 'enabled_plugins'), '[rabbitmq_stomp].\n');
   const env = {

@@ -17,6 +17,10 @@ export interface RabbitMqWishes {
   readonly settings?: string;
   /** Queues that exist from the start, each with its arguments. */
   readonly queues?: Readonly<Record<string, object>>;
+  /** Exchanges that exist from the start, each with its type. */
+  readonly exchanges?: Readonly<Record<string, string>>;
+  /** The port for AMQP. Default: none. */
+  readonly amqpPort?: number;
   /** Routing keys of `amq.topic`, each with the queue that is bound to it. */
   readonly bindings?: Readonly<Record<string, string>>;
   /** A user of the definitions that `settings` loads. Default: `guest`. */
@@ -29,7 +33,7 @@ export interface RabbitMq extends RestartableServer {
 }
 
 /** The user `guest` may use every queue except those whose name begins with `forbidden`. */
-function definitions({ queues = {}, bindings = {} }: RabbitMqWishes): object {
+function definitions({ queues = {}, exchanges = {}, bindings = {} }: RabbitMqWishes): object {
   const vhost = '/';
   const allowed = '^(?!forbidden)';
   return {
@@ -38,6 +42,9 @@ function definitions({ queues = {}, bindings = {} }: RabbitMqWishes): object {
     permissions: [{ user: 'guest', vhost, configure: allowed, write: allowed, read: allowed }],
     queues: Object.entries(queues).map(([name, given]) => {
       return { name, vhost, durable: true, auto_delete: false, arguments: given };
+    }),
+    exchanges: Object.entries(exchanges).map(([name, type]) => {
+      return { name, vhost, type, durable: true, auto_delete: false, internal: false, arguments: {} };
     }),
     bindings: Object.entries(bindings).map(([key, destination]) => {
       return { vhost, source: 'amq.topic', routing_key: key, destination, destination_type: 'queue', arguments: {} };
@@ -62,11 +69,11 @@ export async function startRabbitMq(
   const directory = await mkdtemp(join(tmpdir(), 'compatibility-rabbitmq-'));
   const [port, distribution, mapper, tls] = (await freePorts(4)) as [number, number, number, number];
   let settings = (certificate === null ? '' : tlsLines(tls, certificate)) + (wishes.settings ?? '');
-  if (wishes.queues !== undefined) {
+  if ((wishes.queues ?? wishes.exchanges) !== undefined) {
     await writeFile(join(directory, 'definitions.json'), JSON.stringify(definitions(wishes)));
     settings += `\nload_definitions = ${join(directory, 'definitions.json')}\n`;
   }
-  const ways = { port, distribution, mapper };
+  const ways = { port, distribution, mapper, amqpPort: wishes.amqpPort };
   const options = { node: `peer${port}@localhost`, directory, home: directory, ...ways, settings, version };
   const portMapper = await spawnPortMapper(mapper, directory);
   let running = await spawnRabbitMq(options);
