@@ -15,7 +15,7 @@ import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
 import { textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
-import type { Exchange, Exchanges } from './exchanges.ts';
+import type { ConvertedExchange, Exchanges } from './exchanges.ts';
 import { NameSet } from './name-set.ts';
 
 /** The STOMP plugin makes a queue with such a name for each subscriber of a topic. */
@@ -87,7 +87,7 @@ interface KeyLimits {
   readonly read: NameSet;
 }
 
-function limitsOf(definition: Definition, { prefix }: Exchange, user: string): KeyLimits {
+function limitsOf(definition: Definition, { prefix }: ConvertedExchange, user: string): KeyLimits {
   const fill = (text: string): string =>
     text.replaceAll('{username}', () => user).replaceAll('{vhost}', () => definition.vhost);
   return { write: namesOf(definition, 'write', prefix, fill), read: namesOf(definition, 'read', prefix, fill) };
@@ -232,7 +232,7 @@ export function convertRabbitMqAccess(
       groupsThat(({ configure }) => configure.covers(pattern)),
       !declared.has(pattern),
     );
-  const ofTopic = (pattern: string, { name, isInternal }: Exchange): Grant => {
+  const ofTopic = (pattern: string, { name, isInternal }: ConvertedExchange): Grant => {
     const may = (rights: Rights, action: 'read' | 'write'): boolean =>
       rights[action].has(name) && rights.keys.get(name)?.[action].covers(pattern) !== false;
     const writers = groupsThat((rights) => !isInternal && may(rights, 'write'));

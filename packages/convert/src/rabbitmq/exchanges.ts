@@ -23,7 +23,7 @@ import type { Definition, Definitions } from './definitions.ts';
 const ROUTES_MAX = 10_000;
 
 /** An exchange is the topics that begin with its name. */
-export interface Exchange {
+export interface ConvertedExchange {
   readonly name: string;
   readonly type: string;
   /** The topics are this text and the routing key. */
@@ -50,7 +50,7 @@ function literalKey(key: string): string {
 }
 
 /** Returns the entry of `exchanges` with which clients go on using the name; null if there can be none. */
-function toEntry({ name, type, prefix, isInternal }: Exchange): ExchangeEntry | null {
+function toEntry({ name, type, prefix, isInternal }: ConvertedExchange): ExchangeEntry | null {
   if (name === topicExchange || isInternal || isExchangePattern(name)) return null;
   const topic = prefix.slice(0, -1);
   const entry = { name, type, ...(topic !== topicNamed(name) && { topic }) };
@@ -71,7 +71,7 @@ function toSelector(binding: Definition): string | null {
 
 /** The exchanges and bindings of a virtual host. */
 export class Exchanges {
-  readonly #exchanges = new Map<string, Exchange>();
+  readonly #exchanges = new Map<string, ConvertedExchange>();
   readonly #bindings = new Map<string, Definition[]>();
   readonly #definitions: Definitions;
   readonly #autoDeleted: ReadonlySet<string>;
@@ -113,12 +113,12 @@ export class Exchanges {
     }
   }
 
-  get all(): readonly Exchange[] {
+  get all(): readonly ConvertedExchange[] {
     return [...this.#exchanges.values()];
   }
 
   /** Returns the exchange to which a topic or a narrower pattern than its own belongs. */
-  ofTopic(pattern: string): Exchange {
+  ofTopic(pattern: string): ConvertedExchange {
     const exchange = this.all.find(({ name, prefix }) => name !== topicExchange && covers(`${prefix}>`, pattern));
     return exchange ?? this.#exchanges.get(topicExchange)!;
   }
