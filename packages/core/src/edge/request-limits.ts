@@ -1,5 +1,11 @@
-import { hasBareName, isDurableQueue, isNamedDestination, isTemporary, isTopic } from '@lockstep/kernel';
-import type { DestinationNames } from '../model/commands/destination-names.ts';
+import {
+  hasBareName,
+  isDurableQueue,
+  isNamedDestination,
+  isReadableLength,
+  isTemporary,
+  isTopic,
+} from '@lockstep/kernel';
 import { isComposite, splitComposite } from '../model/destinations/composite.ts';
 import { badDestination, requestTooLarge, tooLarge } from '../model/refusals.ts';
 import type { NewMessage, Refusal } from '../model/requests.ts';
@@ -9,7 +15,6 @@ import type { Sent } from './send-routing.ts';
 
 /** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
 const addedBytesMax = 64 * 1024;
-const destinationBytesMax = 1024;
 
 type SendKind = 'queue' | 'topic' | 'composite' | 'invalid';
 
@@ -26,7 +31,7 @@ export class RequestLimits {
   kindOf(destination: string): SendKind {
     if (destination !== this.#last.destination) {
       const kind = isComposite(destination) ? 'composite' : isTopic(destination) ? 'topic' : 'queue';
-      this.#last = { destination, kind: isSendable(destination, this.#context.names) ? kind : 'invalid' };
+      this.#last = { destination, kind: isSendable(destination) ? kind : 'invalid' };
     }
     return this.#last.kind;
   }
@@ -56,16 +61,13 @@ export class RequestLimits {
 }
 
 /** Accepts `/queue/NAME`, `/topic/NAME`, temporary queues and `/dsub/NAME`, up to the maximum length. */
-export function isDestination(name: string, names: DestinationNames): boolean {
-  if (name.length > destinationBytesMax) return false;
+export function isDestination(name: string): boolean {
   const isKnown = isNamedDestination(name) || isTemporary(name) || isDurableQueue(name);
-  if (!isKnown || !hasBareName(name)) return false;
-  // A UTF-16 code unit takes at most three bytes in UTF-8.
-  return name.length * 3 <= destinationBytesMax || names.bytesOf(name).length <= destinationBytesMax;
+  return isKnown && hasBareName(name) && isReadableLength(name);
 }
 
 /** Accepts a queue, a topic, or a composite of them. */
-function isSendable(name: string, names: DestinationNames): boolean {
-  if (isComposite(name)) return splitComposite(name).every((part) => isSendable(part, names));
-  return isDestination(name, names) && !isDurableQueue(name);
+function isSendable(name: string): boolean {
+  if (isComposite(name)) return splitComposite(name).every(isSendable);
+  return isDestination(name) && !isDurableQueue(name);
 }

@@ -76,7 +76,7 @@ export class SessionSubscriptions {
   subscribe(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
     const { subscription, destination, options } = request;
     const parts = splitComposite(destination);
-    if (!parts.every((part) => isDestination(part, this.#parts.names))) return badDestination(destination);
+    if (!parts.every(isDestination)) return badDestination(destination);
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     const queues = parts.filter((part) => !isTopic(part));
     const { declarations } = this.#parts.state;

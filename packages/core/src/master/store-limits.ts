@@ -1,3 +1,4 @@
+import { isReadableLength } from '@lockstep/kernel';
 import { isTakeOver } from '../model/commands/format.ts';
 import { isProposedByNode } from '../model/commands/streamed.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -6,7 +7,7 @@ import { indexBytesOf, recordOverheadBytes } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
-import { storeFull, tooLarge } from '../model/refusals.ts';
+import { badDestination, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
@@ -99,6 +100,8 @@ export class StoreLimits {
   refusalOfReceived(message: StreamedMessage): Refusal | null {
     const { messageBytesMax } = this.#options;
     if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
+    // No client could subscribe to it.
+    if (!isReadableLength(message.destination)) return { ...badDestination(message.destination), code: 'too-large' };
     const before = { messages: 0, bytes: 0, queues: new Map() };
     const full = this.#options.hasQueueLimits() ? this.#queues.refusalOfReceived(message) : null;
     return full ?? this.refusalFor(message, before);

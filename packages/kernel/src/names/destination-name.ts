@@ -24,7 +24,7 @@ export type DestinationKind = keyof typeof prefixes;
 
 const kinds = Object.keys(prefixes) as readonly DestinationKind[];
 
-/** Limit for the bare name of a destination that a client writes, bytes. */
+/** Limit for the bare name of a destination to which a client sends, bytes. See also `isReadableLength`. */
 export const bareNameBytesMax = 255;
 
 /** Null: the name has no prefix, or an unknown one. */

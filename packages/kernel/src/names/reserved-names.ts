@@ -1,4 +1,5 @@
 // Names to which the broker gives a meaning. Most of them are ActiveMQ's.
+import { encodeText } from '../text.ts';
 import { bareName, kindOf, queueNamed, topicNamed } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
 
@@ -111,3 +112,18 @@ export function topicOfConsumerAdvisory(advisory: string): string | null {
 
 /** Begin the names of topics with a meaning of their own: RabbitMQ's built-in exchanges, advisories, virtual topics. */
 export const reservedTopicPrefixes: readonly string[] = ['/topic/amq.', systemTopics, topicNamed(virtualTopicPrefix)];
+
+/** Limit for a bare name, in bytes, without the part with which the broker has derived it from another name. */
+export const readableNameBytesMax = 1024;
+
+const derivedPart = /^(?:ActiveMQ\.Advisory\.\w{1,20}\.\w{1,10}\.)?(?:DLQ\.)?/;
+
+/**
+ * True if the name is short enough for subscribers and operators. They must reach every queue that can get messages:
+ * from a virtual topic, the settings, a link or an import, and as the dead letter queue of any of these.
+ */
+export function isReadableLength(name: string): boolean {
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
+  if (name.length * 3 <= readableNameBytesMax) return true;
+  return encodeText(bareName(name).replace(derivedPart, '')).length <= readableNameBytesMax;
+}

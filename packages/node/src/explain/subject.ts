@@ -1,4 +1,4 @@
-import { isOfKind, isTopic, isWellFormedName, resolveAlias, withDefaultKind } from '@lockstep/kernel';
+import { isOfKind, isReadableLength, isTopic, isWellFormedName, resolveAlias, withDefaultKind } from '@lockstep/kernel';
 
 /** The subject of a question. */
 export type Subject =
@@ -8,8 +8,6 @@ export type Subject =
 
 /** Valid subjects, for error texts. */
 export const subjectForms = '/queue/NAME, /topic/NAME, NAME (which is /queue/NAME), or the message-id of a MESSAGE';
-
-const nameLengthMax = 1024;
 
 /** Parses a subject as an operator writes it. Null if it is invalid. */
 export function parseSubject(text: string): Subject | null {
@@ -23,6 +21,6 @@ export function parseSubject(text: string): Subject | null {
 export function parseDestination(text: string): Exclude<Subject, { kind: 'message' }> | null {
   const name = withDefaultKind('queue', resolveAlias(text));
   // oxlint-disable-next-line no-control-regex -- it rejects control characters
-  if (!isWellFormedName(name) || /[\u0000-\u001f\u007f]/.test(name) || name.length > nameLengthMax) return null;
+  if (!isWellFormedName(name) || /[\u0000-\u001f\u007f]/.test(name) || !isReadableLength(name)) return null;
   return { kind: isTopic(name) || isOfKind('temp-topic', name) ? 'topic' : 'queue', name };
 }

@@ -18,8 +18,10 @@ import {
   hasBareName,
   isNamedDestination,
   isNamedQueue,
+  isReadableLength,
   isNamedTopic,
   isTopicBacklog,
+  readableNameBytesMax,
 } from '@lockstep/kernel';
 
 import { messageBytesMax } from '../node-limits.ts';
@@ -45,7 +47,6 @@ import { messageBytesMax } from '../node-limits.ts';
  */
 const exportVersion = 1;
 const deliveriesMax = 0xffff;
-const queueBytesMax = 1024;
 
 function isExportedQueue(name: string): boolean {
   return (isNamedQueue(name) || isTopicBacklog(name)) && hasBareName(name);
@@ -191,7 +192,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   }
   const problem = findDestinationProblem(isOfTopic ? topic : queue, isScheduled);
   if (problem !== null) return problem;
-  if (encodeText(queue).length > queueBytesMax) return `\`queue\` is longer than ${queueBytesMax} bytes`;
+  if (!isReadableLength(queue)) return `\`queue\` is longer than ${readableNameBytesMax} bytes`;
   if (!isNatural(timestamp)) return '`timestamp` must be milliseconds since 1970';
   if (!isNatural(deliveries, deliveriesMax)) return `\`deliveries\` must be a number from 0 to ${deliveriesMax}`;
   if (!isNatural(envelope, 0xff)) return '`envelope` must be a number from 0 to 255';

@@ -8,8 +8,10 @@ import {
   isDurableQueue,
   isNamedTopic,
   isOwnTemporary,
+  isReadableLength,
   isTemporary,
   kindOf,
+  readableNameBytesMax,
   resolveAlias,
   withDefaultKind,
 } from '@lockstep/kernel';
@@ -58,6 +60,7 @@ export function resolveDestination(
   const canonical = destinationName(kind, command === 'SUBSCRIBE' ? name.replace(/(?<=^|\.)#(?=\.|$)/g, '>') : name);
   const fault =
     checkName(command, written, name) ??
+    checkLength(command, written, canonical) ??
     checkWildcards(command, written, canonical) ??
     checkMeaning(command, canonical) ??
     (command === 'SUBSCRIBE' ? temporary.refuseSubscribe(canonical) : null);
@@ -70,11 +73,14 @@ function checkName(command: string, written: string, name: string): FrameError |
   if (/[\u0000-\u001f\u007f]/.test(name)) {
     return { message: `${command}: control character in destination ${quoteForError(written)}`, hint: FORMS };
   }
-  if (Buffer.byteLength(name) > bareNameBytesMax) {
-    const message = `${command}: destination longer than ${bareNameBytesMax} bytes: ${quoteForError(written)}`;
-    return { message };
-  }
   return null;
+}
+
+function checkLength(command: string, written: string, canonical: string): FrameError | null {
+  const isSend = command === 'SEND';
+  if (isSend ? Buffer.byteLength(bareName(canonical)) <= bareNameBytesMax : isReadableLength(canonical)) return null;
+  const bytesMax = isSend ? bareNameBytesMax : readableNameBytesMax;
+  return { message: `${command}: destination longer than ${bytesMax} bytes: ${quoteForError(written)}` };
 }
 
 function checkWildcards(command: string, written: string, canonical: string): FrameError | null {
