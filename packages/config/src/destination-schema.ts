@@ -94,6 +94,9 @@ const selector = textKey(selectorAllowed)
 
 export const destinationKey: z.ZodObject = sectionKey('', {
   match: patternKey('The destinations to which this entry applies.'),
+  glob: flagKey(
+    'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
+  ).prefault(false),
   maxDeliveries: wholeNumber(
     'no limit',
     'Number of counted deliveries after which a message becomes a dead letter. A delivery counts if the message is rejected with NACK, or if it is the oldest unacknowledged message of a lost connection. A SUBSCRIBE can set another limit with `max-deliveries`.',
@@ -132,14 +135,26 @@ export const destinationKey: z.ZodObject = sectionKey('', {
     'no limit',
     'Maximum size of the messages in a queue, headers and bodies. Beyond it, `whenFull` applies.',
   ).prefault(0),
+  countUnacknowledged: flagKey(
+    'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
+  ).prefault(defaultPolicy.countsUnacknowledged),
   whenFull: choiceKey(
-    ['wait', 'reject', 'drop-oldest', 'dead-letter'],
-    'What happens when a SEND exceeds the limits of a queue. `wait`: it waits for up to `limits.sendWait`, then the client gets an ERROR. `reject`: the client gets an ERROR at once. `drop-oldest`, `dead-letter`: the oldest messages are dropped or become dead letters. See docs/clients/flow-control.md.',
+    ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
+    'What happens when a SEND exceeds the limits of a queue. `wait`: it waits for up to `limits.sendWait`, then the client gets an ERROR. `reject`: the client gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages are dropped or become dead letters. See docs/clients/flow-control.md.',
   ).prefault(defaultPolicy.whenFull),
   deleteIdle: timeKey(
     'never',
     'How long a durable subscription or a queue of a virtual topic can be unused before it is deleted with its messages. After an outage of a minute or more, the time starts again.',
   ).prefault(0),
+  deleteIdleQueues: flagKey(
+    'Whether `deleteIdle` also deletes plain queues, including dead letter queues, that have had no consumer for that time. Their time starts again with each new master. Paused queues and queues with `topics` stay.',
+  ).prefault(defaultPolicy.deletesIdleQueue),
+  collectVirtualTopic: flagKey(
+    'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message.',
+  ).prefault(defaultPolicy.collectsVirtualTopic),
+  subscribeByName: flagKey(
+    'For a queue with `topics`: whether a SUBSCRIBE to one of them with `x-queue-name:NAME` consumes the queue NAME, as in RabbitMQ. With `false`, it gets a separate subscription.',
+  ).prefault(false),
   retain: wholeNumber(
     'none',
     'For topics: how many of the last messages are retained for subscribers with `activemq.retroactive:true`.',

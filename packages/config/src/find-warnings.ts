@@ -1,8 +1,10 @@
-import { DestinationIndex, DestinationPattern } from '@lockstep/core';
+import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 import {
   allVirtualTopics,
   consumerPrefix,
+  isConsumerQueue,
+  isNamedQueue,
   queueNamed,
   topicNamed,
   virtualTopicOf,
@@ -23,7 +25,10 @@ import type { YamlFile } from './yaml-file.ts';
 /** Returns warnings about valid settings that are probably mistakes, one line each. */
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
   const warnings: ConfigProblem[] = listPatterns(values).flatMap(({ path, pattern, link }) => {
-    const allowed = explainPattern(pattern) ?? (link === undefined ? null : explainDrain(link, pattern));
+    if (path[0] === 'destinations' && values.destinations?.[Number(path[1])]?.glob === true) return [];
+    const allowed =
+      explainPattern(pattern, path[0] === 'destinations' && path[2] === 'match') ??
+      (link === undefined ? null : explainDrain(link, pattern));
     return allowed === null
       ? []
       : [{ where: merged.origin(path), key: path.join('.'), given: `'${pattern}'`, allowed }];
@@ -37,7 +42,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
       warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
     }
   }
-  warnings.push(...findPlainPlaceholders(values, merged));
+  warnings.push(...findPlainPlaceholders(values, merged), ...findUnusedIdleTimes(values, merged));
   const weakHashes = describeRabbitMqHashes(values.users ?? []);
   if (weakHashes !== null)
     warnings.push({ where: merged.origin(['users']), key: 'users', given: null, allowed: weakHashes });
@@ -55,6 +60,20 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     warnings.push({ where: file.name, key: '', given: null, allowed });
   }
   return warnings.map(formatProblem);
+}
+
+/** Finds entries in which `deleteIdle` and `deleteIdleQueues` have no effect without each other. */
+function findUnusedIdleTimes({ destinations = [] }: ConfigValues, merged: MergedSources): ConfigProblem[] {
+  const virtualQueues = DestinationPattern.parse(virtualTopicQueueName('*', allVirtualTopics))!;
+  return destinations.flatMap(({ match, glob, deleteIdle, deleteIdleQueues = false }, index) => {
+    const isPlain = isNamedQueue(match) && (glob === true ? !isConsumerQueue(match) : !virtualQueues.overlaps(match));
+    if (deleteIdleQueues ? deleteIdle > 0 : deleteIdle === 0 || !isPlain) return [];
+    const path = ['destinations', index, deleteIdleQueues ? 'deleteIdleQueues' : 'deleteIdle'];
+    const allowed = deleteIdleQueues
+      ? 'has no effect without a time: set `deleteIdle`'
+      : 'has no effect on plain queues: add `deleteIdleQueues: true` to delete them with their messages';
+    return [{ where: merged.origin(path), key: path.join('.'), given: null, allowed }];
+  });
 }
 
 /** How other keys and other products write the name of the user. */
@@ -88,23 +107,30 @@ interface CoveredEntry {
 }
 
 /** Finds the entries that never apply, because an earlier entry matches all of their destinations. */
-export function findCoveredEntries(entries: readonly { readonly match: string }[]): readonly CoveredEntry[] {
+export function findCoveredEntries(
+  entries: readonly { readonly match: string; readonly glob?: boolean }[],
+): readonly CoveredEntry[] {
   const earlier = new DestinationIndex<string>();
   const covered: CoveredEntry[] = [];
+  const globs: string[] = [];
   let hasCatchAll = false;
-  for (const [index, { match }] of entries.entries()) {
+  for (const [index, { match: written, glob = false }] of entries.entries()) {
+    // The narrowest pattern of whole levels that includes the glob.
+    const match = glob ? written.replace(/^(\/[^/]*\/(?:[^*?]*\.)?)[^.]*[*?].*/s, '$1>') : written;
     // The index takes the wildcards of `match` for names, so it finds more entries than those that cover it.
     const wider = hasCatchAll
       ? '>'
-      : [...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match));
+      : ([...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match)) ??
+        globs.find((one) => !hasWildcard(match) && parsePolicyPattern(one, true)?.covers(match)));
     if (wider === undefined) {
-      if (match === '>') hasCatchAll = true;
+      if (glob) globs.push(written);
+      else if (match === '>') hasCatchAll = true;
       else earlier.add(match, match);
       continue;
     }
-    const remedy = wider === match ? 'merge the two entries' : 'put this entry before it';
+    const remedy = wider === written ? 'merge the two entries' : 'put this entry before it';
     const reason = `never applies, because only the first matching entry counts and '${wider}' comes first: ${remedy}`;
-    covered.push({ index, match, reason });
+    covered.push({ index, match: written, reason });
   }
   return covered;
 }
@@ -141,11 +167,12 @@ export function listPatterns({ permissions, destinations, links }: ConfigValues)
 }
 
 /** Returns a warning about wildcards that match nothing or only themselves, or null. */
-function explainPattern(pattern: string): string | null {
+function explainPattern(pattern: string, isOfPolicy: boolean): string | null {
   const levels = pattern.replace(/^\/[a-z-]+\//, '').split('.');
   if (levels.includes('#')) return 'matches nothing: use > where RabbitMQ uses #, for example /queue/orders.>';
   if (!levels.some((level) => level.length > 1 && /[*>]/.test(level))) return null;
-  return 'matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>';
+  const remedy = isOfPolicy ? ', or if the entry has `glob: true`' : '';
+  return `matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>${remedy}`;
 }
 
 /** Returns a warning if the messages of ActiveMQ's virtual topics would arrive more than once, or null. */

@@ -61,15 +61,30 @@ function userLevels(values: ConfigValues): Finding[] {
 }
 
 function collectedTopics({ destinations = [] }: ConfigValues): Finding[] {
-  return destinations.flatMap(({ match, topics = [], selector }, index): Finding[] => {
+  return destinations.flatMap(({ match, glob, topics = [], selector }, index): Finding[] => {
     const path = ['destinations', index];
     if (topics.length === 0) {
       const allowed = 'needs `topics`: it selects among the messages that a queue collects from topics';
       return selector === undefined ? [] : [{ path: [...path, 'selector'], given: quoteValue(selector), allowed }];
     }
-    if (isNamedQueue(match) && hasValidBareName(match) && !hasWildcard(match)) return [];
+    if (isNamedQueue(match) && hasValidBareName(match) && !hasWildcard(match) && glob !== true) return [];
     const allowed = 'must name one queue without wildcards, such as /queue/audit, if the entry has `topics`';
     return [{ path: [...path, 'match'], given: quoteValue(match), allowed }];
+  });
+}
+
+function policyCombinations({ destinations = [] }: ConfigValues): Finding[] {
+  return destinations.flatMap(({ match, glob, countUnacknowledged, whenFull, maxMessages, maxBytes }, index) => {
+    const findings: Finding[] = [];
+    if (glob === true && hasWildcard(match.replaceAll('*', 'x'))) {
+      const allowed = 'cannot have > if the entry has `glob: true`: use *, which then matches any characters';
+      findings.push({ path: ['destinations', index, 'match'], given: quoteValue(match), allowed });
+    }
+    if (countUnacknowledged === false && whenFull === 'wait' && maxMessages + maxBytes > 0) {
+      const allowed = 'needs another `whenFull` than `wait`: set reject, reject-publish, drop-oldest or dead-letter';
+      findings.push({ path: ['destinations', index, 'countUnacknowledged'], given: 'false', allowed });
+    }
+    return findings;
   });
 }
 
@@ -315,6 +330,7 @@ export function checkRules(
     checkLdap,
     checkOidc,
     collectedTopics,
+    policyCombinations,
     links,
     membership,
     provenMembers,

@@ -147,3 +147,4 @@ export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account
 export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
+export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';

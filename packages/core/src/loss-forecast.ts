@@ -1,6 +1,7 @@
 import { endsWithConsumers, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { Broker } from './broker.ts';
+import { idleLimitMs } from './master/idle-queues.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import type { Queue } from './state/queue.ts';
@@ -102,7 +103,7 @@ function trimLimitsOf({ whenFull, messagesMax, bytesMax }: DestinationPolicy): r
   return whenFull === 'drop-oldest' || whenFull === 'dead-letter' ? [messagesMax, bytesMax] : [Infinity, Infinity];
 }
 
-/** Follows the rules of `QueueOverflow`, `TopicRetention`, `IdleBindingExpiry`, `Expiry` and `SettlementWriter`. */
+/** Follows the rules of `QueueOverflow`, `TopicRetention`, the deletion of idle queues, `Expiry` and `SettlementWriter`. */
 class Forecaster {
   isEstimate = false;
   readonly #broker: Broker;
@@ -118,7 +119,7 @@ class Forecaster {
       return fresh.retained < old.retained
         ? [destroys('retain', Math.max(0, list.length - fresh.retained), false)]
         : [];
-    const idleLeftMs = fresh.deleteIdleMs < old.deleteIdleMs ? this.#idleLeftMs(name, fresh.deleteIdleMs) : Infinity;
+    const idleLeftMs = this.#idleLeftMs(queue, old, fresh);
     if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
     const trimmed = yield* this.#trim(queue, old, fresh);
     const remaining = list.length - (trimmed[0] === undefined ? 0 : sizeOf(trimmed[0]));
@@ -130,21 +131,31 @@ class Forecaster {
     return [...trimmed, ...later];
   }
 
-  /** Infinity: the queue is in use, or `deleteIdle` does not apply to it. */
-  #idleLeftMs(queue: string, deleteIdleMs: number): number {
+  /** Infinity: the queue is in use, or no shorter `deleteIdle` applies to it. */
+  #idleLeftMs(queue: Queue, old: DestinationPolicy, fresh: DestinationPolicy): number {
     const { replica, master, time } = this.#broker;
-    const binding = replica.state.declarations.bindingOf(queue);
-    if (binding === undefined || endsWithConsumers(queue)) return Infinity;
+    const { declarations } = replica.state;
+    const binding = declarations.bindingOf(queue.name);
+    if (binding === undefined) {
+      const limitMs = idleLimitMs(declarations, queue, fresh);
+      if (limitMs >= idleLimitMs(declarations, queue, old)) return Infinity;
+      return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
+    }
+    const { deleteIdleMs } = fresh;
+    if (deleteIdleMs >= old.deleteIdleMs || endsWithConsumers(queue.name)) return Infinity;
     return (master?.idle.deletionTimeMs(binding, deleteIdleMs) ?? binding.usedMs + deleteIdleMs) - time.now();
   }
 
   *#trim(queue: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
-    const { name, list, bytes } = queue;
+    const { name, list } = queue;
+    const counted = this.#broker.master?.dispatcher.countForLimits(name, fresh);
+    const { messages, bytes } = counted ?? { messages: list.length, bytes: queue.bytes };
     const [[oldMessagesMax, oldBytesMax], [messagesMax, bytesMax]] = [trimLimitsOf(old), trimLimitsOf(fresh)];
-    if (messagesMax >= oldMessagesMax && bytesMax >= oldBytesMax) return [];
-    const [excess, excessBytes] = [list.length - messagesMax, bytes - bytesMax];
+    const countsMore = fresh.countsUnacknowledged && !old.countsUnacknowledged;
+    if (messagesMax >= oldMessagesMax && bytesMax >= oldBytesMax && !countsMore) return [];
+    const [excess, excessBytes] = [messages - messagesMax, bytes - bytesMax];
     if (excess <= 0 && excessBytes <= 0) return [];
-    const byBytes = Math.ceil((excessBytes * list.length) / bytes);
+    const byBytes = Math.ceil((excessBytes * messages) / bytes);
     const mayMove = fresh.whenFull === 'dead-letter' && hasDeadLetterQueue(fresh, name);
     let [removed, removedBytes] = [0, 0];
     const counts = yield* this.#count(list, Math.max(excess, byBytes), () => {

@@ -47,6 +47,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     },
     mayRead: (session, queue) => host().sessions.mayRead(session, queue),
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
+    deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicy,
     collectors: () => destinations?.collectors ?? [],
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,

@@ -1,10 +1,11 @@
-import { defaultPolicy, DestinationPattern } from '@lockstep/core';
-import type { Collector, DestinationPolicy } from '@lockstep/core';
-import { individualDeadLetterQueue } from '@lockstep/kernel';
+import { defaultPolicy, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
+import { individualDeadLetterQueue, virtualTopicOf } from '@lockstep/kernel';
 
-/** The configured policy for all destinations that match a pattern. */
+/** The configured policy for all destinations that match a pattern. Older nodes send none of the optional flags. */
 export interface DestinationRule {
   readonly match: string;
+  readonly glob?: boolean;
   /** 0 means no limit, here and below. */
   readonly maxDeliveries: number;
   readonly countLostConnections: boolean;
@@ -19,8 +20,12 @@ export interface DestinationRule {
   readonly expired: DestinationPolicy['expired'];
   readonly maxMessages: number;
   readonly maxBytes: number;
-  readonly whenFull: DestinationPolicy['whenFull'];
+  readonly countUnacknowledged?: boolean;
+  readonly whenFull: DestinationPolicy['whenFull'] | 'reject-publish';
   readonly deleteIdle: number;
+  readonly deleteIdleQueues?: boolean;
+  readonly collectVirtualTopic?: boolean;
+  readonly subscribeByName?: boolean;
   readonly retain: number;
   readonly slowSubscriber: DestinationPolicy['whenSlow'];
   readonly sharedSubscriptions: boolean;
@@ -29,13 +34,16 @@ export interface DestinationRule {
   readonly selector?: string | undefined;
 }
 
+type Pattern = Pick<DestinationPattern, 'covers'>;
+
 /** Number of destinations whose policy is cached. */
 const cachedMax = 10_000;
 
 /** Finds the policy of each destination: that of the first matching rule. */
 export class DestinationPolicies {
-  #rules: readonly (readonly [DestinationPattern, DestinationRule])[] = [];
+  #rules: readonly (readonly [Pattern, DestinationRule])[] = [];
   #limitsQueues = false;
+  #deletesIdleQueues = false;
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
   readonly #cache = new Map<string, DestinationPolicy>();
@@ -49,15 +57,23 @@ export class DestinationPolicies {
   reload(rules: readonly DestinationRule[]): void {
     this.#rules = rules.map((rule) => [parsePattern(rule), rule]);
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
+    this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
     this.#cache.clear();
     this.onReload?.();
   }
 
   /** The queues that collect topics. Here every rule counts, not only the first one that matches. */
   get collectors(): readonly Collector[] {
-    return this.#rules.flatMap(([, { match: queue, topics = [], selector = '' }]) =>
-      topics.map((topic) => ({ queue, topic, selector })),
-    );
+    return this.#rules.flatMap(([, { match: queue, glob, topics = [], selector = '' }]) => {
+      const virtual = topics.length > 0 || glob === true || hasWildcard(queue) ? null : virtualTopicOf(queue);
+      const isDeclared = virtual !== null && this.ruleOf(queue)?.collectVirtualTopic === true;
+      return (isDeclared ? [virtual] : topics).map((topic) => ({ queue, topic, selector }));
+    });
+  }
+
+  /** Whether any plain queue may be deleted when it is unused. */
+  get deletesIdleQueues(): boolean {
+    return this.#deletesIdleQueues;
   }
 
   /** Whether any queue may have a limit. */
@@ -83,20 +99,26 @@ export class DestinationPolicies {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;
     const rule = this.ruleOf(destination);
-    const policy = rule === undefined ? defaultPolicy : createPolicy(rule, destination);
+    const named = rule?.subscribeByName === true ? this.rules.filter(({ match }) => match === destination) : [];
+    const topics = named.flatMap((one) => one.topics ?? []);
+    const policy = rule === undefined ? defaultPolicy : createPolicy(rule, destination, topics);
     if (this.#cache.size >= cachedMax) this.#cache.clear();
     this.#cache.set(destination, policy);
     return policy;
   }
 }
 
-function parsePattern({ match }: DestinationRule): DestinationPattern {
-  const pattern = DestinationPattern.parse(match);
+function parsePattern({ match, glob = false }: DestinationRule): Pattern {
+  const pattern = parsePolicyPattern(match, glob);
   if (pattern === undefined) throw new Error(`${match} is not a valid destination pattern`);
   return pattern;
 }
 
-function createPolicy(rule: DestinationRule, destination: string): DestinationPolicy {
+function createPolicy(
+  rule: DestinationRule,
+  destination: string,
+  subscribedTopics: readonly string[],
+): DestinationPolicy {
   const deadLetterQueues = {
     shared: rule.deadLetterQueue,
     individual: individualDeadLetterQueue(destination),
@@ -113,8 +135,13 @@ function createPolicy(rule: DestinationRule, destination: string): DestinationPo
     expired: rule.expired,
     messagesMax: orUnlimited(rule.maxMessages),
     bytesMax: orUnlimited(rule.maxBytes),
-    whenFull: rule.whenFull,
+    whenFull: rule.whenFull === 'reject-publish' ? 'reject' : rule.whenFull,
+    countsUnacknowledged: rule.countUnacknowledged ?? true,
+    rejectsTopics: rule.whenFull === 'reject-publish',
     deleteIdleMs: orUnlimited(rule.deleteIdle),
+    deletesIdleQueue: rule.deleteIdleQueues ?? false,
+    collectsVirtualTopic: rule.collectVirtualTopic ?? false,
+    subscribedTopics,
     retained: rule.retain,
     whenSlow: rule.slowSubscriber,
     sharesDurable: rule.sharedSubscriptions,

@@ -48,7 +48,7 @@ export interface BrokerNodeOptions {
   /** Absent: no destination has a policy of its own. */
   readonly destinations?: Pick<
     DestinationPolicies,
-    'policyOf' | 'limitsQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
+    'policyOf' | 'limitsQueues' | 'deletesIdleQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
   >;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;

@@ -17,6 +17,7 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     onReload: null,
     isForDeadLetters: () => false,
     limitsQueues: features.includes('full queues'),
+    deletesIdleQueues: false,
     policyOf: (destination) => {
       if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
       return destination === '/topic/retained.news' ? { ...defaultPolicy, retained } : defaultPolicy;

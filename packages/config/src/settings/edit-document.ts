@@ -1,4 +1,4 @@
-import { DestinationPattern } from '@lockstep/core';
+import { DestinationPattern, parsePolicyPattern } from '@lockstep/core';
 import { withUserLevel } from '@lockstep/security';
 
 import { quoteValue } from '../config-error.ts';
@@ -65,7 +65,10 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
 function findPlace(entries: readonly SettingsEntry[], pattern: string): number {
-  const index = entries.findIndex(({ match }) => typeof match === 'string' && hides(match, pattern));
+  const index = entries.findIndex(({ match, glob }) => {
+    if (typeof match !== 'string') return false;
+    return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) : hides(match, pattern);
+  });
   return index === -1 ? entries.length : index;
 }
 

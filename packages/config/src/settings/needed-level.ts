@@ -8,17 +8,27 @@ import { entriesOf } from './differences.ts';
 
 type Feature = keyof typeof featureLevels;
 
+type NewerValue = readonly [Feature, name: string, isUsed: (document: SettingsDocument) => boolean];
+
+function policyKey(feature: Feature, key: string): NewerValue {
+  return [feature, `\`${key}\``, (document) => entriesOf(document, 'destinations').some((entry) => key in entry)];
+}
+
 /** The values in the broker's settings that a node of an earlier version would refuse or misread. */
-const newerValues: readonly (readonly [Feature, name: string, isUsed: (document: SettingsDocument) => boolean])[] = [
+const newerValues: readonly NewerValue[] = [
   [
     'userDestinations',
     `${USER_PLACEHOLDER} in a permission`,
     (document) => entriesOf(document, 'permissions').some(({ match }) => String(match).includes(USER_PLACEHOLDER)),
   ],
+  policyKey('accounts', 'countLostConnections'),
+  ...['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'].map((key) =>
+    policyKey('foreignPolicies', key),
+  ),
   [
-    'accounts',
-    '`countLostConnections`',
-    (document) => entriesOf(document, 'destinations').some((entry) => 'countLostConnections' in entry),
+    'foreignPolicies',
+    '`whenFull: reject-publish`',
+    (document) => entriesOf(document, 'destinations').some(({ whenFull }) => whenFull === 'reject-publish'),
   ],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [

@@ -77,7 +77,10 @@ export class PolicyChanges {
 }
 
 function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
-  const [old, fresh] = [oldRule ?? defaultRule, freshRule ?? defaultRule];
+  const [old, fresh] = [
+    { ...defaultRule, ...oldRule },
+    { ...defaultRule, ...freshRule },
+  ];
   const isOtherEntry = oldRule !== undefined && freshRule !== undefined && old.match !== fresh.match;
   return policyKeys
     .filter((key) => !isDeepStrictEqual(old[key], fresh[key]))
@@ -85,7 +88,7 @@ function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
       key,
       old: formatWithUnit(key, old[key]),
       new: formatWithUnit(key, fresh[key]),
-      isNotInherited: isOtherEntry && fresh[key] === defaultRule[key],
+      isNotInherited: isOtherEntry && key !== 'glob' && fresh[key] === defaultRule[key],
     }))
     .map((change) => ({ ...change, text: formatKey(change, old.match) }));
 }

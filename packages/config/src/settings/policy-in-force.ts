@@ -47,9 +47,10 @@ export const policySchema: z.ZodType<PolicyInForce> = z
 
 type Key = Exclude<keyof DestinationRule, 'match' | 'topics' | 'selector'>;
 
-export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as DestinationRule;
+export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as Required<DestinationRule>;
 export const policyKeys = Object.keys(defaultRule).filter((key) => key !== 'match') as readonly Key[];
 const topicKeys: ReadonlySet<Key> = new Set(['retain', 'slowSubscriber', 'sharedSubscriptions'] as const);
+const queueKeys: ReadonlySet<Key> = new Set(['deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
   'redeliveryDelay',
   'redeliveryDelayMax',
@@ -97,9 +98,9 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
   const rule = policies.ruleOf(destination);
   const entry = rule === undefined ? null : entryOf(rule);
   const keys = policyKeys
-    .filter((key) => isNamedTopic(destination) || !topicKeys.has(key))
+    .filter((key) => key !== 'glob' && !(isNamedTopic(destination) ? queueKeys : topicKeys).has(key))
     .map((key) => {
-      const value = (rule ?? defaultRule)[key];
+      const value = rule?.[key] ?? defaultRule[key];
       return { key, value, text: formatValue(key, value), entry: value === defaultRule[key] ? null : entry };
     });
   const collected = rules.flatMap((one) => {

@@ -22,9 +22,11 @@ export function sendStatusOf(
   destination: string,
   inFlight: MessageAmount | undefined,
 ): DestinationSendStatus | null {
-  const { messagesMax, bytesMax, whenFull } = options.policyOf(destination);
+  const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = options.policyOf(destination);
   if ((messagesMax === Infinity && bytesMax === Infinity) || isTopic(destination)) return null;
   if (whenFull === 'drop-oldest' || whenFull === 'dead-letter') return null;
+  // Only the master knows which messages wait.
+  if (!countsUnacknowledged) return null;
   const queue = state.queues.get(destination);
   const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);
   const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0);

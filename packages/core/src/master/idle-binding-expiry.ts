@@ -36,7 +36,6 @@ export class IdleBindingExpiry {
   constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
     this.#timekeeping = timekeeping;
     this.#queueAdmin = queueAdmin;
-    context.dispatcher.onUnsubscribed = (queue) => this.noteUse(queue);
     this.#context = context;
   }
 

@@ -26,6 +26,7 @@ import { copyMessage } from '../model/copy-bytes.ts';
 import { OutgoingTopicMessages } from './outgoing-topic-messages.ts';
 import { LinkProposer } from './link-proposer.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
+import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { MasterContext } from './master-context.ts';
@@ -53,6 +54,7 @@ export class MasterLinkPort implements LinkPort {
   readonly #records: MasterRecordReader;
   readonly #changes: LinkChanges;
   readonly #proposer: LinkProposer;
+  readonly #refusedTopics: RefusedTopicTransfers;
   #remoteDemand: RemoteDemandSource | null = null;
   /** The last received topic message that is stored, by its position, and the last other one, by its number. */
   #lastStored = 0;
@@ -77,6 +79,7 @@ export class MasterLinkPort implements LinkPort {
     this.#changes = { forwards: this.topicMessages.forwards, missed: [], refused: [], topics: new Set() };
     state.links.changes = this.#changes;
     this.#proposer = new LinkProposer(context);
+    this.#refusedTopics = new RefusedTopicTransfers(context);
     this.#localDemand = new LocalDemandTracker(context);
     this.#records = new MasterRecordReader(options.records);
     this.backlogs = new RemoteBacklogs(context);
@@ -200,7 +203,7 @@ export class MasterLinkPort implements LinkPort {
 
   receiveMessage(received: Extract<LinkCommand, { type: 'takeOver' }>): boolean {
     const message = this.#withOrigin(withoutOldExpiry(received.message, this.#context.options.policyOf));
-    const command = message === received.message ? received : { ...received, message };
+    let command = message === received.message ? received : { ...received, message };
     const { destination, timestampMs } = command.message;
     let route = message.home?.topic ? encodeNotedRoute(destination, message.home.topic) : destination;
     if (isTopic(destination) && command.refusal === null) {
@@ -209,6 +212,7 @@ export class MasterLinkPort implements LinkPort {
       if (this.#lastUnstored > distribution.completed && !distribution.logIncomplete()) return false;
       const published = { stored: 0, destination, timestampMs, message: command.message };
       route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
+      if (this.#refusedTopics.refuses(command, route)) command = { ...command, refusal: 'destination' };
     }
     const keepsHistory = hasFeature(this.#context.options, 'linkHistory');
     let bytes = receiveMessageCommand(command, route, this.now(), keepsHistory);
@@ -239,7 +243,8 @@ export class MasterLinkPort implements LinkPort {
     const limit = this.limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
-    return limit === null ? null : 'destination';
+    // `receiveMessage` decides for a topic, when it knows which queues select the message.
+    return limit === null || (limit.code === 'queue-full' && isTopic(destination)) ? null : 'destination';
   }
 
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {

@@ -11,6 +11,7 @@ import { createMasterContext } from './master-context.ts';
 import type { MasterContext } from './master-context.ts';
 import type { CommandLog } from './proposer.ts';
 import { IdleBindingExpiry } from './idle-binding-expiry.ts';
+import { IdleQueues } from './idle-queues.ts';
 import { MasterLinkPort } from './master-link-port.ts';
 import { NodeMessageHandler } from './node-message-handler.ts';
 import { Proposer } from './proposer.ts';
@@ -41,6 +42,7 @@ export class Mastership {
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
   readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs'>;
+  readonly idleQueues: IdleQueues;
   /** The budgets of this turn of the event loop, one for each kind of work. */
   readonly turnBudgets: readonly TurnBudget[];
   readonly #context: MasterContext;
@@ -62,7 +64,7 @@ export class Mastership {
   #links: MasterLinkPort | null = null;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
-    const limits = new StoreLimits(state, options, names);
+    const limits = new StoreLimits(state, options, names, () => this.dispatcher);
     const proposer = new Proposer(log, state.applied, limits);
     const turns = new TurnList<boolean>(options.checksInvariants);
     const connections = new EdgeConnections();
@@ -83,10 +85,15 @@ export class Mastership {
     const { receiver, declared, consumers, clientIds } = this.#handler;
     const idle = new IdleBindingExpiry(context, timekeeping, this.#queueAdmin);
     this.idle = idle;
+    this.idleQueues = new IdleQueues(context, this.#queueAdmin);
+    dispatcher.onUnsubscribed = (queue) => {
+      idle.noteUse(queue);
+      this.idleQueues.noteUse(queue);
+    };
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, receiver, retention, changes, declared, consumers, idle],
+        [collectors, receiver, retention, changes, declared, consumers, idle, this.idleQueues],
         [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules],
       ].flat(),
     );
@@ -100,6 +107,7 @@ export class Mastership {
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
+    this.#context.collectors.close();
   }
 
   /** Administration of queues; null: the log does not accept commands yet. */
@@ -173,6 +181,7 @@ export class Mastership {
   updateCollectors(): void {
     this.#overflow.checkAll();
     this.#context.collectors.invalidate();
+    this.#context.turns.add(this.idleQueues);
   }
 
   /** False: another master has started, so this mastership is over, even if its node has not been notified. */

@@ -3,13 +3,22 @@ import { addAmount, subtractAmount } from '../model/destinations/queue-amounts.t
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { DestinationPolicy } from '../model/destination-policy.ts';
+import { Fifo } from '../model/fifo.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { Refusal } from '../model/requests.ts';
+import type { MessageTotals } from '../model/status.ts';
+import { isJob } from '../schedule/job.ts';
+import { boundQueues } from '../state/enqueue-message.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { queueFull } from '../model/refusals.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
+import type { Dispatcher } from './dispatch/dispatcher.ts';
 
 const noAmounts: QueueAmounts = new Map();
+const nothing: MessageTotals = { messages: 0, bytes: 0 };
+
+/** What the limits need to know of consumers. */
+export type QueueConsumers = Pick<Dispatcher, 'countForLimits' | 'consumersOf' | 'canDispatch' | 'isDispatching'>;
 
 /**
  * Enforces the limits of queues whose policy refuses further messages. Messages in flight count as if they were in the
@@ -18,11 +27,17 @@ const noAmounts: QueueAmounts = new Map();
 export class QueueLimits {
   readonly #state: ReplicatedState;
   readonly #options: BrokerOptions;
+  readonly #consumers: () => QueueConsumers;
   readonly #inFlight: QueueAmounts = new Map();
+  /** The queues for which each topic message in flight counts, by its route. Bindings may change before it is applied. */
+  readonly #routed = new Map<string, Fifo<readonly string[]>>();
+  /** A message has been routed to a queue with `rejectsTopics`. Until then, routes need not be examined. */
+  #hasRejectingQueues = false;
 
-  constructor(state: ReplicatedState, options: BrokerOptions) {
+  constructor(state: ReplicatedState, options: BrokerOptions, consumers: () => QueueConsumers) {
     this.#state = state;
     this.#options = options;
+    this.#consumers = consumers;
   }
 
   /**
@@ -30,26 +45,27 @@ export class QueueLimits {
    * with it.
    */
   refusalOf(message: StreamedMessage, before: QueueAmounts): Refusal | null {
-    for (const queue of expandQueues(message.destination)) {
+    const queues = this.#queuesOf(message);
+    for (const queue of queues) {
       const refusal = this.#refusalOf(queue, message.size, before);
       if (refusal !== null) return refusal;
     }
-    this.add(message, before);
+    for (const queue of queues) addAmount(before, queue, 1, message.size);
     return null;
   }
 
   /** Adds an accepted message to `before`, the messages that enter the log with it. */
-  add({ destination, size }: StreamedMessage, before: QueueAmounts): void {
-    for (const queue of expandQueues(destination)) addAmount(before, queue, 1, size);
+  add(message: StreamedMessage, before: QueueAmounts): void {
+    for (const queue of this.#queuesOf(message)) addAmount(before, queue, 1, message.size);
   }
 
   /**
    * Returns why a message from another broker is refused; null: it is accepted. That broker keeps it, so nobody has to
    * wait here.
    */
-  refusalOfReceived({ destination, size }: StreamedMessage): Refusal | null {
-    for (const queue of expandQueues(destination)) {
-      const refusal = keepsOut(this.#options.policyOf(queue)) ? this.#excess(queue, size, noAmounts) : null;
+  refusalOfReceived(message: StreamedMessage): Refusal | null {
+    for (const queue of this.#queuesOf(message)) {
+      const refusal = keepsOut(this.#options.policyOf(queue)) ? this.#excess(queue, message.size, noAmounts) : null;
       if (refusal !== null) return refusal;
     }
     return null;
@@ -59,38 +75,56 @@ export class QueueLimits {
   countFree(queue: string): number {
     const policy = this.#options.policyOf(queue);
     if (!keepsOut(policy)) return Infinity;
-    const found = this.#state.queues.get(queue);
-    if ((found?.bytes ?? 0) >= policy.bytesMax) return 0;
-    return Math.max(0, policy.messagesMax - (found?.list.length ?? 0));
+    const { messages, bytes } = this.#consumers().countForLimits(queue, policy);
+    return bytes >= policy.bytesMax ? 0 : Math.max(0, policy.messagesMax - messages);
   }
 
   /**
-   * Returns whether a queue that is bound to a topic accepts one more message. Messages in flight are not counted, so
-   * the limit may be exceeded by these.
+   * Returns whether a queue that is bound to a topic misses a message because it is full. Messages in flight are not
+   * counted, so the limit may be exceeded by these. A queue with `rejectsTopics` misses only a message that nobody could
+   * send again (`mayRefuse` false), and `refusalOf` decides about the others.
    */
-  hasCapacity(queue: string): boolean {
-    if (!this.#options.hasQueueLimits()) return true;
+  misses(queue: string, size: number, mayRefuse: boolean): boolean {
+    if (!this.#options.hasQueueLimits()) return false;
     const policy = this.#options.policyOf(queue);
-    if (!keepsOut(policy)) return true;
-    const { messagesMax, bytesMax } = policy;
+    if (!keepsOut(policy)) return false;
+    this.#hasRejectingQueues ||= policy.rejectsTopics;
+    if (policy.rejectsTopics && mayRefuse) return false;
+    if (policy.rejectsTopics || !policy.countsUnacknowledged) return this.#excess(queue, size, noAmounts) !== null;
     const found = this.#state.queues.get(queue);
-    return found === undefined || (found.list.length < messagesMax && found.bytes < bytesMax);
+    return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
   }
 
-  noteProposed({ destination, size }: StreamedMessage): void {
-    for (const queue of expandQueues(destination)) {
-      if (keepsOut(this.#options.policyOf(queue))) addAmount(this.#inFlight, queue, 1, size);
-    }
+  noteProposed(message: StreamedMessage): void {
+    const { destination, size } = message;
+    const queues = this.#queuesOf(message);
+    for (const queue of queues) if (keepsOut(this.#options.policyOf(queue))) addAmount(this.#inFlight, queue, 1, size);
+    if (queues.length === 0 || !isTopic(destination)) return;
+    if (!this.#routed.has(destination)) this.#routed.set(destination, new Fifo());
+    this.#routed.get(destination)!.push(queues);
   }
 
   /** No messages are in flight, so applied commands need not be examined. */
   get isNothingInFlight(): boolean {
-    return this.#inFlight.size === 0;
+    return this.#inFlight.size === 0 && this.#routed.size === 0;
   }
 
   /** Handles an applied command with that message. */
   noteApplied({ destination, size }: StreamedMessage): void {
-    for (const queue of expandQueues(destination)) subtractAmount(this.#inFlight, queue, size);
+    const routed = this.#routed.get(destination);
+    const queues = isTopic(destination) ? (routed?.shift() ?? []) : splitComposite(destination);
+    if (routed?.size === 0) this.#routed.delete(destination);
+    for (const queue of queues) subtractAmount(this.#inFlight, queue, size);
+  }
+
+  /** The queues that can refuse the message. Other queues of a topic miss it instead (`TopicRouter`). */
+  #queuesOf({ destination, attributes = null }: StreamedMessage): readonly string[] {
+    if (!isTopic(destination)) return splitComposite(destination);
+    if (!this.#hasRejectingQueues || isJob(destination, attributes)) return [];
+    return boundQueues(this.#state, destination).filter((queue) => {
+      const policy = this.#options.policyOf(queue);
+      return policy.rejectsTopics && keepsOut(policy);
+    });
   }
 
   #refusalOf(destination: string, size: number, before: QueueAmounts): Refusal | null {
@@ -99,25 +133,43 @@ export class QueueLimits {
   }
 
   /** Returns the limit of the queue that one more message would exceed. */
-  #excess(destination: string, size: number, before: QueueAmounts): Refusal | null {
-    const { messagesMax, bytesMax } = this.#options.policyOf(destination);
-    const queue = this.#state.queues.get(destination);
-    const inFlight = this.#inFlight.get(destination);
-    const sameBatch = before.get(destination);
-    const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0) + (sameBatch?.messages ?? 0) + 1;
-    const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0) + (sameBatch?.bytes ?? 0) + size;
-    if (messages > messagesMax) return queueFull(destination, `${messagesMax} messages are allowed (maxMessages)`);
-    if (bytes > bytesMax) return queueFull(destination, `${bytesMax} bytes are allowed (maxBytes)`);
+  #excess(queue: string, size: number, before: QueueAmounts): Refusal | null {
+    const policy = this.#options.policyOf(queue);
+    const { messagesMax, bytesMax } = policy;
+    const consumers = this.#consumers();
+    const stored = consumers.countForLimits(queue, policy);
+    const [inFlight, sameBatch] = [this.#inFlight.get(queue) ?? nothing, before.get(queue) ?? nothing];
+    let messages = stored.messages + inFlight.messages + sameBatch.messages + 1;
+    let bytes = stored.bytes + inFlight.bytes + sameBatch.bytes + size;
+    if (!policy.countsUnacknowledged && (messages > messagesMax || bytes > bytesMax)) {
+      // A node that has yet to attach may hold all of them.
+      if (!consumers.canDispatch(queue)) return null;
+      // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
+      const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;
+      const taken = isFull && !consumers.isDispatching(queue) ? nothing : this.#freeCapacity(queue, size);
+      messages -= taken.messages;
+      bytes -= taken.bytes;
+    }
+    if (messages > messagesMax) return queueFull(queue, `${messagesMax} messages are allowed (maxMessages)`);
+    if (bytes > bytesMax) return queueFull(queue, `${bytesMax} bytes are allowed (maxBytes)`);
     return null;
+  }
+
+  /** Returns how many messages of that size the clients of the queue would take at once, so that they never wait. */
+  #freeCapacity(name: string, size: number): MessageTotals {
+    let messages = 0;
+    for (const consumer of this.#consumers().consumersOf(name)) {
+      const { window, queue, receiver, isClosing } = consumer;
+      const isClient = receiver.node !== '' && receiver.isAttached && !isClosing;
+      if (!isClient || !window.hasCapacity || queue.queue.paused || queue.exclusive.isStandby(consumer)) continue;
+      const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
+      messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
+    }
+    return { messages, bytes: messages * size };
   }
 }
 
 /** Whether the policy keeps new messages out of a full queue. Others have no limit, or remove old messages. */
 function keepsOut({ messagesMax, bytesMax, whenFull }: DestinationPolicy): boolean {
   return (messagesMax !== Infinity || bytesMax !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
-}
-
-/** A full queue that is bound to a topic never causes a refusal: it misses the message instead (`TopicRouter`). */
-function expandQueues(destination: string): readonly string[] {
-  return isTopic(destination) ? [] : splitComposite(destination);
 }

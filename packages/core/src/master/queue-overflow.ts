@@ -9,7 +9,7 @@ const deferredBytesMax = 64 * 1024 * 1024;
 /**
  * Removes the oldest messages from queues that exceed their policy's limits, where the policy demands it. This happens
  * soon after newer messages have arrived. Unacknowledged messages stay with their consumers, so a queue may exceed its
- * limit by these.
+ * limit by these. With `countsUnacknowledged` false, they take no place from others.
  */
 export class QueueOverflow {
   readonly #context: MasterContext;
@@ -45,14 +45,16 @@ export class QueueOverflow {
 
   /** Sends the FULL advisory once, until the queue has been below its limit again. */
   #advise(queue: Queue): void {
-    const { name: destination, bytes, list } = queue;
-    const { messagesMax, bytesMax, whenFull } = this.#context.options.policyOf(destination);
-    const isFullOfMessages = list.length >= messagesMax;
+    const destination = queue.name;
+    const policy = this.#context.options.policyOf(destination);
+    const { messagesMax, bytesMax, whenFull } = policy;
+    const { messages, bytes } = this.#context.dispatcher.countForLimits(destination, policy);
+    const isFullOfMessages = messages >= messagesMax;
     if (!isFullOfMessages && bytes < bytesMax) this.#full.delete(queue);
     else if (!this.#full.has(queue)) {
       this.#full.add(queue);
       const usage = isFullOfMessages
-        ? { usageName: 'messages', usageCount: list.length, usageMax: messagesMax }
+        ? { usageName: 'messages', usageCount: messages, usageMax: messagesMax }
         : { usageName: 'bytes', usageCount: bytes, usageMax: bytesMax };
       this.#context.advisories.publishEvent({ kind: 'FULL', destination, details: { ...usage, whenFull } });
     }
@@ -68,14 +70,18 @@ export class QueueOverflow {
     const removed = this.#inFlight.get(queue);
     if (removed !== undefined && list.find(removed)) return false;
     this.#inFlight.delete(queue);
-    const { messagesMax, bytesMax, whenFull, deadLetterQueue } = this.#context.options.policyOf(name);
+    const { options, dispatcher } = this.#context;
+    const policy = options.policyOf(name);
+    const { messagesMax, bytesMax, whenFull, deadLetterQueue } = policy;
     if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return true;
-    const messages = list.length - this.#context.dispatcher.countSettling(name) - messagesMax;
-    const bytes = queue.bytes - bytesMax;
+    const counted = dispatcher.countForLimits(name, policy);
+    const settling = policy.countsUnacknowledged ? dispatcher.countSettling(name) : 0;
+    const messages = counted.messages - settling - messagesMax;
+    const bytes = counted.bytes - bytesMax;
     if (messages <= 0 && bytes <= 0) return true;
     // The dispatcher goes on in the next turn. If it stays behind the producers, the limit applies all the same.
     const isClose = messages < removedMax && bytes < deferredBytesMax;
-    if (isClose && this.#context.dispatcher.isDispatching(name)) return false;
+    if (isClose && dispatcher.isDispatching(name)) return false;
     const { dropped, dead } = this.#findOldest(
       queue,
       messages,

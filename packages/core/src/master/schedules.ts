@@ -128,7 +128,7 @@ export class Schedules implements ConsumerNode {
     if (topic !== null && router.isRouteUncertain(topic)) return null;
     const nowMs = now();
     const attributes = this.#attributesOf(message, topic ?? sentTo, nowMs);
-    const destination = topic === null ? sentTo : (router.route(topic, message, '') ?? encodeEmptyRoute(topic));
+    const destination = topic === null ? sentTo : (router.route(topic, message, '', false) ?? encodeEmptyRoute(topic));
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
     writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
     const command = out.view(0, out.length);

@@ -6,6 +6,7 @@ import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf, recordOverheadBytes } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { QueueLimits } from './queue-limits.ts';
+import type { QueueConsumers } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
 import { badDestination, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -32,11 +33,16 @@ export class StoreLimits {
   #messages = 0;
   #bytes = 0;
 
-  constructor(state: ReplicatedState, options: BrokerOptions, names: DestinationNames) {
+  constructor(
+    state: ReplicatedState,
+    options: BrokerOptions,
+    names: DestinationNames,
+    consumers: () => QueueConsumers,
+  ) {
     this.#state = state;
     this.#options = options;
     this.#reader = new StreamedMessageReader(names);
-    this.#queues = new QueueLimits(state, options);
+    this.#queues = new QueueLimits(state, options, consumers);
   }
 
   /** Returns true if all of these commands may enter the log. Otherwise each must be checked individually. */
@@ -112,9 +118,9 @@ export class StoreLimits {
     return this.#options.hasQueueLimits() ? this.#queues.countFree(queue) : Infinity;
   }
 
-  /** See `QueueLimits.hasCapacity`. */
-  hasCapacity(queue: string): boolean {
-    return this.#queues.hasCapacity(queue);
+  /** See `QueueLimits.misses`. */
+  misses(queue: string, size: number, mayRefuse: boolean): boolean {
+    return this.#queues.misses(queue, size, mayRefuse);
   }
 
   /** Counts the command's message, if it has one, until the command is applied. */

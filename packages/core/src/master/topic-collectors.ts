@@ -1,3 +1,6 @@
+import { virtualTopicOf } from '@lockstep/kernel';
+import { hasInnerMultiLevelWildcard } from '../model/destinations/destination-pattern.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { declarationKey } from '../model/declaration-encoding.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
@@ -10,7 +13,7 @@ const levelCheckMs = 1000;
 
 /**
  * Makes the collectors in the log equal to the `topics` of the policies. A queue keeps its messages when it stops
- * collecting a topic.
+ * collecting a topic. Also binds the queues of virtual topics that have messages and `collectsVirtualTopic`.
  */
 export class TopicCollectors {
   readonly #ports: MasterPorts;
@@ -18,10 +21,17 @@ export class TopicCollectors {
   #isOutdated = true;
   /** The key of the last change. */
   #lastChanged = '';
+  /** Queues of virtual topics that wait for their binding. */
+  readonly #unbound = new Set<string>();
 
   constructor(ports: MasterPorts, changes: DeclarationChanges) {
     this.#ports = ports;
     this.#changes = changes;
+    ports.state.messages.onVirtualQueueFilled = (queue) => this.#noteFilled(queue);
+  }
+
+  close(): void {
+    this.#ports.state.messages.onVirtualQueueFilled = null;
   }
 
   /** The policies have changed. */
@@ -31,7 +41,7 @@ export class TopicCollectors {
   }
 
   get hasWork(): boolean {
-    return this.#isOutdated;
+    return this.#isOutdated || this.#unbound.size > 0;
   }
 
   flush(): void {
@@ -40,7 +50,34 @@ export class TopicCollectors {
 
   /** Continues the changes. False: the log lacks some of them, and topic messages must wait. */
   update(): boolean {
-    if (!this.#isOutdated) return true;
+    return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
+  }
+
+  #noteFilled({ name }: Queue): void {
+    const { state, options, turns } = this.#ports;
+    if (state.declarations.keeps(name) || !options.policyOf(name).collectsVirtualTopic) return;
+    this.#unbound.add(name);
+    turns.add(this);
+  }
+
+  /** Makes the binding that the first consumer would request. */
+  #bindVirtualQueues(): boolean {
+    if (this.#changes.isInFlight(this.#lastChanged)) return false;
+    let count = 0;
+    for (const queue of this.#unbound) {
+      const topic = virtualTopicOf(queue)!;
+      const isBound = this.#ports.state.declarations.keeps(queue) || this.#changes.isInFlight(queue);
+      if (!isBound && !hasInnerMultiLevelWildcard(topic)) {
+        const binding: Declaration = { kind: 'binding', queue, topic, selector: '', notFrom: '' };
+        if (++count > changedAtOnceMax || !this.#changes.declare(binding)) return false;
+        this.#lastChanged = queue;
+      }
+      this.#unbound.delete(queue);
+    }
+    return true;
+  }
+
+  #updateCollectors(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     const wanted = new Map<string, Declaration>();
     for (const { queue, topic, selector } of this.#ports.options.collectors()) {
@@ -63,6 +100,9 @@ export class TopicCollectors {
       this.#lastChanged = key;
     }
     this.#isOutdated = changes.length > 0;
-    return !this.#isOutdated;
+    if (this.#isOutdated) return false;
+    for (const queue of this.#ports.state.queues.values())
+      if (queue.isOfVirtualTopic && queue.list.length > 0) this.#noteFilled(queue);
+    return true;
   }
 }

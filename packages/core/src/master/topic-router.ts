@@ -57,11 +57,11 @@ export class TopicRouter {
 
   /**
    * Returns the encoded route (`encodeTopicRoute`); null: no queue receives the message. `sender`: the producer's
-   * client-id.
+   * client-id. `mayRefuse`: see `QueueLimits.misses`.
    */
-  route(topic: string, message: Message, sender: string): string | null {
+  route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     if (this.#missed.length > 0) this.#missed = [];
-    return this.#route(topic, message, sender);
+    return this.#route(topic, message, sender, mayRefuse);
   }
 
   /** The messages of the last `route` or `routeParts` are accepted, and are not routed again. */
@@ -71,18 +71,19 @@ export class TopicRouter {
     this.#missed = [];
   }
 
-  #route(topic: string, message: Message, sender: string): string | null {
+  #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     const bound = this.#ports.state.declarations.matching(topic);
     if (bound.size === 0) return null;
     this.turnBudget.spend(bound.size);
+    const size = message.headerBlock.length + message.body.length;
     const selected: string[] = [];
     let rejected: string[] = [];
     let full: Set<string> | null = null;
     for (const source of bound) {
       const { queue } = source;
       const selects = this.#selects(source, message, sender);
-      // A full queue misses the message, unless its policy removes old ones.
-      const isMissed = selects && !this.#ports.limits.hasCapacity(queue);
+      // A full queue misses the message, unless its policy removes old ones or refuses it.
+      const isMissed = selects && this.#ports.limits.misses(queue, size, mayRefuse);
       if (isMissed) (full ??= new Set()).add(queue);
       (selects && !isMissed ? selected : rejected).push(queue);
     }

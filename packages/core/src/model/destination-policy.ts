@@ -32,11 +32,21 @@ export interface DestinationPolicy {
   readonly messagesMax: number;
   readonly bytesMax: number;
   readonly whenFull: 'wait' | 'reject' | 'drop-oldest' | 'dead-letter';
+  /** False: the limits apply only to the messages that no consumer holds. Never with `wait`. */
+  readonly countsUnacknowledged: boolean;
+  /** With `reject`: the full queue refuses the messages of its topics for all receivers, and does not miss them. */
+  readonly rejectsTopics: boolean;
   /**
    * Milliseconds after which an unused durable subscription, or queue of a virtual topic, is deleted with its messages;
    * Infinity: never.
    */
   readonly deleteIdleMs: number;
+  /** `deleteIdleMs` also applies to a queue that is bound to no topic. */
+  readonly deletesIdleQueue: boolean;
+  /** The queue of a virtual topic is bound by its first message, if no consumer has come before. */
+  readonly collectsVirtualTopic: boolean;
+  /** Subscribers of these topics or patterns consume the queue if they name it. */
+  readonly subscribedTopics: readonly string[];
   /** Topics: number of last messages retained for subscribers with `activemq.retroactive:true`. */
   readonly retained: number;
   /** Topics: what happens to a subscriber whose backlog is too large. */
@@ -58,7 +68,12 @@ export const defaultPolicy: DestinationPolicy = {
   messagesMax: Infinity,
   bytesMax: Infinity,
   whenFull: 'wait',
+  countsUnacknowledged: true,
+  rejectsTopics: false,
   deleteIdleMs: Infinity,
+  deletesIdleQueue: false,
+  collectsVirtualTopic: false,
+  subscribedTopics: [],
   retained: 0,
   whenSlow: 'disconnect',
   sharesDurable: false,

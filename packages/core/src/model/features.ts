@@ -35,6 +35,8 @@ export const featureLevels = {
   userDestinations: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
+  /** Policies have the keys and values that select the behaviour of other brokers. */
+  foreignPolicies: 5,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -38,6 +38,8 @@ export interface BrokerOptions {
   readonly mayRead: (session: SessionId, queue: string) => boolean;
   /** True if any queue may have a limit (`messagesMax`, `bytesMax`); otherwise limits are not checked. */
   readonly hasQueueLimits: () => boolean;
+  /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
+  readonly deletesIdleQueues: () => boolean;
   /**
    * Builds the filter of a selector, which was validated before. The protocol side knows the encoding of message
    * headers.
@@ -103,6 +105,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   collectors: () => [],
   mayRead: () => true,
   hasQueueLimits: () => false,
+  deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   jobsEndedBy: () => null,
   onFirstDestroyed: () => {},

@@ -114,6 +114,8 @@ export class MessageStore {
    * of the replicated state.
    */
   grownQueues: Set<Queue> | null = null;
+  /** Tells the master that the empty queue of a virtual topic gets a message. */
+  onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
 
   /** See `ReplicatedState.onRareChange`. */
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
@@ -151,6 +153,7 @@ export class MessageStore {
     if (queue.list.length === 0) {
       this.#counts.queues++;
       this.newlyNonEmpty?.add(queue.name);
+      if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
     }
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.#counts.messageBytes += size;

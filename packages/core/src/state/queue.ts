@@ -1,4 +1,4 @@
-import { assert, isTemporaryQueue } from '@lockstep/kernel';
+import { assert, isTemporaryQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
@@ -37,6 +37,7 @@ export class Queue {
   readonly hash: number;
   /** Temporary queues are deleted with their messages when their owner is gone. */
   readonly isTemporary: boolean;
+  readonly isOfVirtualTopic: boolean;
   readonly list: QueueMessages;
   readonly traffic: QueueTraffic;
   listener: QueueListener | null = null;
@@ -53,6 +54,7 @@ export class Queue {
     this.name = name;
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
+    this.isOfVirtualTopic = isVirtualTopicQueue(name);
     this.list = new QueueMessages(epochs);
     this.traffic = new QueueTraffic(time);
   }

@@ -68,3 +68,52 @@ t.test('a static link to a full queue follows the credit of the consumers there'
   t.ok(b.links!.details[0]!.taken < 700, 'only the first messages were refused');
   t.end();
 });
+
+t.test('the messages of a topic wait at their sender, in order, while a queue of the topic refuses them', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
+  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.subscribe('first', queue);
+  net.run();
+  b.end('first');
+  net.run();
+  for (const body of bodies) a.publish(topic, body);
+  net.run();
+  t.equal(b.broker.status.describeQueue(queue).depth, 5);
+  t.match(a.links!.refusals, [{ broker: 'b', destination: topic }]);
+  b.subscribe('c', queue);
+  net.run(300_000);
+  t.same(
+    b.given,
+    bodies.map((body) => `c ${body}`),
+  );
+  t.end();
+});
+
+t.test('a link fills a queue up to its limit of waiting messages, beside those that consumers hold', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  b.policies.set('/queue/q', { messagesMax: 5, whenFull: 'reject', countsUnacknowledged: false });
+  b.subscribe('hoarder', '/queue/q', 1000);
+  net.run();
+  for (const body of bodies) a.publish('/queue/q', body);
+  net.run(2000);
+  t.same([depthAt(a), b.given.length], [0, 60]);
+  t.end();
+});
+
+t.test('the queue of a virtual topic is bound as soon as a link has filled it', (t) => {
+  const net = new Net('a', 'b');
+  const queue = '/queue/Consumer.A.VirtualTopic.t';
+  net.link('a', 'b', { statics: [queue] });
+  const [a, b] = [net.at('a'), net.at('b')];
+  b.policies.set(queue, { collectsVirtualTopic: true });
+  net.run();
+  a.publish(queue, '1');
+  net.run();
+  t.match(b.broker.status.describeQueue(queue), { depth: 1, topic: '/topic/VirtualTopic.t' });
+  t.end();
+});

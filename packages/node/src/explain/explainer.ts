@@ -161,6 +161,7 @@ export class Explainer {
       const reasons = [
         ...nodeProblems,
         ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow),
+        ...this.#refusingQueueReasons(name),
         ...collected,
       ];
       return { subject: name, kind: 'topic', summary: summarizeTopic(input, where), reasons };
@@ -187,6 +188,17 @@ export class Explainer {
       ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, input)),
     ];
     return { subject: name, kind, summary: summarizeMessage(message), reasons };
+  }
+
+  /** Names the first collecting queue that refuses the messages of the topic. */
+  #refusingQueueReasons(topic: string): readonly Reason[] {
+    const { broker, policyOf } = this.#ports;
+    for (const { queue } of broker.replica.collectorsOf(topic)) {
+      const policy = policyOf(queue);
+      const reasons = policy.rejectsTopics ? queueLimitReasons(broker.status.describeQueue(queue), policy) : [];
+      if (reasons.length > 0) return reasons;
+    }
+    return [];
   }
 
   #describeQueue(name: string, input: ExplainInput): { readonly summary: string; readonly reasons: readonly Reason[] } {

@@ -32,19 +32,26 @@ export function intakeReasons(intake: IntakeUsage, messageBytes: number): readon
 
 /** Why SENDs to this queue wait or are refused: it has reached the limit of its policy. */
 export function queueLimitReasons(
-  { depth, bytes, topic }: Pick<QueueDetails, 'depth' | 'bytes' | 'topic'>,
-  { messagesMax, bytesMax, whenFull }: DestinationPolicy,
+  queue: Pick<QueueDetails, 'depth' | 'bytes' | 'topic'> & Partial<Pick<QueueDetails, 'name' | 'dispatch'>>,
+  { messagesMax, bytesMax, whenFull, countsUnacknowledged, rejectsTopics }: DestinationPolicy,
 ): readonly Reason[] {
+  const { name = 'the queue', topic, dispatch } = queue;
+  // A slave does not know which messages consumers hold.
+  const uncounted = countsUnacknowledged ? [] : dispatch?.consumers;
+  if (uncounted === undefined) return [];
+  const depth = uncounted.reduce((rest, one) => rest - one.messages, queue.depth);
+  const bytes = uncounted.reduce((rest, one) => rest - one.bytes, queue.bytes);
   if (whenFull !== 'wait' && whenFull !== 'reject') return [];
   if (depth < messagesMax && bytes < bytesMax) return [];
   const held =
     depth >= messagesMax
       ? `${depth} of ${messagesMax} messages (maxMessages)`
       : `${formatByteCount(bytes)} of ${formatByteCount(bytesMax)} (maxBytes)`;
-  const effect =
-    topic === null
-      ? `SENDs to it ${whenFull === 'wait' ? 'wait' : 'are refused'}`
-      : `it misses the messages of ${topic}`;
-  const text = `${effect}: it holds ${held}. Consume or purge messages, or raise the limit in its policy`;
+  const ofTopic = rejectsTopics
+    ? `SENDs to ${topic} are refused if ${name} would get them`
+    : `it misses the messages of ${topic}`;
+  const effect = topic === null ? `SENDs to it ${whenFull === 'wait' ? 'wait' : 'are refused'}` : ofTopic;
+  const besides = countsUnacknowledged ? '' : ', besides those that consumers hold';
+  const text = `${effect}: it holds ${held}${besides}. Consume or purge messages, or raise the limit in its policy`;
   return [{ code: 'queue-full', text, depth, bytes, whenFull }];
 }

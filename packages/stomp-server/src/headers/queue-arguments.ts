@@ -91,7 +91,7 @@ export const queueArguments: readonly QueueArgument[] = [
   limit('x-max-length-bytes', 'maxBytes', 'bytesMax'),
   byPolicy(
     'x-overflow',
-    'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject.',
+    'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject or reject-publish.',
     overflow,
   ),
   byPolicy('x-dead-letter-exchange', 'The policy must have a dead letter queue other than the default.', deadLetters),

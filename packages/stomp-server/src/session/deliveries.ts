@@ -138,7 +138,8 @@ export class Deliveries {
     }
     if (ackId === null || subscription.source !== 'queues') this.hasUnrepeatable = true;
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
-    const destination = this.#temporary.toClientName(delivery.message.destination);
+    const topic = subscription.showsTopics ? delivery.message.topic : null;
+    const destination = topic ?? this.#temporary.toClientName(delivery.message.destination);
     writeMessageFrame(
       this.#writer,
       delivery,

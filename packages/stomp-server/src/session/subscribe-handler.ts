@@ -53,7 +53,7 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const request = readSubscribe(frame, this.#context.temporary, this.#context.clientId);
+    const request = readSubscribe(frame, this.#context);
     if ('message' in request) return request;
     const { destination, options } = request;
     const refused = this.#context.refuseQueueArguments(frame, destination);
@@ -80,7 +80,7 @@ export class SubscribeHandler {
   }
 
   #addSubscription(
-    { id, destination, mode, prefetchMessages, attributes, options }: ParsedSubscribe,
+    { id, destination, mode, prefetchMessages, attributes, options, showsTopics = false }: ParsedSubscribe,
     receipt: string | undefined,
   ): FrameError | null {
     if (this.#context.deliveries.findById(id) !== undefined) {
@@ -107,6 +107,7 @@ export class SubscribeHandler {
     const { byAckId } = this.#context.deliveries;
     const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
+    added.showsTopics = showsTopics;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
@@ -141,6 +142,11 @@ export class SubscribeHandler {
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
+    // A queue that collects topics belongs to the settings, and stays.
+    if (subscription?.showsTopics === true) {
+      this.#endSubscription(subscription, frame.header('receipt'));
+      return null;
+    }
     if (typeof durableName === 'string') {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);

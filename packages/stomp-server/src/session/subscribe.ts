@@ -21,11 +21,12 @@ import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.t
 import { withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
+import { findNamedQueue } from './named-queue.ts';
 import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
 import type { FrameError } from './frame-error.ts';
-import type { TemporaryDestinations } from './temporary-destinations.ts';
+import type { SessionContext } from './session-context.ts';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -35,6 +36,8 @@ export interface ParsedSubscribe {
   readonly prefetchMessages: number;
   readonly attributes: ConsumerAttributes | null;
   readonly options: SubscriptionOptions | null;
+  /** See `Subscription.showsTopics`. */
+  readonly showsTopics?: boolean;
 }
 
 type RequestedHeaders = SubscribeHeaders & DurableHeaders;
@@ -48,11 +51,8 @@ const PREFETCH_MESSAGES_MAX = 65_535;
 const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
 
 /** STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. */
-export function readSubscribe(
-  frame: Frame,
-  temporary: TemporaryDestinations,
-  clientId: string | null,
-): ParsedSubscribe | FrameError {
+export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubscribe | FrameError {
+  const { temporary, clientId } = context;
   const written = frame.header('destination');
   if (written === undefined) return missingHeader('SUBSCRIBE', 'destination', frame.version);
   const id = frame.header('id') ?? (frame.version === '1.0' ? written : undefined);
@@ -62,16 +62,27 @@ export function readSubscribe(
   if ('message' in asked) return asked;
   const parts = resolveDestinations('SUBSCRIBE', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if ('message' in parts) return parts;
-  const destination = toSendDestination(parts);
+  const namedQueue = findNamedQueue(asked, parts, context);
+  if (namedQueue !== null && typeof namedQueue !== 'string') return namedQueue;
+  const destination = namedQueue ?? toSendDestination(parts);
   const attributes = toConsumerAttributes(asked);
   if (attributes !== null && 'message' in attributes) return attributes;
   const durableName = toDurableName(source, asked, clientId, isTopic(destination) ? destination : undefined);
   if (durableName !== null && typeof durableName !== 'string') return durableName;
-  const declares = toQueueDeclaration(asked, destination);
+  const declares = toQueueDeclaration(asked, toSendDestination(parts));
   if (declares !== null && 'message' in declares) return declares;
   const options = toSubscriptionOptions(asked, durableName, declares, destination);
   if (options !== null && 'message' in options) return options;
-  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options };
+  const showsTopics = namedQueue !== null;
+  return {
+    id,
+    destination,
+    mode: asked.ackMode,
+    prefetchMessages: toPrefetch(asked),
+    attributes,
+    options,
+    showsTopics,
+  };
 }
 
 function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {

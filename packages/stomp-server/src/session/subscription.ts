@@ -56,6 +56,8 @@ export class Subscription {
   unsentMessages = 0;
   /** The broker has been told of its end, and takes no more settlements. */
   hasEnded = false;
+  /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
+  showsTopics = false;
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: Map<string, UnacknowledgedMessage>;
   /** Its messages whose `ack` id has a suffix, by message id. */

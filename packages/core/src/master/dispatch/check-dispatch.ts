@@ -15,11 +15,12 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
   const held = new Map<number, { messages: number; bytes: number }>();
   for (const { holderId } of dispatch?.consumers ?? []) held.set(holderId, { messages: 0, bytes: 0 });
   const groups: number[] = [];
-  let [inFlight, unreadable] = [0, 0];
+  let [inFlight, inFlightBytes, unreadable] = [0, 0, 0];
   for (let from = 0; list.findFrom(from); from = list.position + 1) {
     const { holder, size, group } = list;
     if (holder === 0) continue;
     inFlight++;
+    inFlightBytes += size;
     if (holder === setAside) unreadable++;
     else if (group !== 0) groups.push(group);
     if (holder === setAside || isSettling(holder)) continue;
@@ -30,6 +31,7 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
   }
   assert(inFlight === (dispatch?.inFlight ?? 0), 'the messages in flight are miscounted');
   if (dispatch === undefined) return;
+  assert(inFlightBytes === dispatch.inFlightBytes, 'the bytes in flight are miscounted');
   assert(unreadable === dispatch.setAside, 'the messages that are set aside are miscounted');
   dispatch.picker.checkGroups(groups);
   dispatch.exclusive.checkCandidates();

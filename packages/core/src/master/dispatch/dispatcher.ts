@@ -6,7 +6,8 @@ import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { QueueMessages } from '../../state/queue-messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { ConsumerRequest } from '../../stream/messages.ts';
-import type { DispatchDetails, HolderDetails } from '../../model/status.ts';
+import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/status.ts';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from './awaited-links.ts';
@@ -223,6 +224,19 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** Counts the queue's messages whose settlement is in flight in the log. */
   countSettling(destination: string): number {
     return this.#queues.get(destination)?.settling ?? 0;
+  }
+
+  /** Returns the messages that count for the limits of the queue: all, or those that are not in flight. */
+  countForLimits(
+    destination: string,
+    { countsUnacknowledged }: Pick<DestinationPolicy, 'countsUnacknowledged'>,
+  ): MessageTotals {
+    const queue = this.#state.queues.get(destination);
+    const dispatch = countsUnacknowledged ? undefined : this.#queues.get(destination);
+    return {
+      messages: (queue?.list.length ?? 0) - (dispatch?.inFlight ?? 0),
+      bytes: (queue?.bytes ?? 0) - (dispatch?.inFlightBytes ?? 0),
+    };
   }
 
   /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */

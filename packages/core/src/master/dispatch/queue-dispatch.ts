@@ -30,6 +30,7 @@ export class QueueDispatch implements QueueListener {
   readonly consumers: Set<DispatchConsumer> = new Set();
   readonly exclusive: ExclusiveConsumer = new ExclusiveConsumer(this.consumers);
   #inFlight = 0;
+  #inFlightBytes = 0;
   #setAside = 0;
   #unreadable: UnreadableMessages | null = null;
   /** Created with the first delayed message that is found. */
@@ -67,6 +68,10 @@ export class QueueDispatch implements QueueListener {
   /** Messages that are unacknowledged or being settled. */
   get inFlight(): number {
     return this.#inFlight;
+  }
+
+  get inFlightBytes(): number {
+    return this.#inFlightBytes;
   }
 
   /** Messages among `inFlight` that no consumer gets, since they can't be read. */
@@ -378,12 +383,14 @@ export class QueueDispatch implements QueueListener {
   #noteInFlight(consumer: Consumer | null): void {
     assert(this.queue.list.holder === 0, 'a message gets a second holder');
     this.#inFlight++;
+    this.#inFlightBytes += this.queue.list.size;
     this.picker.noteInFlight(consumer);
   }
 
   /** Notes that the message found by the list is no longer in flight. */
   #endInFlight(): void {
     this.#inFlight--;
+    this.#inFlightBytes -= this.queue.list.size;
     if (this.queue.list.holder === setAside) this.#setAside--;
     else this.picker.endInFlight();
   }

@@ -1,3 +1,4 @@
+import type { MessageAttributes } from '../attributes.ts';
 import { readAttributes } from './attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import type { DestinationNames } from './destination-names.ts';
@@ -9,6 +10,7 @@ export interface StreamedMessage {
   readonly destination: string;
   /** Header block and body together, bytes. */
   readonly size: number;
+  readonly attributes?: MessageAttributes | null;
 }
 
 export class StreamedMessageReader {
@@ -27,8 +29,8 @@ export class StreamedMessageReader {
     if (type !== commandType.enqueue && type !== commandType.transactionPart) return null;
     input.byte();
     input.number();
-    readAttributes(input);
-    return { destination: this.#names.read(input), size: readContentSize(input) };
+    const attributes = readAttributes(input);
+    return { destination: this.#names.read(input), size: readContentSize(input), attributes };
   }
 }
 

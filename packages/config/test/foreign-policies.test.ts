@@ -1,0 +1,56 @@
+import t from 'tap';
+
+import { DestinationPolicies } from '@lockstep/node';
+
+import { editEntry } from '../src/settings/edit-document.ts';
+import { findValuesAboveLevel } from '../src/settings/needed-level.ts';
+import { configErrors, load } from './load.ts';
+
+const yamlOf = (entries: readonly object[]): { yaml: string } => ({ yaml: JSON.stringify({ destinations: entries }) });
+const policiesOf = (...entries: object[]) => new DestinationPolicies(load(yamlOf(entries)).destinations);
+const warningsOf = (...entries: object[]): readonly string[] => load(yamlOf(entries)).warnings;
+
+t.test('only an entry with `glob` matches within a level', async (t) => {
+  const names = ['errors-user1', 'a.b-user.c', '*-user?*', 'errors-user', 'errors'];
+  const matched = (entry: object): string[] => names.filter((name) => policiesOf(entry).ruleOf(`/queue/${name}`));
+  t.same(matched({ match: '/queue/*-user?*', glob: true }), names.slice(0, 3));
+  t.same(matched({ match: '/queue/*-user?*' }), ['*-user?*']);
+  t.same(matched({ match: '/queue/error_', glob: true }), []);
+  t.same(matched({ match: '/topic/*', glob: true }), []);
+});
+
+t.test('a new entry goes before a glob that covers it, and hidden entries get a warning', async (t) => {
+  const glob = { match: '/queue/a.*-user*', glob: true };
+  const edit = { section: 'destinations', name: '/queue/a.b-user', action: 'set', values: {} } as const;
+  t.same(editEntry({ destinations: [glob] }, edit), { destinations: [{ match: edit.name }, glob] });
+  t.match(warningsOf(glob, { match: edit.name }), [/destinations.1.match.*never applies/]);
+  t.match(warningsOf({ match: '/queue/a.>' }, glob), [/destinations.1.match.*never applies/]);
+  t.same(warningsOf({ match: '/queue/a.*' }, glob, { match: '/queue/a.>' }), []);
+});
+
+t.test('keys that cannot work together are reported', async (t) => {
+  const errorsOf = (entry: object): readonly string[] => configErrors(yamlOf([{ match: '/queue/a', ...entry }]));
+  t.match(errorsOf({ match: '/queue/a*.>', glob: true }), [/cannot have >/]);
+  t.match(errorsOf({ match: '/queue/a*', glob: true, topics: ['/topic/a'] }), [/must name one queue/]);
+  t.match(errorsOf({ maxMessages: 3, countUnacknowledged: false }), [/needs another `whenFull`/]);
+  t.match(warningsOf({ match: '/queue/a', deleteIdle: '1h' }), [/has no effect on plain queues/]);
+  t.match(warningsOf({ match: '/queue/a', deleteIdleQueues: true }), [/has no effect without a time/]);
+  t.same(warningsOf({ match: '/queue/>', deleteIdle: '1h' }), []);
+});
+
+t.test('an entry that names the queue of a virtual topic makes it collect, if its policy says so', async (t) => {
+  const queue = '/queue/Consumer.A.VirtualTopic.X';
+  t.same(policiesOf({ match: queue }).collectors, []);
+  t.same(policiesOf({ match: '/queue/Consumer.A.VirtualTopic.>', collectVirtualTopic: true }).collectors, []);
+  t.same(policiesOf({ match: queue, collectVirtualTopic: true }).collectors, [
+    { queue, topic: '/topic/VirtualTopic.X', selector: '' },
+  ]);
+});
+
+t.test('the settings accept these keys from feature level 5 on', async (t) => {
+  const keys = ['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'];
+  for (const entry of [...keys.map((key) => ({ [key]: true })), { whenFull: 'reject-publish' }]) {
+    t.match(findValuesAboveLevel({ destinations: [entry] }, 4), [/needs feature level 5/]);
+    t.same(findValuesAboveLevel({ destinations: [entry] }, 5), []);
+  }
+});
