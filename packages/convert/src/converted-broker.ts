@@ -41,7 +41,7 @@ export interface ConvertedAccess {
 }
 
 /** The keys of an entry of `destinations`, without `match`. */
-export type ConvertedPolicy = Readonly<Record<string, string | number | readonly string[] | undefined>>;
+export type ConvertedPolicy = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
 export interface ConvertedLink {
   readonly name: string;

@@ -34,6 +34,7 @@ t.test('limits, policies and virtual destinations are converted, with a BOM and 
       topics: ['/topic/t'],
       selector: 'n > 1',
     },
+    { match: '/queue/Consumer.*.VirtualTopic.>', deadLetter: 'individual', collectVirtualTopic: true },
     { match: '/queue/plain.>' },
     { match: '/queue/>', deadLetter: 'individual' },
     { match: '/topic/>', slowSubscriber: 'drop-oldest' },
@@ -96,4 +97,19 @@ t.test('bad input gets a refusal, and nothing is written', async (t) => {
   await refused(xml('<a>'.repeat(100) + '</a>'.repeat(100)), /^exit 2: .*nested too deeply/);
   await refused(xml(' '.repeat(16 * 1024 * 1024)), /^exit 2: .*larger than 16 MiB/);
   await refused('<beans/>', /^exit 2: .*no <broker> element/);
+});
+
+t.test('queues of virtual topics collect without a consumer where ActiveMQ fills them', async (t) => {
+  const queue = '/queue/Consumer.A.VirtualTopic.X';
+  const declared = '<destinations><queue physicalName="Consumer.A.VirtualTopic.X"/></destinations>';
+  const entriesOf = async (inner: string): Promise<unknown> =>
+    (await convertTexts(t, { 'activemq.xml': xml(connector('stomp://127.0.0.1:61613') + declared + inner) })).document[
+      'destinations'
+    ];
+  t.same(await entriesOf(''), [
+    { match: '/queue/Consumer.*.VirtualTopic.>', collectVirtualTopic: true },
+    { match: queue, topics: ['/topic/VirtualTopic.X'] },
+  ]);
+  const selecting = '<destinationInterceptors><virtualTopic selectorAware="true"/></destinationInterceptors>';
+  t.notMatch(JSON.stringify((await entriesOf(selecting)) ?? []), 'collectVirtualTopic');
 });

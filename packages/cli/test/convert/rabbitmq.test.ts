@@ -1,5 +1,7 @@
 import t from 'tap';
 
+import { DestinationPolicies } from '@lockstep/node';
+
 import { convertTexts } from './converted.ts';
 
 const hash = 'kI3GCqW5JLMJa4iX1lo7X4D6XbYqlLgxIs30+P6tENUV2POR';
@@ -34,26 +36,26 @@ t.test('bindings, arguments and policies become entries of destinations', async 
       ],
     }),
   });
-  const entries = (document['destinations'] as readonly { readonly match: string }[]).filter(
-    ({ match }) => !match.includes('wo.'),
-  );
+  const limits = { timeToLive: 5000, maxMessages: 7, countUnacknowledged: false };
+  const defaults = { maxDeliveries: 0, deadLetter: 'none', expired: 'discard' };
   const deadLetters = {
     deadLetter: 'shared',
     deadLetterQueue: '/queue/dead',
     expired: 'dead-letter',
     whenFull: 'dead-letter',
   };
-  t.same(entries, [
+  t.same(document['destinations'], [
     {
       match: '/queue/work',
       maxDeliveries: 0,
-      timeToLive: 5000,
-      maxMessages: 7,
+      ...limits,
       ...deadLetters,
+      subscribeByName: true,
       topics: ['/topic/events.order.>'],
     },
-    { match: '/queue/>', maxDeliveries: 0, deadLetter: 'none', expired: 'discard' },
-    { match: '/queue/dead', topics: ['/topic/dlx.>'] },
+    { match: '/queue/wo*', glob: true, ...defaults, ...limits, whenFull: 'drop-oldest' },
+    { match: '/queue/dead', ...defaults, subscribeByName: true, topics: ['/topic/dlx.>'] },
+    { match: '/queue/>', ...defaults },
   ]);
   t.same(
     (document['links'] as readonly { readonly drain: unknown }[]).map(({ drain }) => drain),
@@ -129,4 +131,41 @@ t.test('{username} becomes {user} if one entry grants the same as an entry for e
       t.equal(may('ann', 'write', '/topic/user.ann.x'), false);
     });
   }
+});
+
+t.test('each queue gets the policy with the highest priority whose expression matches it', async (t) => {
+  const patterns = ['^keep', '.*-user.*', '^tmp.[ab]?$', '^(in|out)\\..+_1$', '^a\\.', '.*'];
+  const names = [
+    'keep-user1',
+    'errors-userx1',
+    'a.b-user',
+    'a.b',
+    'a',
+    'in.x.y_1',
+    'in._1',
+    'out.xx1',
+    'declared-user',
+  ];
+  const convert = async (used: readonly string[]) => {
+    const policies = used.map((pattern, i) => ({ pattern, priority: -i, definition: { expires: 1000 * (i + 1) } }));
+    const queues = [{ name: 'declared-user', arguments: { 'x-max-length': 1, 'x-overflow': 'reject-publish' } }];
+    const { settings, report } = await convertTexts(t, { 'definitions.json': JSON.stringify({ queues, policies }) });
+    const rules = new DestinationPolicies(settings.destinations);
+    return { policyOf: (name: string) => rules.policyOf(`/queue/${name}`), report };
+  };
+  const exact = patterns.filter((one) => !one.includes('['));
+  const { policyOf } = await convert(exact);
+  for (const name of names) {
+    const deleteIdleMs = 1000 * (exact.findIndex((one) => new RegExp(one).test(name)) + 1);
+    t.match(policyOf(name), { deleteIdleMs, deletesIdleQueue: true }, name);
+  }
+  t.match(policyOf('declared-user'), { messagesMax: 1, rejectsTopics: true, countsUnacknowledged: false });
+  const partly = await convert(patterns);
+  t.equal(partly.policyOf('errors-userx1').deleteIdleMs, 2000);
+  t.equal(
+    partly.policyOf('tmp1a').deleteIdleMs,
+    Infinity,
+    'a lower policy does not delete the queues of an inexact one',
+  );
+  t.match(partly.report, 'a policy with a higher priority may match them');
 });

@@ -5,6 +5,7 @@ import { formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
+import { covers } from '../patterns.ts';
 import { HIDDEN } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 import { convertActiveMqAccess } from './access.ts';
@@ -187,7 +188,8 @@ function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
   convertUsage(source, broker);
   convertNetwork(source, broker);
   // These topics arrive in their queues, and would arrive again as topics.
-  const exclude = [...new Set([allVirtualTopics, ...[...broker.collectors.values()].flatMap(({ topics }) => topics)])];
+  const collected = [...broker.collectors.values()].flatMap(({ topics }) => topics);
+  const exclude = [...new Set([allVirtualTopics, ...collected.filter((topic) => !covers(allVirtualTopics, topic))])];
   broker.move = { name: 'old', peer: 'activemq', uri, duplex: true, drain: [allQueues], exclude };
   source.reportRest(explain);
   return broker;

@@ -3,6 +3,7 @@ import {
   activeMqDeadLetterPrefix,
   allQueues,
   allTopics,
+  allVirtualTopics,
   bareName,
   consumerPrefix,
   fromActiveMqName,
@@ -12,12 +13,14 @@ import {
   prefixOf,
   queueNamed,
   topicNamed,
+  virtualTopicOf,
   virtualTopicPrefix,
+  virtualTopicQueueName,
 } from '@lockstep/kernel';
 
 import { collectTopics, isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
-import { covers, isPattern, toFirstMatch } from '../patterns.ts';
+import { covers, intersect, isPattern, toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
@@ -222,6 +225,21 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
   bean.report(['converted', `Queues collect ${source} with \`topics\` in \`destinations\`.${remark}`]);
 }
 
+/** Returns the patterns of the queues of virtual topics that ActiveMQ fills also while they have no consumer. */
+function findVirtualQueues(source: Bean): readonly string[] {
+  if (source.flag('useVirtualTopics') === false) return [];
+  const all = virtualTopicQueueName('*', allVirtualTopics);
+  // Interceptors in the file replace the built-in one.
+  if (source.find('destinationInterceptors').length === 0) return [all];
+  return source.find('virtualTopic').flatMap((bean) => {
+    const hasUsualNames = (bean.get('prefix') ?? consumerPrefix('*')) === consumerPrefix('*') && !bean.get('postfix');
+    if (!hasUsualNames || bean.flag('selectorAware') === true) return [];
+    return toPatterns('topic', bean.get('name') ?? '>').flatMap(
+      (topic) => intersect(virtualTopicQueueName('*', topic), all) ?? [],
+    );
+  });
+}
+
 /** Converts policies and virtual destinations. `queues`: the declared ones. */
 export function convertDestinations(source: Bean, queues: readonly string[], broker: ConvertedBroker): void {
   const [entries, defaults]: [PolicyEntry[], PolicyEntry[]] = [[], []];
@@ -234,10 +252,18 @@ export function convertDestinations(source: Bean, queues: readonly string[], bro
   for (const bean of source.find('virtualTopic')) bean.report(convertVirtualTopic(bean, queues, broker));
   for (const bean of source.find(/^composite(?:Topic|Queue)$/)) convertComposite(bean, broker);
 
-  const patterns = [...entries, ...redeliveries].map(({ pattern }) => pattern);
+  const virtualQueues = findVirtualQueues(source);
+  const isVirtual = (pattern: string): boolean => virtualQueues.some((one) => covers(one, pattern));
+  for (const queue of queues.filter(isVirtual)) {
+    const topic = virtualTopicOf(queue);
+    if (topic !== null) collectTopics(broker, queue, topic);
+  }
+
+  const patterns = [...[...entries, ...redeliveries].map(({ pattern }) => pattern), ...virtualQueues];
   broker.destinations = toFirstMatch([...queues, ...patterns, ...ALL_DESTINATIONS], (pattern) => ({
     ...choose(entries.some((entry) => covers(entry.pattern, pattern)) ? entries : defaults, pattern),
     ...choose(redeliveries, pattern),
     ...ofPlugins,
+    ...(isVirtual(pattern) && { collectVirtualTopic: true }),
   }));
 }

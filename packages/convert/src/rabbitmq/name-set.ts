@@ -4,6 +4,8 @@ import { covers, isPattern } from '../patterns.ts';
 
 /** Marks in an expanded expression. No name has these characters. */
 const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
+/** Any one character. Only globs have it. */
+const ONE = '\u0006';
 const MARKS: readonly string[] = [START, END, ANY, SOME, LEVEL];
 const ALTERNATIVES_MAX = 500;
 const EXPRESSION_LENGTH_MAX = 8192;
@@ -15,8 +17,10 @@ class Expansion {
   isExact = true;
   readonly texts: readonly string[];
   readonly #tokens: string[];
+  readonly #isForGlobs: boolean;
 
-  constructor(expression: string) {
+  constructor(expression: string, isForGlobs: boolean = false) {
+    this.#isForGlobs = isForGlobs;
     this.#tokens = [...expression.matchAll(TOKEN)].map(([token]) => token).reverse();
     this.texts = this.#alternatives();
   }
@@ -45,7 +49,7 @@ class Expansion {
     if (/^\[\^\\?\.\][+*]$/.test(token)) return [LEVEL];
     const mark = { '^': START, $: END, '.*': ANY, '.+': SOME, '[.]': '.' }[token];
     if (mark !== undefined) return [mark];
-    if (token === '.') return this.#only(['.']);
+    if (token === '.') return this.#isForGlobs ? [ONE] : this.#only(['.']);
     if (/^\[|^\\\w/.test(token)) return this.#only([]);
     return [token.replace(/^\\/, '')];
   }
@@ -112,6 +116,26 @@ function toPatterns(
   return { patterns: patterns.filter(isPattern), isExact: isExact && !expression.startsWith('(?i)') };
 }
 
+/** Returns globs that match the same names as the expression; null: there are none. */
+function toGlobs(expression: string, prefix: string): readonly string[] | null {
+  const { texts, isExact } = new Expansion(expression, true);
+  if (!isExact || texts.some((text) => /[*?>]/.test(text))) return null;
+  const globs = texts.map((text) => {
+    const whole = `${text.startsWith(START) ? '' : ANY}${text}${text.endsWith(END) ? '' : ANY}`;
+    const bare = whole.replace(new RegExp(`^${START}+|${END}+$`, 'g'), '');
+    return (
+      prefix +
+      bare
+        .replaceAll(ONE, '?')
+        .replaceAll(SOME, '?*')
+        .replace(new RegExp(`${ANY}+`, 'g'), '*')
+        .replace(/\*+/g, '*')
+    );
+  });
+  // A mark that is left over makes a text invalid.
+  return globs.every(isPattern) ? [...new Set(globs)] : null;
+}
+
 /**
  * The names that one of RabbitMQ's regular expressions matches, as destinations that begin with a prefix. Patterns have
  * only whole levels as wildcards, so they can be narrower than the expression. They are never wider.
@@ -121,6 +145,8 @@ export class NameSet {
   readonly patterns: readonly string[];
   /** Whether the patterns describe all names of the set. */
   readonly isExact: boolean;
+  /** All names of the set, for policies with `glob`; null: globs cannot describe them. */
+  readonly globs: readonly string[] | null;
   readonly #prefix: string;
   readonly #expression: RegExp | null;
   readonly #included: readonly string[] = [];
@@ -130,6 +156,7 @@ export class NameSet {
     this.#prefix = prefix;
     this.#expression = compile(expression);
     this.isExact = false;
+    this.globs = this.#expression === null || expression.startsWith('(?i)') ? null : toGlobs(expression, prefix);
     if (this.#expression !== null) {
       // `^(?!amq\.).*`: all names except some.
       const [, except, rest] = /^\^\(\?!((?:\\.|[^()\\]|\([^()]*\))*)\)(\.[*+]\$?)?$/.exec(expression) ?? [];

@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { allQueues, bareName, queueNamed } from '@lockstep/kernel';
 
 import { isPolicy } from '../converted-broker.ts';
@@ -17,6 +17,7 @@ const LIMITS = {
   'max-length': 'maxMessages',
   'max-length-bytes': 'maxBytes',
   'delivery-limit': 'maxDeliveries',
+  expires: 'deleteIdle',
 } as const;
 
 /** Verdicts on the other arguments and keys of policies, without `x-`. */
@@ -32,11 +33,6 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
     'All queues are stored in the same way.',
   ],
   [/^max-priority$/, 'unneeded', 'Every queue has the priorities 0 to 9.'],
-  [
-    /^expires$/,
-    'todo',
-    'An unused queue is removed when it is empty. Consumers send `x-expires` to have it removed with its messages.',
-  ],
   [/^single-active-consumer$/, 'todo', 'Consumers ask to be the only one with `activemq.exclusive:true`.'],
   [/^consumer-timeout$/, 'todo', 'Consumers set their time limit with `ack-timeout`.'],
   [/^federation-upstream/, 'todo', 'A link takes the place of federation: see its upstream.'],
@@ -110,20 +106,25 @@ function translate(settings: DefinitionFields, queue: string | null, exchanges: 
   }
   if ('maxMessages' in policy || 'maxBytes' in policy || 'overflow' in settings) {
     const dropped = 'deadLetter' in policy ? 'dead-letter' : 'drop-oldest';
-    policy['whenFull'] = textOf(settings['overflow']).startsWith('reject') ? 'reject' : dropped;
+    policy['whenFull'] = textOf(settings['overflow']).startsWith('reject') ? 'reject-publish' : dropped;
   }
+  if ('maxMessages' in policy || 'maxBytes' in policy) policy['countUnacknowledged'] = false;
+  if ('deleteIdle' in policy) policy['deleteIdleQueues'] = true;
   return { policy, remarks };
 }
 
 interface Rule {
+  readonly definition: Definition;
   readonly names: NameSet;
   readonly appliesTo: string;
   readonly priority: number;
   readonly settings: DefinitionFields;
 }
 
-function readRule(fields: DefinitionFields): Rule {
+function readRule(definition: Definition): Rule {
+  const fields = { ...definition.fields, ...fieldsOf(definition.fields['value']) };
   return {
+    definition,
     names: new NameSet(textOf(fields['pattern']), queueNamed('')),
     appliesTo: textOf(fields['apply-to']) || 'all',
     priority: Number(fields['priority']) || 0,
@@ -131,14 +132,46 @@ function readRule(fields: DefinitionFields): Rule {
   };
 }
 
-function describeRule({ names, appliesTo, settings }: Rule, exchanges: Exchanges): readonly Verdict[] {
+function appliesToType({ appliesTo }: Rule, queue: Definition | undefined): boolean {
+  return ['all', 'queues', `${typeOf(queue)}_queues`].includes(appliesTo);
+}
+
+/** How the policies apply to the queues that clients create. */
+interface RuleOrder {
+  /** The first policies, which become entries with `glob` in the order of their priorities. */
+  readonly globbed: readonly Rule[];
+  /** The policies behind one whose names are not all known. Their `expires` could delete the queues of that one. */
+  readonly uncertain: readonly Rule[];
+}
+
+function orderRules(all: readonly Rule[], ofOperators: readonly Rule[]): RuleOrder {
+  const rules = all.filter((rule) => appliesToType(rule, undefined));
+  // A glob cannot be intersected with the pattern of an operator policy.
+  const isUniform = ofOperators.every(({ names }) => names.patterns.length === 1 && names.covers(allQueues));
+  const end = isUniform ? rules.findIndex(({ names }) => names.globs === null) : 0;
+  const possible = end === -1 ? rules : rules.slice(0, end);
+  const globbed = possible.slice(0, possible.findLastIndex(({ names }) => !names.isExact) + 1);
+  const inexactAt = rules.findIndex((rule) => !rule.names.isExact && !globbed.includes(rule));
+  return { globbed, uncertain: inexactAt === -1 ? [] : rules.slice(inexactAt + 1) };
+}
+
+function describeRule(rule: Rule, { globbed, uncertain }: RuleOrder, exchanges: Exchanges): readonly Verdict[] {
+  const { names, appliesTo, settings } = rule;
   const { policy, remarks } = translate(settings, null, exchanges);
   if (Object.keys(policy).length === 0 || appliesTo === 'exchanges')
     return remarks.length > 0 ? remarks : [['unneeded', 'It sets nothing for queues.']];
   const text = `${formatKeys(policy)} in \`destinations\`, for the queues in the definitions that it matches`;
-  if (names.isExact) return [['converted', `${text}, and for others by pattern.`], ...remarks];
+  if ('deleteIdle' in policy && uncertain.includes(rule)) {
+    const remedy = 'Other queues get no `deleteIdle`, because a policy with a higher priority may match them: add it.';
+    return [['todo', `${text}. ${remedy}`], ...remarks];
+  }
+  if (names.isExact || globbed.includes(rule))
+    return [['converted', `${text}, and for others by pattern.`], ...remarks];
   return [
-    ['todo', `${text}. Patterns have only whole levels as wildcards: add entries for queues that clients create.`],
+    [
+      'todo',
+      `${text}. Its expression has no exact pattern: add entries for queues that clients create, with \`glob: true\` to match within a level.`,
+    ],
     ...remarks,
   ];
 }
@@ -172,9 +205,34 @@ function describeQueue(
       'This queue gets dead letters and has its own, but a dead letter is never moved again. For retries, use `redeliveryDelay` and `maxDeliveries` at the first queue.',
     ]);
   }
+  if ('deleteIdle' in policy && 'subscribeByName' in policy)
+    verdicts.push(['todo', 'A queue with `topics` is not deleted when it is unused: remove its entry then.']);
   if (definition.fields['auto_delete'] === true)
     verdicts.push(['todo', 'Consumers send `auto-delete:true` to have it deleted.']);
   return verdicts;
+}
+
+type Entry = ConvertedBroker['destinations'][number];
+
+/** Like `toFirstMatch`, with entries for globs before all other patterns. Names that differ from their glob precede it. */
+function toEntries(
+  patterns: readonly string[],
+  globs: readonly Entry[],
+  decide: (pattern: string) => ConvertedPolicy,
+): readonly Entry[] {
+  const parsed = globs.map(({ match, glob: _, ...policy }) => ({ pattern: parsePolicyPattern(match, true)!, policy }));
+  const names: Entry[] = [];
+  const others = [...new Set(patterns)].filter((match) => {
+    const glob = hasWildcard(match) ? undefined : parsed.find(({ pattern }) => pattern.covers(match));
+    if (glob === undefined) return true;
+    if (JSON.stringify(decide(match)) !== JSON.stringify(glob.policy)) names.push({ match, ...decide(match) });
+    return false;
+  });
+  const plain = globs.map(({ glob, match, ...policy }) => ({ match, ...(/[*?]/.test(match) && { glob }), ...policy }));
+  const entries = new Map<string, Entry>();
+  for (const entry of [...names, ...plain, ...toFirstMatch(others, decide)])
+    if (!entries.has(entry.match)) entries.set(entry.match, entry);
+  return [...entries.values()];
 }
 
 /** Converts queues and policies. Returns the queues whose messages a link can fetch. */
@@ -184,24 +242,29 @@ export function convertQueues(
   broker: ConvertedBroker,
 ): readonly string[] {
   const ofOperators = definitions.parameters.filter((one) => one.text('component') === 'operator_policy');
-  const [rules, operatorRules] = [definitions.policies, ofOperators].map((list) => {
-    const read = list.map((definition) => {
-      const rule = readRule({ ...definition.fields, ...fieldsOf(definition.fields['value']) });
-      definition.report(...describeRule(rule, exchanges));
-      return rule;
-    });
-    return read.sort((a, b) => b.priority - a.priority);
-  }) as [Rule[], Rule[]];
+  const read = [definitions.policies, ofOperators].map((list) => list.map(readRule));
+  const [rules, operatorRules] = read.map((list) => list.toSorted((a, b) => b.priority - a.priority)) as [
+    Rule[],
+    Rule[],
+  ];
+  const order = orderRules(rules, operatorRules);
+  for (const rule of read.flat()) rule.definition.report(...describeRule(rule, order, exchanges));
+  const collecting = new Set([...broker.collectors.values()].map(({ match }) => match));
   const declared = new Map(definitions.queues.map((queue) => [queueNamed(queue.name), queue]));
   const translations = new Map<string, Translation>();
   const translationOf = (pattern: string): Translation => {
-    const queue = declared.get(pattern);
-    const applies = ({ appliesTo, names }: Rule): boolean =>
-      ['all', 'queues', `${typeOf(queue)}_queues`].includes(appliesTo) && names.covers(pattern);
-    const sources = [argumentsOf(queue), ...[operatorRules, rules].map((list) => list.find(applies)?.settings ?? {})];
-    const translation =
-      translations.get(pattern) ??
-      translate(merge(sources), hasWildcard(pattern) ? null : bareName(pattern), exchanges);
+    if (translations.has(pattern)) return translations.get(pattern)!;
+    const [queue, name] = [declared.get(pattern), hasWildcard(pattern) ? null : bareName(pattern)];
+    const applies = (rule: Rule): boolean => appliesToType(rule, queue) && rule.names.covers(pattern);
+    const rule = rules.find(applies);
+    const { expires: _, ...withoutExpiry } = rule?.settings ?? {};
+    const own = rule === undefined || (name === null && order.uncertain.includes(rule)) ? withoutExpiry : rule.settings;
+    const { policy, remarks } = translate(
+      merge([argumentsOf(queue), operatorRules.find(applies)?.settings ?? {}, own]),
+      name,
+      exchanges,
+    );
+    const translation = { policy: collecting.has(pattern) ? { ...policy, subscribeByName: true } : policy, remarks };
     translations.set(pattern, translation);
     return translation;
   };
@@ -209,8 +272,14 @@ export function convertQueues(
   const queues = definitions.queues.flatMap((queue) =>
     typeOf(queue) === 'stream' || isSubscriberQueue(queue.name) ? [] : (toQueue(queue.name) ?? []),
   );
-  const patterns = [...queues, ...[...rules, ...operatorRules].flatMap(({ names }) => names.patterns), allQueues];
-  broker.destinations = toFirstMatch(patterns, (pattern) => ({ ...DEFAULTS, ...translationOf(pattern).policy }));
+  const patterns = read.flat().flatMap((rule) => (order.globbed.includes(rule) ? [] : rule.names.patterns));
+  const ofOperator = operatorRules.find((rule) => appliesToType(rule, undefined))?.settings ?? {};
+  const globs = order.globbed.flatMap(({ names, settings }) => {
+    const { policy } = translate(merge([ofOperator, settings]), null, exchanges);
+    return names.globs!.map((match) => ({ match, glob: true, ...DEFAULTS, ...policy }));
+  });
+  const decide = (pattern: string): ConvertedPolicy => ({ ...DEFAULTS, ...translationOf(pattern).policy });
+  broker.destinations = toEntries([...queues, ...collecting, ...patterns, allQueues], globs, decide);
   const deadLetterQueues = new Set([...translations.values()].map(({ policy }) => policy['deadLetterQueue']));
   for (const definition of definitions.queues) {
     const queue = queueNamed(definition.name);
