@@ -102,7 +102,6 @@ t.test('below feature level 4, the log gets no declaration of either kind', asyn
   t.same(replies(bench.do(send('p', '/topic/a', '1'), expire('c', '/queue/e', 1000))), ['p']);
   t.notOk(bench.log.commands.some(({ bytes }) => /\/collector\/|\/expiry\//.test(Buffer.from(bytes).toString())));
   level = 4;
-  bench.pass(1000);
   bench.do(send('p', '/topic/a', '2'));
   t.same(depths(bench), ['/queue/q 1']);
 });

@@ -19,6 +19,8 @@ export class TopicCollectors {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   #isOutdated = true;
+  /** Collectors wait for the feature level. A new broker reaches it just after its start. */
+  #waitsForLevel = false;
   /** The key of the last change. */
   #lastChanged = '';
   /** Queues of virtual topics that wait for their binding. */
@@ -50,6 +52,7 @@ export class TopicCollectors {
 
   /** Continues the changes. False: the log lacks some of them, and topic messages must wait. */
   update(): boolean {
+    if (this.#waitsForLevel && hasFeature(this.#ports.options, 'collectorsAndExpiry')) this.invalidate();
     return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
   }
 
@@ -84,8 +87,10 @@ export class TopicCollectors {
       const collector: Declaration = { kind: 'collector', queue, topic, selector };
       wanted.set(declarationKey(collector), collector);
     }
-    if (!hasFeature(this.#ports.options, 'collectorsAndExpiry')) {
-      if (wanted.size > 0) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
+    const hasLevel = hasFeature(this.#ports.options, 'collectorsAndExpiry');
+    this.#waitsForLevel = !hasLevel && wanted.size > 0;
+    if (!hasLevel) {
+      if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
       this.#isOutdated = false;
       return true;
     }
