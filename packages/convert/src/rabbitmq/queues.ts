@@ -257,8 +257,8 @@ export function convertQueues(
     const [queue, name] = [declared.get(pattern), hasWildcard(pattern) ? null : bareName(pattern)];
     const applies = (rule: Rule): boolean => appliesToType(rule, queue) && rule.names.covers(pattern);
     const rule = rules.find(applies);
-    const { expires: _, ...withoutExpiry } = rule?.settings ?? {};
-    const own = rule === undefined || (name === null && order.uncertain.includes(rule)) ? withoutExpiry : rule.settings;
+    const own = { ...rule?.settings };
+    if (rule !== undefined && name === null && order.uncertain.includes(rule)) delete own['expires'];
     const { policy, remarks } = translate(
       merge([argumentsOf(queue), operatorRules.find(applies)?.settings ?? {}, own]),
       name,

@@ -12,13 +12,17 @@ import { boundQueues } from '../state/enqueue-message.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { queueFull } from '../model/refusals.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
-import type { Dispatcher } from './dispatch/dispatcher.ts';
 
 const noAmounts: QueueAmounts = new Map();
 const nothing: MessageTotals = { messages: 0, bytes: 0 };
 
-/** What the limits need to know of consumers. */
-export type QueueConsumers = Pick<Dispatcher, 'countForLimits' | 'consumersOf' | 'canDispatch' | 'isDispatching'>;
+/** What the limits need to know of consumers: see `Dispatcher`. */
+export interface QueueConsumers {
+  countForLimits(queue: string, policy: DestinationPolicy): MessageTotals;
+  countTakenAtOnce(queue: string, size: number): number;
+  canDispatch(queue: string): boolean;
+  isDispatching(queue: string): boolean;
+}
 
 /**
  * Enforces the limits of queues whose policy refuses further messages. Messages in flight count as if they were in the
@@ -146,26 +150,13 @@ export class QueueLimits {
       if (!consumers.canDispatch(queue)) return null;
       // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
       const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;
-      const taken = isFull && !consumers.isDispatching(queue) ? nothing : this.#freeCapacity(queue, size);
-      messages -= taken.messages;
-      bytes -= taken.bytes;
+      const taken = isFull && !consumers.isDispatching(queue) ? 0 : consumers.countTakenAtOnce(queue, size);
+      messages -= taken;
+      bytes -= taken * size;
     }
     if (messages > messagesMax) return queueFull(queue, `${messagesMax} messages are allowed (maxMessages)`);
     if (bytes > bytesMax) return queueFull(queue, `${bytesMax} bytes are allowed (maxBytes)`);
     return null;
-  }
-
-  /** Returns how many messages of that size the clients of the queue would take at once, so that they never wait. */
-  #freeCapacity(name: string, size: number): MessageTotals {
-    let messages = 0;
-    for (const consumer of this.#consumers().consumersOf(name)) {
-      const { window, queue, receiver, isClosing } = consumer;
-      const isClient = receiver.node !== '' && receiver.isAttached && !isClosing;
-      if (!isClient || !window.hasCapacity || queue.queue.paused || queue.exclusive.isStandby(consumer)) continue;
-      const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
-      messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
-    }
-    return { messages, bytes: messages * size };
   }
 }
 

@@ -239,6 +239,19 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     };
   }
 
+  /** Counts the messages of that size that the clients of the queue would take at once, so that they never wait. */
+  countTakenAtOnce(destination: string, size: number): number {
+    let messages = 0;
+    for (const consumer of this.consumersOf(destination)) {
+      const { window, queue, receiver, isClosing } = consumer;
+      const isClient = receiver !== this.#linkConsumers && receiver.isAttached && !isClosing;
+      if (!isClient || !window.hasCapacity || queue.queue.paused || queue.exclusive.isStandby(consumer)) continue;
+      const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
+      messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
+    }
+    return messages;
+  }
+
   /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
   noteTime(nowMs: number): void {
     this.#deliveryTimes.note(this.lastDelivery + 1, nowMs);
