@@ -3,6 +3,7 @@ import {
   columns,
   observeAll,
   parse,
+  rabbitMqPolicies,
   sections,
   startActiveMq,
   startLockstep,
@@ -18,7 +19,16 @@ import type { Observation } from './observation.ts';
 const starts: Readonly<Record<Server['name'], () => Promise<RunningServer>>> = {
   Lockstep: startLockstep,
   ActiveMQ: startActiveMq,
-  RabbitMQ: startRabbitMq,
+  RabbitMQ: async () => {
+    const server = await startRabbitMq();
+    try {
+      for (const policy of rabbitMqPolicies) await server.control(...policy);
+    } catch (error) {
+      await server.stop();
+      throw error;
+    }
+    return server;
+  },
 };
 
 /**

@@ -1,5 +1,6 @@
 /** A suite of behaviours for several servers, and the page with the results. */
 export { behaviours, sections } from './behaviours/index.ts';
+export { rabbitMqPolicies } from './behaviours/policies.ts';
 export { observeAll } from './run.ts';
 export type { Certificate, RestartableServer, RunningServer, Server } from './server.ts';
 export { spawnActiveMq } from './servers/activemq-process.ts';

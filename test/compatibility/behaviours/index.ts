@@ -5,6 +5,7 @@ import { connectingSection, heartBeatSection } from './connecting.ts';
 import { declaredQueueSection } from './declared-queues.ts';
 import { errorSection } from './errors.ts';
 import { bodySection, headerSection } from './frames.ts';
+import { policySection } from './policies.ts';
 import { queueSection } from './queues.ts';
 import { receiptSection } from './receipts.ts';
 import { relaySection } from './spring-relay.ts';
@@ -29,6 +30,7 @@ export const sections: readonly Section[] = [
   formSection,
   clientHeaderSection,
   declaredQueueSection,
+  policySection,
   relaySection,
 ];
 

@@ -1,5 +1,6 @@
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { RawClient } from '../../harness/raw-client.ts';
+import { lockstepPolicies } from '../behaviours/policies.ts';
 import type { RunningServer } from '../server.ts';
 
 /** The passcode of the only user is `guest`, as with the other servers. */
@@ -7,6 +8,7 @@ const config = `
 users:
   - name: guest
     password: scrypt$ln=14,r=8,p=1$XY6Agtp5XC0LQsvdHliqmA$lDtxAcWqyePz6ecEWGny+dqdFIt+jsnRefV+wZvYRUk
+destinations: ${JSON.stringify(lockstepPolicies)}
 `;
 
 /** Starts a broker with one node and its own data directory. */
