@@ -125,6 +125,15 @@ t.test('a full queue misses the message of a job, which is counted as dropped', 
   );
 });
 
+t.test('no queue misses the messages of a refused transaction', async (t) => {
+  let drops = 0;
+  const collectors = (): Collector[] => [{ queue, topic, selector: '' }];
+  const bench = limited({ whenFull: 'reject' }, { collectors, onTopicDrop: () => void drops++ });
+  bench.do(...sends(queue, '123'));
+  t.same([refused(replies(bench.do(commit('t', topic, queue)))), drops], ['t', 0]);
+  t.same([refused(replies(bench.do(commit('u', topic)))), drops], ['', 1]);
+});
+
 const [virtualQueue, virtualTopic] = ['/queue/Consumer.A.VirtualTopic.x', '/topic/VirtualTopic.x'];
 
 t.test('the queue of a virtual topic collects from its first message on, also after it was deleted', async (t) => {

@@ -136,7 +136,7 @@ export class NodeMessageHandler {
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };
     const acceptance = this.#proposals.commit(attachedNode, routed);
-    if (acceptance === 'accepted') this.#context.router.reportMissed();
+    if (acceptance === 'accepted' && !attachedNode.refused.has(message.session)) this.#context.router.reportMissed();
     return acceptance;
   }
 
