@@ -4,6 +4,7 @@ import {
   comparedExchanges,
   observeAll,
   parse,
+  rabbitMqPolicies,
   sections,
   startActiveMq,
   startLockstep,
@@ -19,7 +20,16 @@ import type { Observation } from './observation.ts';
 const starts: Readonly<Record<Server['name'], () => Promise<RunningServer>>> = {
   Lockstep: startLockstep,
   ActiveMQ: startActiveMq,
-  RabbitMQ: async () => startRabbitMq(null, { exchanges: comparedExchanges }),
+  RabbitMQ: async () => {
+    const server = await startRabbitMq(null, { exchanges: comparedExchanges });
+    try {
+      for (const policy of rabbitMqPolicies) await server.control(...policy);
+    } catch (error) {
+      await server.stop();
+      throw error;
+    }
+    return server;
+  },
 };
 
 /**

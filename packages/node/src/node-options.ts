@@ -49,7 +49,7 @@ export interface BrokerNodeOptions {
   /** Absent: no destination has a policy of its own. */
   readonly destinations?: Pick<
     DestinationPolicies,
-    'policyOf' | 'limitsQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
+    'policyOf' | 'limitsQueues' | 'deletesIdleQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
   >;
   /** Returns the exchanges of the settings in force. Absent: there are none. */
   readonly exchangeNames?: () => ExchangeNames;

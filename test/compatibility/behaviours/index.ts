@@ -6,6 +6,7 @@ import { declaredQueueSection } from './declared-queues.ts';
 import { errorSection } from './errors.ts';
 import { exchangeSection } from './exchanges.ts';
 import { bodySection, headerSection } from './frames.ts';
+import { policySection } from './policies.ts';
 import { queueSection } from './queues.ts';
 import { receiptSection } from './receipts.ts';
 import { relaySection } from './spring-relay.ts';
@@ -31,6 +32,7 @@ export const sections: readonly Section[] = [
   clientHeaderSection,
   declaredQueueSection,
   exchangeSection,
+  policySection,
   relaySection,
 ];
 

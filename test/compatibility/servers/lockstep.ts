@@ -1,6 +1,7 @@
 import { ProcessCluster } from '../../harness/process-cluster.ts';
 import { RawClient } from '../../harness/raw-client.ts';
 import { comparedExchanges } from '../behaviours/exchanges.ts';
+import { lockstepPolicies } from '../behaviours/policies.ts';
 import type { RunningServer } from '../server.ts';
 
 const exchanges = Object.entries({ ...comparedExchanges, 'amq.direct': 'direct', 'amq.fanout': 'fanout' });
@@ -11,6 +12,7 @@ users:
   - name: guest
     password: scrypt$ln=14,r=8,p=1$XY6Agtp5XC0LQsvdHliqmA$lDtxAcWqyePz6ecEWGny+dqdFIt+jsnRefV+wZvYRUk
 exchanges: ${JSON.stringify(exchanges.map(([name, type]) => ({ name, type })))}
+destinations: ${JSON.stringify(lockstepPolicies)}
 `;
 
 /** Starts a broker with one node and its own data directory. */

@@ -1,4 +1,4 @@
-import { DestinationPattern } from '@lockstep/core';
+import { DestinationPattern, parsePolicyPattern } from '@lockstep/core';
 import { coversExchange } from '@lockstep/kernel';
 import { withUserLevel } from '@lockstep/security';
 
@@ -72,11 +72,11 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
 function findPlace(section: EntrySection, entries: readonly SettingsEntry[], pattern: string): number {
-  const index = entries.findIndex(({ name, match }) =>
-    section === 'exchanges'
-      ? coversExchange(String(name), pattern)
-      : typeof match === 'string' && hides(match, pattern),
-  );
+  const index = entries.findIndex(({ name, match, glob }) => {
+    if (section === 'exchanges') return coversExchange(String(name), pattern);
+    if (typeof match !== 'string') return false;
+    return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) : hides(match, pattern);
+  });
   return index === -1 ? entries.length : index;
 }
 

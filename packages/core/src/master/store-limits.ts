@@ -1,3 +1,4 @@
+import { isReadableLength } from '@lockstep/kernel';
 import { isTakeOver } from '../model/commands/format.ts';
 import { isProposedByNode } from '../model/commands/streamed.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -5,8 +6,9 @@ import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf, recordOverheadBytes } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { QueueLimits } from './queue-limits.ts';
+import type { QueueConsumers } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
-import { storeFull, tooLarge } from '../model/refusals.ts';
+import { badDestination, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
@@ -31,11 +33,16 @@ export class StoreLimits {
   #messages = 0;
   #bytes = 0;
 
-  constructor(state: ReplicatedState, options: BrokerOptions, names: DestinationNames) {
+  constructor(
+    state: ReplicatedState,
+    options: BrokerOptions,
+    names: DestinationNames,
+    consumers: () => QueueConsumers,
+  ) {
     this.#state = state;
     this.#options = options;
     this.#reader = new StreamedMessageReader(names);
-    this.#queues = new QueueLimits(state, options);
+    this.#queues = new QueueLimits(state, options, consumers);
   }
 
   /** Returns true if all of these commands may enter the log. Otherwise each must be checked individually. */
@@ -99,6 +106,8 @@ export class StoreLimits {
   refusalOfReceived(message: StreamedMessage): Refusal | null {
     const { messageBytesMax } = this.#options;
     if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
+    // No client could subscribe to it.
+    if (!isReadableLength(message.destination)) return { ...badDestination(message.destination), code: 'too-large' };
     const before = { messages: 0, bytes: 0, queues: new Map() };
     const full = this.#options.hasQueueLimits() ? this.#queues.refusalOfReceived(message) : null;
     return full ?? this.refusalFor(message, before);
@@ -109,9 +118,9 @@ export class StoreLimits {
     return this.#options.hasQueueLimits() ? this.#queues.countFree(queue) : Infinity;
   }
 
-  /** See `QueueLimits.hasCapacity`. */
-  hasCapacity(queue: string): boolean {
-    return this.#queues.hasCapacity(queue);
+  /** See `QueueLimits.misses`. */
+  misses(queue: string, size: number, mayRefuse: boolean): boolean {
+    return this.#queues.misses(queue, size, mayRefuse);
   }
 
   /** Counts the command's message, if it has one, until the command is applied. */

@@ -37,6 +37,8 @@ export const featureLevels = {
   issuerKeys: 5,
   /** The settings have `exchanges`, and links can include them. */
   exchanges: 5,
+  /** Policies have the keys and values that select the behaviour of other brokers. */
+  foreignPolicies: 5,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -142,7 +142,8 @@ export class Deliveries {
     const shownAckId = this.#writer.version === '1.2' ? ackId : null;
     const { exchanges } = subscription;
     const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
-    const destination = address ?? this.#temporary.toClientName(delivery.message.destination);
+    const topic = subscription.showsTopics ? delivery.message.topic : null;
+    const destination = address ?? topic ?? this.#temporary.toClientName(delivery.message.destination);
     writeMessageFrame(
       this.#writer,
       delivery,

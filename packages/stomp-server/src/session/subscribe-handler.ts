@@ -53,7 +53,7 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const request = readSubscribe(frame, this.#context, this.#context.clientId);
+    const request = readSubscribe(frame, this.#context);
     if ('message' in request) return request;
     const { destination, options } = request;
     const refused = this.#context.refuseQueueArguments(frame, destination);
@@ -80,7 +80,7 @@ export class SubscribeHandler {
   }
 
   #addSubscription(
-    { id, destination, mode, prefetchMessages, attributes, options, exchanges }: ParsedSubscribe,
+    { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false }: ParsedSubscribe,
     receipt: string | undefined,
   ): FrameError | null {
     if (this.#context.deliveries.findById(id) !== undefined) {
@@ -108,6 +108,7 @@ export class SubscribeHandler {
     const [isBrowser, source] = [options?.browser, sourceOf(destination, options)];
     const added = new Subscription(byAckId, subscription, id, destination, mode, prefetchBytes, isBrowser, source);
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
+    added.showsTopics = showsTopics;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);
@@ -142,6 +143,11 @@ export class SubscribeHandler {
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
+    // A queue that collects topics belongs to the settings, and stays.
+    if (subscription?.showsTopics === true) {
+      this.#endSubscription(subscription, frame.header('receipt'));
+      return null;
+    }
     if (typeof durableName === 'string') {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);

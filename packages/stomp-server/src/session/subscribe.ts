@@ -21,12 +21,13 @@ import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.t
 import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
+import { findNamedQueue } from './named-queue.ts';
 import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
-import type { SessionNames } from './destination.ts';
 import type { ExchangeDestination } from './exchange-destinations.ts';
 import type { FrameError } from './frame-error.ts';
+import type { SessionContext } from './session-context.ts';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -38,6 +39,8 @@ export interface ParsedSubscribe {
   readonly options: SubscriptionOptions | null;
   /** Absent: the client has not used the name of a declared exchange. */
   readonly exchanges?: readonly ExchangeDestination[];
+  /** See `Subscription.showsTopics`. */
+  readonly showsTopics?: boolean;
 }
 
 type RequestedHeaders = SubscribeHeaders & DurableHeaders;
@@ -51,11 +54,8 @@ const PREFETCH_MESSAGES_MAX = 65_535;
 const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
 
 /** STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. */
-export function readSubscribe(
-  frame: Frame,
-  names: SessionNames,
-  clientId: string | null,
-): ParsedSubscribe | FrameError {
+export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubscribe | FrameError {
+  const { clientId } = context;
   const written = frame.header('destination');
   if (written === undefined) return missingHeader('SUBSCRIBE', 'destination', frame.version);
   const id = frame.header('id') ?? (frame.version === '1.0' ? written : undefined);
@@ -63,19 +63,31 @@ export function readSubscribe(
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
   if ('message' in asked) return asked;
-  const parts = resolveDestinations('SUBSCRIBE', written, names, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+  const parts = resolveDestinations('SUBSCRIBE', written, context, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
   if ('message' in parts) return parts;
-  const destination = toSendDestination(parts);
+  const namedQueue = findNamedQueue(asked, parts, context);
+  if (namedQueue !== null && typeof namedQueue !== 'string') return namedQueue;
+  const destination = namedQueue ?? toSendDestination(parts);
   const attributes = toConsumerAttributes(asked);
   if (attributes !== null && 'message' in attributes) return attributes;
   const durableName = toDurableName(source, asked, clientId, isTopic(destination) ? destination : undefined);
   if (durableName !== null && typeof durableName !== 'string') return durableName;
-  const declares = toQueueDeclaration(asked, destination);
+  const declares = toQueueDeclaration(asked, toSendDestination(parts));
   if (declares !== null && 'message' in declares) return declares;
   const options = toSubscriptionOptions(asked, durableName, declares, destination);
   if (options !== null && 'message' in options) return options;
-  const exchanges = findExchanges('SUBSCRIBE', written, names);
-  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options, exchanges };
+  const exchanges = findExchanges('SUBSCRIBE', written, context);
+  const showsTopics = namedQueue !== null;
+  return {
+    id,
+    destination,
+    mode: asked.ackMode,
+    prefetchMessages: toPrefetch(asked),
+    attributes,
+    options,
+    exchanges,
+    showsTopics,
+  };
 }
 
 function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {
