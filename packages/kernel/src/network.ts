@@ -104,8 +104,11 @@ export interface Connection {
   /** Applies back-pressure to the peer: no `data` until `resume`. */
   pause(): void;
   resume(): void;
-  /** Sends buffered data, then the end of the stream. Data still arrives until the peer ends its side too. */
-  end(): void;
+  /**
+   * Sends buffered data, then the end of the stream. Data still arrives until the peer ends its side too. `reason`: why
+   * this side gives the peer up, in at most 123 bytes. Only a WebSocket can pass it on.
+   */
+  end(reason?: string): void;
   /** Discards buffered data and closes immediately. */
   destroy(): void;
 }

@@ -181,10 +181,12 @@ export class WebSocketConnection implements Connection {
     if (!this.#isPaused) this.#webSocket.resume();
   }
 
-  end(): void {
+  end(reason?: string): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    this.#webSocket.close(this.#isTooLong ? TOO_LONG : NORMAL);
+    // Some clients do not reconnect after a normal closure.
+    const code = reason === undefined ? NORMAL : GOING_AWAY;
+    this.#webSocket.close(this.#isTooLong ? TOO_LONG : code, reason);
     if (this.#isClosed) setImmediate(() => this.#reportClose());
   }
 

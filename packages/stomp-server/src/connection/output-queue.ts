@@ -42,6 +42,7 @@ export class OutputQueue {
   #owner: Subscription | null = null;
   #ownedBytes = 0;
   #state: 'open' | 'ending' | 'ended' = 'open';
+  #endReason: string | undefined;
   #isClosed = false;
 
   constructor(connection: Connection, writer: FrameWriter, session: Session) {
@@ -109,13 +110,14 @@ export class OutputQueue {
     while (this.#waitingBytes > 0 && this.#connectionBytes < WINDOW_BYTES) this.#fillWindow();
     if (this.#state === 'ending' && this.#waitingBytes === 0) {
       this.#state = 'ended';
-      this.#connection.end();
+      this.#connection.end(this.#endReason);
     }
     this.#settleSent();
   }
 
-  /** Ends the connection after the remaining output. */
-  end(): void {
+  /** Ends the connection after the remaining output. See `Connection.end` for `reason`. */
+  end(reason?: string): void {
+    this.#endReason = reason;
     if (this.#state === 'open') this.#state = 'ending';
     this.flush();
   }

@@ -1,6 +1,7 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import { mayRead } from '../access.ts';
 import { FrameParser, FrameWriter, StompError } from '../codec/index.ts';
+import { missedHeartBeats } from '../session/frame-error.ts';
 import { Session } from '../session/session.ts';
 import { ClientAdmission } from './client-admission.ts';
 import { FrameQueue } from './frame-queue.ts';
@@ -11,8 +12,9 @@ import { OutputQueue } from './output-queue.ts';
 import { SessionDeadlines } from './session-deadlines.ts';
 import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
-import type { Connection, ConnectionHandlers, LogFields, NetworkError } from '@lockstep/kernel';
+import type { Connection, ConnectionHandlers, NetworkError } from '@lockstep/kernel';
 import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
+import type { FrameError } from '../session/frame-error.ts';
 import type { HeartBeat } from './heart-beats.ts';
 import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
 
@@ -222,7 +224,7 @@ export class StompConnection implements SessionEndpoint {
       },
       onSilent: (silentMs) => {
         // A client need not send anything after its DISCONNECT.
-        if (!this.#session.isFinishing) this.#dropSilent({ silentMs: Math.round(silentMs) });
+        if (!this.#session.isFinishing) this.#endSilent(missedHeartBeats(heartBeat.receiveMs), silentMs);
       },
     });
   }
@@ -254,13 +256,21 @@ export class StompConnection implements SessionEndpoint {
       session: this.#session,
       flushOutput: () => this.#flushOutput(),
       hasOverdueHeartBeats: () => this.#heartBeats?.isOverdue === true,
-      onSilent: () => this.#dropSilent({ reason: 'another connection takes over its client-id' }),
+      onSilent: () => this.#dropUnreachable(),
     });
     this.#probe.start();
   }
 
-  #dropSilent(fields: LogFields): void {
-    this.#log('warn', 'client silent: connection closed', fields);
+  /** The client's timers may only be slow, as in a browser's hidden tab, so it learns why its session ends. */
+  #endSilent(fault: FrameError, silentMs: number): void {
+    this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
+    this.#frameQueue.processRemaining();
+    this.#session.failSilent(fault);
+    this.#advanceClose(fault.message);
+  }
+
+  #dropUnreachable(): void {
+    this.#log('warn', 'client silent: connection closed', { reason: 'another connection takes over its client-id' });
     if (!this.hasUnrepeatableOutput) return this.destroy();
     // The client may only be too busy with its messages, and read the rest later.
     this.#frameQueue.processRemaining();
@@ -348,8 +358,8 @@ export class StompConnection implements SessionEndpoint {
     if (!this.#isReading) this.resume();
   }
 
-  /** Ends the connection step by step, as far as its session has ended. */
-  #advanceClose(): void {
+  /** Ends the connection step by step, as far as its session has ended. `silence`: why the client counts as dead. */
+  #advanceClose(silence?: string): void {
     if (this.#state === 'lingering' || this.#state === 'closed' || this.#link !== null) return;
     this.#parser.close();
     if (!this.#session.isOver) {
@@ -360,11 +370,12 @@ export class StompConnection implements SessionEndpoint {
     }
     this.#state = 'lingering';
     const { refusal } = this.#session;
-    if (refusal !== null) this.#log('info', 'client refused, connection closed', { refusal });
+    if (refusal !== null && silence === undefined) this.#log('info', 'client refused, connection closed', { refusal });
     this.#stopServing();
-    this.#output.end();
+    this.#output.end(silence);
     this.#setReading(true);
-    this.#lingering.begin(this.#isStopping && !this.hasUnrepeatableOutput ? 0 : this.#output.totalBytes);
+    const isHurried = this.#isStopping || silence !== undefined;
+    this.#lingering.begin(isHurried && !this.hasUnrepeatableOutput ? 0 : this.#output.totalBytes);
   }
 
   /** Cancels all timers and stops processing frames. */

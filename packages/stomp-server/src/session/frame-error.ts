@@ -76,6 +76,14 @@ export function invalidFrame({ code, message }: StompError): FrameError {
     : { message, hint: `The limit is ${limit} in the configuration of this node.` };
 }
 
+/** The ERROR for a client whose heart-beats have stopped. Its message also fits into a WebSocket's Close frame. */
+export function missedHeartBeats(promisedMs: number): FrameError {
+  return {
+    message: `No heart-beat for ${promisedMs * 2} ms: the client has promised one every ${promisedMs} ms`,
+    hint: "Send heart-beats also while the program is busy, or promise a longer interval in CONNECT. Browsers slow down the timers of hidden tabs: with stompjs, set heartbeatStrategy to 'worker'.",
+  };
+}
+
 /** The ERROR for a client that has left a transaction open. */
 export function idleTransaction(id: string, ageMs: number): FrameError {
   return {

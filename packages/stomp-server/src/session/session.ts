@@ -160,6 +160,12 @@ export class Session {
     if (!this.isFinishing) this.#finish({ fault, receipt, how: 'clean' });
   }
 
+  /** Ends the session of a client that may be dead: at once, as after a lost connection, but with an ERROR. */
+  failSilent(fault: FrameError): void {
+    this.#ending ??= { fault, receipt: undefined, how: 'lost' };
+    this.finishNow();
+  }
+
   /** The client has closed its side of the connection. */
   handleInputEnd(insideFrame: boolean): void {
     if (this.isFinishing) return;

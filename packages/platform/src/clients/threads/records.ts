@@ -13,6 +13,7 @@ export const ToThread = {
   uncork: 4,
   pause: 5,
   resume: 6,
+  /** With the reason, if there is one. */
   end: 7,
   destroy: 8,
   isAnswering: 9,

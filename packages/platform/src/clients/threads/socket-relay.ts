@@ -85,7 +85,7 @@ export class SocketRelay {
       case ToThread.isAnswering:
         return void connection.isAnswering!().then((isAnswering) => this.#tell(ToMain.answering, Number(isAnswering)));
       case ToThread.end:
-        return connection.end();
+        return connection.end(typeof content === 'string' ? content : undefined);
       case ToThread.destroy:
         return connection.destroy();
     }

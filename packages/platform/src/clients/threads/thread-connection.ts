@@ -98,10 +98,11 @@ export class ThreadConnection implements Connection {
     else this.#resumeSocket();
   }
 
-  end(): void {
+  end(reason?: string): void {
     if (!this.#isWritable) return;
     this.#isWritable = false;
-    this.#tell(ToThread.end);
+    if (reason === undefined) this.#tell(ToThread.end);
+    else if (this.#closed === null) this.#channel.addObject(ToThread.end, this.#id, reason);
   }
 
   destroy(): void {
