@@ -2,6 +2,11 @@
 export interface MessageSchedule {
   /** Delay in milliseconds after the message was sent, or after the time given by `cron`. */
   readonly delayMs: number;
+  /**
+   * In a new message only: the time of its first delivery, in milliseconds since the epoch. `withTimestamp` turns it
+   * into `delayMs`, which is 0 until then.
+   */
+  readonly dueAtMs?: number;
   /** Milliseconds between repetitions. */
   readonly periodMs: number;
   /** Number of repetitions after the first delivery. */
@@ -71,6 +76,15 @@ export function withTimestamp(
   // An explicit request for persistence only matters for messages that expire.
   if (lifeMs === Infinity && (attributes === null || attributes === persistentAttributes)) return null;
   const requested = attributes ?? noAttributes;
+  if (requested.schedule?.dueAtMs !== undefined) {
+    const { dueAtMs, ...schedule } = requested.schedule;
+    const waitMs = Math.max(0, dueAtMs - timestampMs);
+    const delayed = { ...requested, expiresAtMs: 0, schedule: { ...schedule, delayMs: waitMs } };
+    const stamped = withTimestamp(delayed, timestampMs, lifeMs)!;
+    // A sender that names both times means both as they are.
+    const endMs = Math.min(requested.expiresAtMs || Infinity, stamped.expiresAtMs || Infinity);
+    return { ...stamped, expiresAtMs: endMs === Infinity ? 0 : endMs };
+  }
   const delayMs = requested.schedule?.delayMs ?? 0;
   if (requested.ttlMs === 0 && lifeMs === Infinity && delayMs === 0) return attributes;
   // A lifetime begins with the first possible delivery, even if the sender gave an expiry time.

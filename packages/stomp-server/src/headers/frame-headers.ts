@@ -29,6 +29,7 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
     'text of up to 255 bytes',
     'Identifies the client. Only one connection at a time can use it. Durable subscriptions belong to it.',
   ),
+  documented('request-id', 'text', 'ActiveMQ and Artemis: CONNECTED has this value as `response-id`.'),
   receipt,
 ];
 
@@ -57,7 +58,7 @@ export const subscribeFrame: readonly HeaderRule<unknown>[] = [
 ];
 
 export const unsubscribeFrame: readonly HeaderRule<unknown>[] = [
-  documented('id', 'text', 'The subscription that ends. An unknown `id` has no effect.'),
+  documented('id', 'text', 'The subscription that ends. If none has this `id`, those with this `destination` end. Any other `id` has no effect.'),
   documented('destination', 'a name', 'STOMP 1.0: identifies the subscription instead of `id`.'),
   receipt,
 ];
@@ -112,6 +113,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['session', "Identifies the connection, also in the broker's log."],
       ['server', '`lockstep/` and the version of the program.'],
       ['heart-beat', 'The intervals at which the broker sends heart-beats and expects them, in milliseconds.'],
+      ['response-id', '`request-id` of CONNECT, if it has one.'],
       ['failover', 'A URI with all nodes, for clients that support fail-over.'],
     ],
   ],

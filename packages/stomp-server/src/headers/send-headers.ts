@@ -14,6 +14,12 @@ const repeat: HeaderType<number> = {
   parse: (value) => (value.trim() === '-1' ? Infinity : millisecondsType.parse(value)),
 };
 
+/** Artemis ignores times below 0. */
+const timeOrNone: HeaderType<number> = {
+  allowed: millisecondsType.allowed,
+  parse: (value) => (/^ *-\d+ *$/.test(value) ? 0 : millisecondsType.parse(value)),
+};
+
 export interface SendHeaders {
   readonly isPersistent: boolean | null;
   readonly priority: number | null;
@@ -21,6 +27,7 @@ export interface SendHeaders {
   readonly ttlMs: number;
   readonly expirationMs: number;
   readonly delayMs: number;
+  readonly dueAtMs: number;
   readonly periodMs: number;
   /** Infinity: no limit. */
   readonly repeat: number;
@@ -66,6 +73,12 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     0,
     'Delay before the message can be delivered. Its lifetime begins afterwards.',
   ),
+  dueAtMs: headerRule(
+    ['AMQ_SCHEDULED_TIME', '_AMQ_SCHED_DELIVERY'],
+    timeOrNone,
+    0,
+    'Artemis: when the message can be delivered, in milliseconds since 1970; 0: at once. It replaces `AMQ_SCHEDULED_DELAY`.',
+  ),
   periodMs: headerRule('AMQ_SCHEDULED_PERIOD', millisecondsType, 0, 'The interval between repetitions.'),
   repeat: headerRule('AMQ_SCHEDULED_REPEAT', repeat, 0, 'Number of repetitions after the first delivery.'),
   cron: headerRule(
@@ -75,7 +88,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     'When the message is sent, as the five fields of a crontab, in UTC.',
   ),
   group: headerRule(
-    'JMSXGroupID',
+    ['JMSXGroupID', '_AMQ_GROUP_ID'],
     textType(),
     '',
     'Messages with the same value go to one consumer, in order: see [message groups](../clients/queues.md#message-groups).',
@@ -97,7 +110,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
 /** Headers of a message that belongs to a group. */
 export const groupHeaders: HeaderTable<{ readonly groupSequence: number }> = {
   groupSequence: headerRule(
-    'JMSXGroupSeq',
+    ['JMSXGroupSeq', '_AMQ_GROUP_SEQUENCE'],
     integerType(-INT_MAX, INT_MAX),
     0,
     'With `JMSXGroupID`: the number of the message in its group. A number below 0 closes the group.',

@@ -65,6 +65,8 @@ export const durableHeaders: HeaderTable<DurableHeaders> = {
 export interface SubscribeHeaders {
   readonly ackMode: AckMode;
   readonly prefetchCount: number | null;
+  /** -1: no limit. */
+  readonly windowBytes: number | null;
   readonly selector: string;
   readonly isBrowser: boolean;
   readonly priority: number;
@@ -92,6 +94,11 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     ['prefetch-count', 'activemq.prefetchSize', 'prefetchSize'],
     integerType(0, 999_999_999_999_999),
     'Maximum number of unacknowledged messages; 1,000 by default. 0: no limit on their number with `ack:client`, otherwise 1,000. Their total size is always limited.',
+  ),
+  windowBytes: optionalHeader(
+    'consumer-window-size',
+    { ...integerType(-1, INT_MAX), allowed: 'a number of bytes, or -1' },
+    'Artemis: no further message is delivered while the unacknowledged ones have this size. 0: one message at a time; -1: like `prefetch-count:0`.',
   ),
   selector: headerRule(
     ['selector', 'activemq.selector'],

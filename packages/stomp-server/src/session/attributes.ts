@@ -31,6 +31,8 @@ const ATTRIBUTE_NAMES = [
   'priority',
   'expires',
   'AMQ_SCHEDULED_DELAY',
+  'AMQ_SCHEDULED_TIME',
+  '_AMQ_SCHED_DELIVERY',
   'AMQ_SCHEDULED_PERIOD',
   'AMQ_SCHEDULED_REPEAT',
   'AMQ_SCHEDULED_CRON',
@@ -106,11 +108,12 @@ function shortest(firstMs: number, secondMs: number): number {
   return firstMs === 0 || secondMs === 0 ? firstMs + secondMs : Math.min(firstMs, secondMs);
 }
 
-type ScheduleHeaders = Pick<SendHeaders, 'delayMs' | 'periodMs' | 'repeat' | 'cron'>;
+type ScheduleHeaders = Pick<SendHeaders, 'delayMs' | 'dueAtMs' | 'periodMs' | 'repeat' | 'cron'>;
 
 /** When and how often the message is sent; null: once, immediately. */
 function toSchedule({
   delayMs,
+  dueAtMs,
   periodMs,
   repeat,
   cron: written,
@@ -127,12 +130,15 @@ function toSchedule({
       hint: 'AMQ_SCHEDULED_PERIOD is the time between two repetitions, in milliseconds.',
     };
   }
+  if (dueAtMs > 0 && cron !== '') {
+    return {
+      message: 'SEND: AMQ_SCHEDULED_CRON together with a time of delivery',
+      hint: 'Leave out either AMQ_SCHEDULED_CRON, or AMQ_SCHEDULED_TIME and _AMQ_SCHED_DELIVERY.',
+    };
+  }
+  const series = { periodMs, repeat: repeat === Infinity ? endlessRepeat : repeat, cron };
+  if (dueAtMs > 0) return { ...series, delayMs: 0, dueAtMs };
   if (delayMs + periodMs === 0 && cron === '') return null;
-  return {
-    // As in ActiveMQ, the first run without a delay of its own comes after one period.
-    delayMs: delayMs === 0 && cron === '' ? periodMs : delayMs,
-    periodMs,
-    repeat: repeat === Infinity ? endlessRepeat : repeat,
-    cron,
-  };
+  // As in ActiveMQ, the first run without a delay of its own comes after one period.
+  return { ...series, delayMs: delayMs === 0 && cron === '' ? periodMs : delayMs };
 }

@@ -16,6 +16,8 @@ export interface ConnectRequest {
   /** The name of the link if the client is another logical broker; otherwise null. */
   readonly link: string | null;
   readonly receipt: string | undefined;
+  /** ActiveMQ and Artemis return it in CONNECTED. */
+  readonly requestId: string | undefined;
 }
 
 /** STOMP 1.2, CONNECT or STOMP Frame: the first frame of a connection. */
@@ -44,6 +46,7 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
     clientId: clientId === '' ? null : clientId,
     link,
     receipt: frame.header('receipt'),
+    requestId: frame.header('request-id'),
   };
 }
 
@@ -131,6 +134,7 @@ export function writeConnected(
   writer.header('session', session);
   writer.header('server', self.server);
   writer.header('heart-beat', `${heartBeat.sendMs},${heartBeat.receiveMs}`);
+  if (request.requestId) writer.header('response-id', request.requestId);
   const failover = self.failover();
   if (Buffer.byteLength(failover) <= FAILOVER_BYTES_MAX) writer.header('failover', failover);
   writer.end();

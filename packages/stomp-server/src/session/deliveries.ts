@@ -57,7 +57,6 @@ export class Deliveries {
     return this.#byNumber.get(number);
   }
 
-  /** STOMP 1.0, UNSUBSCRIBE: a destination can identify a subscription, too. */
   findByDestination(destination: string): Subscription | undefined {
     for (const subscription of this.#byId.values()) if (subscription.destination === destination) return subscription;
     return undefined;

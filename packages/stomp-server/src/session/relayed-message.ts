@@ -106,7 +106,7 @@ function removeAll(search: HeaderSearch, block: Uint8Array, version: StompVersio
 function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): MessageAttributes | null {
   const hasOwnExpiry = isRabbit || frame.header('expires') !== undefined;
   const isIgnored = (name: string): boolean =>
-    name.startsWith('AMQ_SCHEDULED_') || (hasOwnExpiry && lifetimeHeaders.has(name));
+    name.startsWith('AMQ_SCHEDULED_') || name === '_AMQ_SCHED_DELIVERY' || (hasOwnExpiry && lifetimeHeaders.has(name));
   const read = readSendAttributes({
     command: frame.command,
     body: frame.body,

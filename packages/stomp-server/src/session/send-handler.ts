@@ -178,7 +178,7 @@ export class SendHandler {
 
 /** The routing type, which applies only to a destination without a prefix. */
 function routingOf(frame: Frame, written: string): string | undefined {
-  return hasPrefix(written) ? undefined : frame.header('destination-type');
+  return hasPrefix(written) ? undefined : frame.header('destination-type') || frame.header('subscription-type');
 }
 
 function forgedSender(sender: string, user: string | null): FrameError {

@@ -1,5 +1,5 @@
 import { splitComposite } from '@lockstep/core';
-import { durableQueueName, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
+import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
@@ -7,6 +7,7 @@ import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { Subscription } from './subscription.ts';
+import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import type { SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../broker-port.ts';
 import type { Frame } from '../codec/index.ts';
@@ -29,6 +30,8 @@ export class SubscribeHandler {
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
   readonly #replySubscriptions = new Map<string, Subscription>();
+  /** The destinations as the client wrote them. */
+  readonly #written = new Map<Subscription, string>();
   /** The names of the durable subscriptions. */
   readonly #durableNames = new Map<Subscription, string>();
   /**
@@ -61,8 +64,10 @@ export class SubscribeHandler {
     const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const fault = this.#addSubscription(request, frame.header('receipt'));
+    if (fault !== null) return fault;
+    this.#written.set(this.#context.deliveries.findById(request.id)!, frame.header('destination')!);
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
-    if (fault !== null || options?.browser === true || splitComposite(destination).some(isDurableQueue)) return fault;
+    if (options?.browser === true || splitComposite(destination).some(isDurableQueue)) return null;
     this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
     return null;
   }
@@ -73,14 +78,14 @@ export class SubscribeHandler {
    */
   awaitReplies(id: string, destination: string): FrameError | null {
     if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
-    const request = { prefetchMessages: PREFETCH_MESSAGES_DEFAULT, attributes: null, options: null };
+    const request = { prefetchMessages: PREFETCH_MESSAGES_DEFAULT, prefetchBytes: Infinity, attributes: null, options: null };
     const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
     if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
     return fault;
   }
 
   #addSubscription(
-    { id, destination, mode, prefetchMessages, attributes, options }: ParsedSubscribe,
+    { id, destination, mode, prefetchMessages, prefetchBytes: askedBytes, attributes, options }: ParsedSubscribe,
     receipt: string | undefined,
   ): FrameError | null {
     if (this.#context.deliveries.findById(id) !== undefined) {
@@ -90,7 +95,7 @@ export class SubscribeHandler {
       return { message: `SUBSCRIBE: more than ${this.#context.limits.subscriptions} subscriptions on one connection` };
     }
     const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
-    const prefetchBytes = Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left));
+    const prefetchBytes = Math.min(askedBytes, Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left)));
     const request = {
       type: 'subscribe' as const,
       session: this.#context.id,
@@ -136,11 +141,12 @@ export class SubscribeHandler {
   unsubscribe(frame: Frame): FrameError | null {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
-    const subscription = this.#findSubscription(id);
+    const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
     const topic = subscription?.destination ?? this.#topicOf(destination);
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
+    for (const other of others) this.#endSubscription(other, undefined);
     if (typeof durableName === 'string') {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);
@@ -170,14 +176,21 @@ export class SubscribeHandler {
     }
   }
 
-  /** STOMP 1.0, UNSUBSCRIBE: a destination can identify a subscription, too. */
-  #findSubscription(id: string | undefined): Subscription | undefined {
-    if (id === undefined) return undefined;
+  /**
+   * A destination can identify subscriptions, too: in STOMP 1.0 (UNSUBSCRIBE) the first one, and in later versions all,
+   * for programs that pass it to their library in place of the id.
+   */
+  #findSubscriptions(id: string): readonly Subscription[] {
     const { deliveries, writer, temporary } = this.#context;
     const subscription = deliveries.findById(id);
-    if (subscription !== undefined || writer.version !== '1.0') return subscription;
-    const resolved = resolveDestination('SUBSCRIBE', id, temporary);
-    return typeof resolved === 'string' ? deliveries.findByDestination(resolved) : undefined;
+    if (subscription !== undefined) return [subscription];
+    const isOld = writer.version === '1.0';
+    // An id such as `1` must not end a subscription to `/queue/1`.
+    const resolved = isOld || hasPrefix(id) ? resolveDestination('SUBSCRIBE', id, unresolvedTemporaryNames) : null;
+    const found = [...deliveries.all()].filter(
+      (one) => this.#written.get(one) === id || temporary.toClientName(one.destination) === resolved,
+    );
+    return isOld ? found.slice(0, 1) : found;
   }
 
   #topicOf(written: string | undefined): string | undefined {
@@ -206,6 +219,7 @@ export class SubscribeHandler {
     if (isLast) this.#context.temporary.setSubscribed(destination, false);
     this.#replySubscriptions.delete(destination);
     this.#durableNames.delete(subscription);
+    this.#written.delete(subscription);
     if (!subscription.awaitsOutput) return this.#submitUnsubscribe(subscription, receipt);
     this.#unsubscribing.set(subscription, receipt);
     this.#context.events.onUnsubscribeWaiting?.();

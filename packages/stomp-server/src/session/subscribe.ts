@@ -33,6 +33,8 @@ export interface ParsedSubscribe {
   readonly destination: string;
   readonly mode: AckMode;
   readonly prefetchMessages: number;
+  /** The limit that the client asks for; Infinity: none. */
+  readonly prefetchBytes: number;
   readonly attributes: ConsumerAttributes | null;
   readonly options: SubscriptionOptions | null;
 }
@@ -71,12 +73,17 @@ export function readSubscribe(
   if (declares !== null && 'message' in declares) return declares;
   const options = toSubscriptionOptions(asked, durableName, declares, destination);
   if (options !== null && 'message' in options) return options;
-  return { id, destination, mode: asked.ackMode, prefetchMessages: toPrefetch(asked), attributes, options };
+  return { id, destination, mode: asked.ackMode, ...toPrefetch(asked), attributes, options };
 }
 
-function toPrefetch({ prefetchCount, ackMode }: RequestedHeaders): number {
-  if (prefetchCount === 0 && ackMode !== 'auto') return PREFETCH_MESSAGES_UNLIMITED;
-  return Math.min(prefetchCount ?? 0, PREFETCH_MESSAGES_MAX) || PREFETCH_MESSAGES_DEFAULT;
+function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {
+  const { prefetchCount, windowBytes, ackMode } = asked;
+  if (windowBytes === 0) return { prefetchMessages: 1, prefetchBytes: Infinity };
+  const prefetchBytes = windowBytes === null || windowBytes === -1 ? Infinity : windowBytes;
+  // A window in bytes replaces the default number.
+  const count = prefetchCount ?? (windowBytes === null ? PREFETCH_MESSAGES_DEFAULT : 0);
+  const unlimited = ackMode === 'auto' ? PREFETCH_MESSAGES_DEFAULT : PREFETCH_MESSAGES_UNLIMITED;
+  return { prefetchMessages: Math.min(count, PREFETCH_MESSAGES_MAX) || unlimited, prefetchBytes };
 }
 
 /** More than the delivery count of any message. */
