@@ -260,7 +260,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
       this.#subscriptions.deliver(new IncomingMessage(frame, subscription, this.#epoch, this));
     } else {
       const error = toClientError(frame);
-      this.#requests.refuse(frame.header('receipt-id'), error);
+      if (error.code === 'refused') this.#requests.refuse(frame.header('receipt-id'), error);
       this.#connection?.destroy();
       this.#handleLoss(error);
     }

@@ -310,6 +310,8 @@ export function toClientError(frame: Frame): StompClientError {
   if (frame.command !== 'ERROR') return new StompClientError('refused', `unexpected frame ${frame.command}`);
   const [line = '', ...hint] = new TextDecoder().decode(frame.body).trim().split('\n');
   const message = refusalText(frame.header('message') ?? '', line);
+  // Lockstep has given up the connection, and has refused no frame.
+  if (message.startsWith('No heart-beat for ')) return new StompClientError('lost', message);
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
