@@ -102,6 +102,7 @@ export {
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from './names/reserved-names.ts';
+export { mayBeQualified, qualifiedTopicOf, splitQualifiedName } from './names/qualified-names.ts';
 export { formatAddress, isLoopback, NetworkError } from './network.ts';
 export type {
   Address,

@@ -183,6 +183,10 @@ export class SessionHost implements BrokerPort {
 
   readonly durableChange: BrokerPort['durableChange'] = (...args) => this.#broker.edge.durableChange(...args);
 
+  needsLiteralName(destination: string): boolean {
+    return this.#broker.edge.needsLiteralName(destination);
+  }
+
   callWhenNotFull(endpoint: SessionEndpoint, destination: string): void {
     this.#pausedReaders.waitForQueue(endpoint, destination);
     this.#turnEnd.add(this.#pausedReaders);

@@ -38,6 +38,10 @@ class EndedSessions implements BrokerPort {
   policyOf(): typeof defaultPolicy {
     return defaultPolicy;
   }
+  needsLiteralName(): boolean {
+    return false;
+  }
+
   durableChange(): 'new' {
     return 'new';
   }

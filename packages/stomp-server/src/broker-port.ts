@@ -68,6 +68,8 @@ export interface BrokerPort {
    * has none.
    */
   durableChange(request: SubscribeRequest, clientId: string): DurableChange;
+  /** Whether messages for a name of the form `A::Q` must go to that very name, and not to the queue `Q`. */
+  needsLiteralName(destination: string): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -22,6 +22,7 @@ const kept = { 'auto-delete': 'false', ...named };
 const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   ackMode: ['client', { 'prefetch-count': '0' }],
   prefetchCount: ['7'],
+  windowBytes: ['0'],
   selector: ['a = 1'],
   isBrowser: ['true'],
   priority: ['3'],
@@ -53,6 +54,7 @@ const send: Samples<typeof sendHeaders & typeof groupHeaders & typeof routingHea
   ttlMs: ['5'],
   expirationMs: ['5'],
   delayMs: ['5'],
+  dueAtMs: ['5'],
   periodMs: ['5', { AMQ_SCHEDULED_REPEAT: '3' }],
   repeat: ['3', { AMQ_SCHEDULED_PERIOD: '5' }],
   cron: ['* * * * *'],

@@ -105,6 +105,10 @@ export class FuzzBroker implements BrokerPort {
     return this.#random.pick(['new', 'none', 'replaced']);
   }
 
+  needsLiteralName(): boolean {
+    return this.#random.pick([false, true]);
+  }
+
   attach(session: SessionId, endpoint: SessionEndpoint): void {
     check(!this.#clients.has(session) && !this.#gone.has(session), 'a session attaches only once');
     const numbers = { lastToken: 0, lastSubscription: 0 };

@@ -1,4 +1,4 @@
-import { durableQueueName, virtualTopicOf } from '@lockstep/kernel';
+import { durableQueueName, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
@@ -22,7 +22,7 @@ export function boundQueueOf(
   }
   const declared = session.declared?.get(destination);
   if (declared !== undefined) return { ...requestDeclaration(declared), attributes };
-  const topic = virtualTopicOf(destination);
+  const topic = virtualTopicOf(destination) ?? (options?.bindsQualified === true ? qualifiedTopicOf(destination) : null);
   if (topic === null) return null;
   return {
     ...requestDeclaration({ kind: 'binding', queue: destination, topic, selector: '', notFrom: '' }),

@@ -1,9 +1,11 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
+import { isDurableQueue } from '@lockstep/kernel';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerEffect, StoredDelivery } from '../model/effects.ts';
+import { hasFeature } from '../model/features.ts';
 import { notUnacknowledged, overloaded } from '../model/refusals.ts';
 import type { Refusal, Request } from '../model/requests.ts';
 import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '../model/status.ts';
@@ -279,6 +281,18 @@ export class Edge {
     const known = bound === null ? undefined : this.#parts.state.declarations.get(bound.destination);
     if (bound === null || known === undefined) return 'new';
     return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';
+  }
+
+  /**
+   * Whether messages for `/queue/A::Q` or `/topic/A::Q` must go to that very name, because some of its subscribers do
+   * not consume `/queue/Q`: those at nodes of earlier versions, and durable subscriptions.
+   */
+  needsLiteralName(destination: string): boolean {
+    const { options, state } = this.#parts;
+    if (!hasFeature(options, 'qualifiedNames')) return true;
+    for (const { queue, topic } of state.declarations.matching(destination))
+      if (isDurableQueue(queue) && splitComposite(topic).includes(destination)) return true;
+    return false;
   }
 
   /** Describes the subscriptions of this node's sessions to that destination (null: to any), in no particular order. */

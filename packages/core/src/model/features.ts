@@ -35,6 +35,8 @@ export const featureLevels = {
   userDestinations: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
+  /** Subscribers of Artemis' `A::Q` also consume `/queue/Q`, so that a SEND to `A::Q` can go there. */
+  qualifiedNames: 5,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -43,6 +43,8 @@ export interface SubscriptionOptions {
    * declared.
    */
   readonly declares?: QueueDeclaration;
+  /** Binds each queue of the subscription that has a `qualifiedTopicOf` to that topic. */
+  readonly bindsQualified?: boolean;
   /**
    * The login that becomes the owner of the durable subscription if it has none; empty: clients without a login.
    * Absent: ownership is not checked.

@@ -1,5 +1,5 @@
 import { isComposite, splitComposite } from '@lockstep/core';
-import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
+import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic, mayBeQualified } from '@lockstep/kernel';
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
@@ -9,6 +9,7 @@ import { resolveDestinations, toSendDestination, resolveDestination } from './de
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from './job-command.ts';
 import { envelopeOfSend } from './message-frame.ts';
+import { toQualifiedTargets } from './qualified-names.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
@@ -17,6 +18,9 @@ import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';
 import type { TemporaryNames } from './temporary-destinations.ts';
+
+/** No permissions have this generation, so the destination is resolved again. */
+const NOT_CACHED = -1;
 
 const REPLY_TO = new HeaderSearch('reply-to');
 
@@ -63,7 +67,7 @@ export class SendHandler {
       this.#lastWritten = written;
       this.#lastRouting = routing;
       this.#lastResolved = resolved;
-      this.#lastGeneration = access.generation;
+      this.#lastGeneration = mayBeQualified(written) ? NOT_CACHED : access.generation;
       this.#isJobCommand = parts.includes(jobCommandTopic);
     }
     const destination = this.#lastResolved;
@@ -172,7 +176,8 @@ export class SendHandler {
   #resolveDestinations(frame: Frame, written: string, temporary: TemporaryNames): readonly string[] | FrameError {
     const asked = readHeaders(frame, routingHeaders);
     if ('message' in asked) return asked;
-    return resolveDestinations('SEND', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+    const parts = resolveDestinations('SEND', written, temporary, asked.routing === 'MULTICAST' ? 'topic' : 'queue');
+    return 'message' in parts || !mayBeQualified(written) ? parts : toQualifiedTargets(parts, this.#context);
   }
 }
 

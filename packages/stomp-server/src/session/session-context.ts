@@ -28,7 +28,7 @@ export interface SessionOptions {
 
 export type SessionBroker = Pick<
   BrokerPort,
-  'submit' | 'appliedPosition' | 'durableChange' | 'policyOf' | 'sendStatusOf'
+  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'policyOf' | 'sendStatusOf'
 >;
 
 /** Tells a session's connection of the changes that need a socket or a timer. */

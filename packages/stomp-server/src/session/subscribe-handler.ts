@@ -5,6 +5,7 @@ import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
+import { withQualifiedSources } from './qualified-names.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { Subscription } from './subscription.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
@@ -56,8 +57,10 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const request = readSubscribe(frame, this.#context.temporary, this.#context.clientId);
-    if ('message' in request) return request;
+    const parsed = readSubscribe(frame, this.#context.temporary, this.#context.clientId);
+    if ('message' in parsed) return parsed;
+    const written = frame.header('destination')!;
+    const request = withQualifiedSources(parsed, written, this.#context);
     const { destination, options } = request;
     const refused = this.#context.refuseQueueArguments(frame, destination);
     if (refused !== null) return refused;
@@ -65,7 +68,7 @@ export class SubscribeHandler {
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const fault = this.#addSubscription(request, frame.header('receipt'));
     if (fault !== null) return fault;
-    this.#written.set(this.#context.deliveries.findById(request.id)!, frame.header('destination')!);
+    this.#written.set(this.#context.deliveries.findById(request.id)!, written);
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
     if (options?.browser === true || splitComposite(destination).some(isDurableQueue)) return null;
     this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);

@@ -41,6 +41,10 @@ export class ScriptedBroker implements BrokerPort {
     return defaultPolicy;
   }
 
+  needsLiteralName(): boolean {
+    return false;
+  }
+
   durableChange(): DurableChange {
     return this.change;
   }

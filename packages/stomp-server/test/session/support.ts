@@ -118,7 +118,8 @@ export class SessionBench {
   }
 
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
-  readonly durableChange = (): 'new' => 'new';
+  durableChange = (): 'new' | 'none' => 'new';
+  needsLiteralName = (): boolean => false;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */

@@ -1,0 +1,29 @@
+// Artemis' fully qualified queue names: `ADDRESS::QUEUE`.
+import { bareName, hasPrefix, isNamedDestination, isNamedQueue, topicNamed } from './destination-name.ts';
+
+/** The bare names in a qualified name. */
+export interface QualifiedName {
+  /** It can be empty, or a pattern. */
+  readonly address: string;
+  readonly queue: string;
+}
+
+/** False if a client's destination is meant literally. Artemis' clients write no prefixes, and other clients do. */
+export function mayBeQualified(written: string): boolean {
+  return written.includes('::') && !written.split(',').some((part) => hasPrefix(part.trim()));
+}
+
+/** Splits `/queue/A::Q` or `/topic/A::Q`. Null: the name has another form, or a wildcard for other than its last level. */
+export function splitQualifiedName(name: string): QualifiedName | null {
+  if (!name.includes('::') || !isNamedDestination(name)) return null;
+  const [address = '', queue = '', ...rest] = bareName(name).split('::');
+  if (queue === '' || rest.length > 0 || /(?:^|\.)[*#>]\./.test(address) || /(?:^|\.)[*#>](?:\.|$)/.test(queue))
+    return null;
+  return { address: address.replace(/(?<=^|\.)#$/, '>'), queue };
+}
+
+/** Returns `/topic/A` for `/queue/A::Q`: the topic to which a client can bind that queue. Null: there is none. */
+export function qualifiedTopicOf(queue: string): string | null {
+  const address = isNamedQueue(queue) ? splitQualifiedName(queue)?.address : undefined;
+  return address === undefined || address === '' ? null : topicNamed(address);
+}
