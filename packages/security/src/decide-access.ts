@@ -7,6 +7,7 @@ import {
   isNamedDestination,
   isSharedSubscription,
   isTemporary,
+  qualifiedTopicOf,
   temporaryOwnerOf,
   topicOfRetained,
   virtualTopicOf,
@@ -94,8 +95,14 @@ class Decision {
     const isElsewhere = this.#requester.temporaryOwner === null && this.#directory.exclusiveTo(destination) !== null;
     if (action === 'read' && isElsewhere && this.#rules !== noRules) return { permission: 'read', destination };
     const denial = this.#checkName(action, destination);
-    const topic = action === 'read' ? virtualTopicOf(destination) : null;
+    const topic = action === 'read' ? (virtualTopicOf(destination) ?? this.#boundAddressOf(destination)) : null;
     return denial ?? (topic === null ? null : this.#checkName('read', topic));
+  }
+
+  /** The topic of a queue `A::Q` that a client has bound to it; null for any other queue. */
+  #boundAddressOf(queue: string): string | null {
+    const topic = qualifiedTopicOf(queue);
+    return topic !== null && splitComposite(this.#directory.topicOf(queue) ?? '').includes(topic) ? topic : null;
   }
 
   /** Checks only the permission entries for this name. */
