@@ -76,8 +76,9 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
     'unneeded',
     'Messages are in the journal, and the limits of memory follow from that of the machine: see docs/operate/sizing.md.',
   ],
+  [/statisticsBrokerPlugin/, 'unneeded', 'Every node answers the requests for destinations and for the broker.'],
   [
-    /managementContext|@useJmx$|statisticsBrokerPlugin/,
+    /managementContext|@useJmx$/,
     'unneeded',
     'The admin port has the console, an HTTP API and metrics in place of JMX.',
   ],
