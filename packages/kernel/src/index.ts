@@ -102,6 +102,8 @@ export {
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from './names/reserved-names.ts';
+export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from './names/broker-requests.ts';
+export type { StatisticsName } from './names/broker-requests.ts';
 export { mayBeQualified, qualifiedTopicOf, splitQualifiedName } from './names/qualified-names.ts';
 export { formatAddress, isLoopback, NetworkError } from './network.ts';
 export type {

@@ -95,6 +95,7 @@ export class BrokerNode implements RunningNode {
         const others = this.log.status.members.filter(({ id }) => id !== node);
         return others.map(({ id }) => this.log.aboutMember(id));
       },
+      statistics: () => this.services.statistics,
       onLink: (link) => this.#services?.linkListener.accept(link),
     });
   }

@@ -8,7 +8,7 @@ import {
   InputBudget,
   StompConnection,
 } from '@lockstep/stomp-server';
-import type { AccessControl, IncomingLink, InputScheduler, SessionIds } from '@lockstep/stomp-server';
+import type { AccessControl, IncomingLink, InputScheduler, SessionIds, StatisticsSource } from '@lockstep/stomp-server';
 
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
@@ -32,6 +32,7 @@ export interface ClientServerParts {
   readonly sessionIds: SessionIds;
   /** The `listenerUris` of the other members; null for those that have not been heard. */
   readonly otherListeners: () => readonly (string | null)[];
+  readonly statistics: () => StatisticsSource;
   /** Another broker has connected as a link. */
   readonly onLink: (link: IncomingLink) => void;
 }
@@ -168,12 +169,13 @@ export class ClientServer {
   /** Serves one client. `kind`: the listener whose failover URI it gets. `access`: absent if it may do everything. */
   serve(connection: Connection, onClosed: () => void, kind: ListenerKind, access?: AccessControl): void {
     const { broker, limits, clock, log, version } = this.#options;
-    const { host, turns, sessionIds, onLink } = this.#parts;
+    const { host, turns, sessionIds, statistics, onLink } = this.#parts;
     const served: StompConnection = new StompConnection(connection, host, {
       session: sessionIds.next(),
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
       budget: this.budget,
+      statistics,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,
       producers: this.producers,

@@ -31,6 +31,7 @@ export { clientFrames, headerReference } from './headers/reference.ts';
 export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';
 export { BudgetShare, InputBudget } from './input-budget.ts';
+export type { DestinationFigures, NamedFigures, StatisticsSource } from './statistics-source.ts';
 export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/advisory-message.ts';
 export { messageHeaders } from './session/message-frame.ts';

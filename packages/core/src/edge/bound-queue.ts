@@ -22,7 +22,8 @@ export function boundQueueOf(
   }
   const declared = session.declared?.get(destination);
   if (declared !== undefined) return { ...requestDeclaration(declared), attributes };
-  const topic = virtualTopicOf(destination) ?? (options?.bindsQualified === true ? qualifiedTopicOf(destination) : null);
+  const topic =
+    virtualTopicOf(destination) ?? (options?.bindsQualified === true ? qualifiedTopicOf(destination) : null);
   if (topic === null) return null;
   return {
     ...requestDeclaration({ kind: 'binding', queue: destination, topic, selector: '', notFrom: '' }),

@@ -14,6 +14,7 @@ import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';
 import { SettingsService } from './settings-service.ts';
+import { StatisticsService } from './statistics-service.ts';
 
 /** Services for operators, available on every node. `work` must be notified when entries are applied. */
 export interface AdminServices {
@@ -26,6 +27,7 @@ export interface AdminServices {
   readonly forecasts: ForecastService;
   readonly imports: ImportService;
   readonly settings: SettingsService;
+  readonly statistics: StatisticsService;
   readonly topicDrops: OperatorServices['topicDrops'];
   /** Called after the log has been closed, so no new requests arrive. */
   close(): void;
@@ -48,6 +50,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     replica: broker.replica,
     members: () => log.status.members,
     isMaster: () => broker.isMaster,
+    disk: () => log.disk.usage,
     wake: () => host.wake(),
   };
   const clients = new ClientService({
@@ -58,22 +61,25 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
   });
   const backups = new BackupService({ ...common, id: options.broker });
+  const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
   const imports = new ImportService({
     ...common,
     limits: {
       commandBytesMax: nodeLimits(options.limits).broker.commandBytesMax,
-      storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
+      storeBytesMax,
       indexBytesMax: options.limits.indexBytes,
     },
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
+  const queueAdmin = new QueueService(common);
   requests.topicDrops.serve(() => topicDrops.list());
   return {
     work,
     clients,
     backups,
     imports,
-    queueAdmin: new QueueService(common),
+    queueAdmin,
+    statistics: new StatisticsService({ ...common, queues: queueAdmin, clients, storeBytesMax }),
     clocks: new ClockService(common),
     forecasts: new ForecastService(clock, broker, requests),
     jobs: new JobService(common),

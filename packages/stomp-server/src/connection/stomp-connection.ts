@@ -80,8 +80,8 @@ export class StompConnection implements SessionEndpoint {
       onConnected: (heartBeat) => this.#handleConnected(heartBeat),
       onLink: options.onLink && ((link) => this.#becomeLink(link)),
       onTransactionBegun: () => this.#deadlines.watchTransactions(() => this.#isReading),
-      onRenewalChecked: (request, refusal) => {
-        this.#session.completeRenewal(request, refusal);
+      onCompleted: (request, refusal) => {
+        this.#session.complete(request, refusal);
         this.recheckAccess();
         this.flush();
       },

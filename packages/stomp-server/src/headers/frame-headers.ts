@@ -47,6 +47,12 @@ export const sendFrame: readonly HeaderRule<unknown>[] = [
     'Forwarded. Any other name is refused, so receivers can trust it.',
   ),
   documented('timestamp', 'text', "Forwarded instead of the broker's own timestamp."),
+  documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),
+  documented(
+    '_AMQ_ResourceName',
+    'text',
+    'Artemis: refused in a SEND to `activemq.management`. Use the [admin API](admin-api.md).',
+  ),
   transaction,
   receipt,
 ];
@@ -54,11 +60,20 @@ export const sendFrame: readonly HeaderRule<unknown>[] = [
 export const subscribeFrame: readonly HeaderRule<unknown>[] = [
   documented('destination', 'one or more names or patterns, separated by commas', 'What to receive. Required.'),
   documented('id', 'text', 'Name of the subscription on this connection. Required in 1.1 and 1.2.'),
+  documented(
+    'transformation',
+    'text',
+    'ActiveMQ: with `jms-map-json` or `jms-json`, [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue) come as JSON. Other messages stay as they were sent.',
+  ),
   receipt,
 ];
 
 export const unsubscribeFrame: readonly HeaderRule<unknown>[] = [
-  documented('id', 'text', 'The subscription that ends. If none has this `id`, those with this `destination` end. Any other `id` has no effect.'),
+  documented(
+    'id',
+    'text',
+    'The subscription that ends. If none has this `id`, those with this `destination` end. Any other `id` has no effect.',
+  ),
   documented('destination', 'a name', 'STOMP 1.0: identifies the subscription instead of `id`.'),
   receipt,
 ];

@@ -49,6 +49,11 @@ export class PendingBrokerRequests {
     return this.#requests[this.#firstUnanswered];
   }
 
+  /** Whether all requests before this one have been answered, and this one has not. */
+  isOldest(token: number): boolean {
+    return token === this.#dropped + this.#firstUnanswered + 1;
+  }
+
   /** Whether the broker may delay the answer to the latest request. The answers to earlier ones come no later. */
   get canWait(): boolean {
     return this.#requests[this.#requests.length - 1]?.canWait ?? false;

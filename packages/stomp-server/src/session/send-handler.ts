@@ -1,5 +1,13 @@
 import { isComposite, splitComposite } from '@lockstep/core';
-import { hasPrefix, isNamedTopic, isOwnTemporary, jobCommandTopic, mayBeQualified } from '@lockstep/kernel';
+import {
+  artemisManagementQueue,
+  parseStatisticsName,
+  hasPrefix,
+  isNamedTopic,
+  isOwnTemporary,
+  jobCommandTopic,
+  mayBeQualified,
+} from '@lockstep/kernel';
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
@@ -13,9 +21,11 @@ import { toQualifiedTargets } from './qualified-names.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
 import type { NewMessage } from '@lockstep/core';
+import type { StatisticsName } from '@lockstep/kernel';
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
+import type { StatisticsHandler } from './statistics-handler.ts';
 import type { SubscribeHandler } from './subscribe-handler.ts';
 import type { TemporaryNames } from './temporary-destinations.ts';
 
@@ -28,6 +38,7 @@ const REPLY_TO = new HeaderSearch('reply-to');
 export class SendHandler {
   readonly #context: SessionContext;
   readonly #subscribing: SubscribeHandler;
+  readonly #statistics: StatisticsHandler | null;
   /** Cache of the last resolved destination, because producers usually repeat it. */
   #lastWritten: string | undefined;
   #lastRouting: string | undefined;
@@ -36,9 +47,10 @@ export class SendHandler {
   #lastGeneration = 0;
   #isJobCommand = false;
 
-  constructor(context: SessionContext, subscribing: SubscribeHandler) {
+  constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
     this.#context = context;
     this.#subscribing = subscribing;
+    this.#statistics = statistics;
   }
 
   /** The destinations of a SEND outside a transaction; empty if they can't be determined. */
@@ -59,15 +71,19 @@ export class SendHandler {
     const routing = routingOf(frame, written);
     if (written !== this.#lastWritten || routing !== this.#lastRouting || access.generation !== this.#lastGeneration) {
       if (written === TOKEN_DESTINATION) return this.#renewToken(frame);
+      const asked = this.#statistics === null ? null : parseStatisticsName(written);
+      if (asked !== null && frame.header('reply-to')) return this.#requestStatistics(frame, asked);
       const parts = this.#resolveDestinations(frame, written, this.#context.temporary);
       if ('message' in parts) return parts;
       const resolved = toSendDestination(parts);
+      const isManagement = resolved === artemisManagementQueue;
+      if (isManagement && frame.header('_AMQ_ResourceName')) return refuseManagement();
       const fault = this.#context.findForbidden('SEND', 'write', resolved);
       if (fault !== null) return fault;
       this.#lastWritten = written;
       this.#lastRouting = routing;
       this.#lastResolved = resolved;
-      this.#lastGeneration = mayBeQualified(written) ? NOT_CACHED : access.generation;
+      this.#lastGeneration = asked !== null || isManagement || mayBeQualified(written) ? NOT_CACHED : access.generation;
       this.#isJobCommand = parts.includes(jobCommandTopic);
     }
     const destination = this.#lastResolved;
@@ -154,6 +170,16 @@ export class SendHandler {
     return typeof name === 'string' && isNew ? (this.#subscribing.awaitReplies(written, name) ?? name) : name;
   }
 
+  #requestStatistics(frame: Frame, name: StatisticsName): FrameError | null {
+    const written = frame.header('reply-to')!.trim();
+    const parts = isOwnTemporary(written)
+      ? this.#resolveReplyTo(written)
+      : this.#resolveDestinations(frame, written, this.#context.temporary);
+    if (typeof parts !== 'string' && 'message' in parts) return parts;
+    const replyTo = typeof parts === 'string' ? parts : toSendDestination(parts);
+    return this.#statistics!.request(frame, name, replyTo, this.#subscribing.wantsJson(replyTo) ? 'json' : 'xml');
+  }
+
   #renewToken(frame: Frame): FrameError | null {
     const { access, unanswered, events, limits } = this.#context;
     const refuse = (why: string): FrameError => ({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
@@ -162,7 +188,7 @@ export class SendHandler {
     this.#context.expedite();
     const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
     const token = Buffer.from(frame.body).toString().trim();
-    void access.token.renew(token).then((refusal) => events.onRenewalChecked?.(request, refusal));
+    void access.token.renew(token).then((refusal) => events.onCompleted?.(request, refusal));
     return null;
   }
 
@@ -184,6 +210,14 @@ export class SendHandler {
 /** The routing type, which applies only to a destination without a prefix. */
 function routingOf(frame: Frame, written: string): string | undefined {
   return hasPrefix(written) ? undefined : frame.header('destination-type') || frame.header('subscription-type');
+}
+
+function refuseManagement(): FrameError {
+  return unsupportedFeature(
+    'SEND',
+    "a request to Artemis' management address",
+    'Use the admin API or the command line.',
+  );
 }
 
 function forgedSender(sender: string, user: string | null): FrameError {

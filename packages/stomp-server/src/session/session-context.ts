@@ -12,6 +12,7 @@ import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { InputBudget } from '../input-budget.ts';
+import type { StatisticsSource } from '../statistics-source.ts';
 import type { BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
@@ -24,6 +25,8 @@ export interface SessionOptions {
   readonly limits: StompLimits;
   /** Shared by all connections of the node. */
   readonly budget: InputBudget;
+  /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
+  readonly statistics?: () => StatisticsSource;
 }
 
 export type SessionBroker = Pick<
@@ -42,8 +45,11 @@ export interface SessionEvents {
   /** The client is another logical broker, and the session is over. Absent: links are refused. */
   readonly onLink?: ((link: string) => void) | undefined;
   onTransactionBegun?(): void;
-  /** The client's new token has been checked. The connection passes this on to `Session.completeRenewal`. */
-  onRenewalChecked?(request: number, refusal: string | null): void;
+  /**
+   * A request that does not go to the broker is done: a new token has been checked, or statistics have been sent. The
+   * connection passes this on to `Session.complete`.
+   */
+  onCompleted?(request: number, refusal: string | null): void;
   /** The broker has refused one of the client's requests. */
   onRefused?(code: string): void;
   /** The subscription ends. Its messages that have not left yet can be withdrawn during this call. */

@@ -5,6 +5,7 @@ import { invalidFrame, refusedByBroker } from './frame-error.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
+import { StatisticsHandler } from './statistics-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
 import { TransactionHandler } from './transaction-handler.ts';
 import type { Effect, Refusal } from '@lockstep/core';
@@ -47,6 +48,7 @@ export class Session {
   readonly subscribing: SubscribeHandler;
   readonly #self: BrokerIdentity;
   readonly #sending: SendHandler;
+  readonly #statistics: StatisticsHandler | null;
   readonly #transacting: TransactionHandler;
   #phase = CONNECTING;
   /** The CONNECT, until the client is accepted. */
@@ -63,7 +65,8 @@ export class Session {
     this.settlements = new SettleHandler(context);
     this.#self = options.self;
     this.subscribing = new SubscribeHandler(context);
-    this.#sending = new SendHandler(context, this.subscribing);
+    this.#statistics = options.statistics ? new StatisticsHandler(context, options, options.statistics) : null;
+    this.#sending = new SendHandler(context, this.subscribing, this.#statistics);
     this.#transacting = new TransactionHandler(context);
   }
 
@@ -127,12 +130,13 @@ export class Session {
     context.broker.submit({ type: 'claim', session: context.id, token, clientId: request.clientId, ...who });
   }
 
-  /** See `SessionEvents.onRenewalChecked`. */
-  completeRenewal(token: number, refusal: string | null): void {
+  /** See `SessionEvents.onCompleted`. */
+  complete(token: number, refusal: string | null): void {
     if (refusal === null) return this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
     const request = this.context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === OVER) return;
     const fault = refusedByBroker(request, refusal);
+    this.#statistics?.startNext();
     this.#finish(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
   }
 
@@ -202,7 +206,8 @@ export class Session {
         if (this.#phase === OPEN) this.context.deliveries.deliver(effect);
         return;
       case 'reply':
-        return this.#handleReply(effect);
+        this.#handleReply(effect);
+        return this.#statistics?.startNext();
       // Handled by the connection.
       case 'contested':
         return;
@@ -251,6 +256,7 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
+    if (phase === OVER) this.#statistics?.stop();
     this.context.transactions.endAll();
     this.context.events.onEnding?.();
   }

@@ -31,8 +31,8 @@ export class SubscribeHandler {
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
   readonly #replySubscriptions = new Map<string, Subscription>();
-  /** The destinations as the client wrote them. */
-  readonly #written = new Map<Subscription, string>();
+  /** The destination as the client wrote it, and whether its `transformation` asks for JSON. */
+  readonly #asked = new Map<Subscription, { readonly written: string; readonly wantsJson: boolean }>();
   /** The names of the durable subscriptions. */
   readonly #durableNames = new Map<Subscription, string>();
   /**
@@ -68,7 +68,8 @@ export class SubscribeHandler {
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const fault = this.#addSubscription(request, frame.header('receipt'));
     if (fault !== null) return fault;
-    this.#written.set(this.#context.deliveries.findById(request.id)!, written);
+    const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
+    this.#asked.set(this.#context.deliveries.findById(request.id)!, { written, wantsJson });
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
     if (options?.browser === true || splitComposite(destination).some(isDurableQueue)) return null;
     this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
@@ -81,10 +82,22 @@ export class SubscribeHandler {
    */
   awaitReplies(id: string, destination: string): FrameError | null {
     if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
-    const request = { prefetchMessages: PREFETCH_MESSAGES_DEFAULT, prefetchBytes: Infinity, attributes: null, options: null };
+    const request = {
+      prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
+      prefetchBytes: Infinity,
+      attributes: null,
+      options: null,
+    };
     const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
     if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
     return fault;
+  }
+
+  /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
+  wantsJson(destination: string): boolean {
+    for (const [one, { wantsJson }] of this.#asked)
+      if (wantsJson && splitComposite(one.destination).includes(destination)) return true;
+    return false;
   }
 
   #addSubscription(
@@ -191,7 +204,7 @@ export class SubscribeHandler {
     // An id such as `1` must not end a subscription to `/queue/1`.
     const resolved = isOld || hasPrefix(id) ? resolveDestination('SUBSCRIBE', id, unresolvedTemporaryNames) : null;
     const found = [...deliveries.all()].filter(
-      (one) => this.#written.get(one) === id || temporary.toClientName(one.destination) === resolved,
+      (one) => this.#asked.get(one)?.written === id || temporary.toClientName(one.destination) === resolved,
     );
     return isOld ? found.slice(0, 1) : found;
   }
@@ -222,7 +235,7 @@ export class SubscribeHandler {
     if (isLast) this.#context.temporary.setSubscribed(destination, false);
     this.#replySubscriptions.delete(destination);
     this.#durableNames.delete(subscription);
-    this.#written.delete(subscription);
+    this.#asked.delete(subscription);
     if (!subscription.awaitsOutput) return this.#submitUnsubscribe(subscription, receipt);
     this.#unsubscribing.set(subscription, receipt);
     this.#context.events.onUnsubscribeWaiting?.();

@@ -9,6 +9,7 @@ import type { DestinationPolicy, Effect, Message, MessageAttributes, Refusal, Re
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials } from '../../src/access.ts';
 import type { Command, StompVersion } from '../../src/codec/index.ts';
+import type { StatisticsSource } from '../../src/statistics-source.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 
 export type Headers = Readonly<Record<string, string>>;
@@ -86,6 +87,7 @@ export class SessionBench {
   /** The permissions that the client gets with its CONNECT. */
   access: Access = fullAccess;
   appliedPosition = 0;
+  statistics: StatisticsSource | null = null;
   policy: Partial<DestinationPolicy> = {};
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
@@ -103,8 +105,10 @@ export class SessionBench {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
     const options = { session: this.id, self, limits: { ...defaultStompLimits, ...limits }, budget };
-    this.session = new Session(options, this.#writer, this, {
+    const statistics = (): StatisticsSource => this.statistics!;
+    this.session = new Session({ ...options, statistics }, this.#writer, this, {
       onConnected: () => this.opened++,
+      onCompleted: (token, refusal) => this.session.complete(token, refusal),
       checkLogin: (claim) => {
         this.onClaim(claim);
         this.session.completeLogin({ outcome: 'admitted', access: this.access });
