@@ -17,7 +17,7 @@ import type { Observation } from './observation.ts';
 
 const starts: Readonly<Record<Server['name'], () => Promise<RunningServer>>> = {
   Lockstep: startLockstep,
-  ActiveMQ: startActiveMq,
+  ActiveMQ: async () => startActiveMq({ advisories: true }),
   RabbitMQ: startRabbitMq,
 };
 

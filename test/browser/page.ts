@@ -211,6 +211,34 @@ export async function login(url: string, name: string, passcode: string): Promis
   });
 }
 
+/**
+ * Connects while the page's intervals do not fire, which is the worst that a hidden tab does to them. Resolves with the
+ * ERROR and the Close frame, or with `alive` after three heart-beats.
+ */
+export async function connectHidden(name: string, url: string, heartbeatStrategy: string): Promise<string[]> {
+  const { setInterval } = globalThis;
+  Object.assign(globalThis, { setInterval: () => 0 });
+  const events: string[] = [];
+  let beats = 0;
+  let finish: (event: string) => void = () => {};
+  const finished = new Promise<string>((resolve) => (finish = resolve));
+  const settings: object = {
+    ...settingsFor([url], finish),
+    heartbeatOutgoing: heartbeatStrategy === 'worker' ? BEAT_MS : 100,
+    heartbeatStrategy,
+    debug: (line: string) => line === '>>> PING' && ++beats === 3 && finish('alive'),
+  };
+  const rx = name === 'stompjs' ? null : new RxStomp.RxStomp();
+  rx?.configure(settings);
+  const client = rx?.stompClient ?? new StompJs.Client(settings);
+  (rx ?? client).activate();
+  client.onStompError = ({ headers }) => void events.push(`ERROR ${headers['message']}`);
+  events.push(await finished);
+  await client.deactivate();
+  Object.assign(globalThis, { setInterval });
+  return events;
+}
+
 /** Opens a WebSocket. Resolves with `open PROTOCOL` or `closed CODE`. */
 export async function openWebSocket(url: string, protocols: readonly string[]): Promise<string> {
   return new Promise((resolve) => {

@@ -43,6 +43,17 @@ t.test('stompjs and rx-stomp work in a browser, and reconnect after SIGKILL of t
   }
 });
 
+t.test('a page whose timers stop learns why it is disconnected, and stays connected with a worker', async (t) => {
+  const cluster = await ProcessCluster.start({ nodes: 1 });
+  t.teardown(async () => cluster.stop(!t.passing()));
+  const url = `ws://127.0.0.1:${cluster.nodes[0]!.wsPort}/`;
+  const reason = 'No heart-beat for 200 ms: the client has promised one every 100 ms';
+  for (const name of libraries)
+    t.same(await page.run('connectHidden', name, url, 'interval'), [`ERROR ${reason}`, `1001 ${reason}`], name);
+  // rx-stomp passes the setting on to stompjs.
+  t.same(await page.run('connectHidden', 'rx-stomp', url, 'worker'), ['alive']);
+});
+
 async function certificate(): Promise<{ readonly cert: string; readonly key: string }> {
   const { cert, private: key } = await generate([{ name: 'commonName', value: 'localhost' }], { keyType: 'ec' });
   return { cert, key };

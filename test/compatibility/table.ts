@@ -12,7 +12,7 @@ const unknown = '—';
 const preface = `# Lockstep, ActiveMQ and RabbitMQ compared
 
 This page shows how three brokers respond to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes it from observations of one node of Lockstep,
-ActiveMQ 5.17 and RabbitMQ 3.10. ActiveMQ and RabbitMQ are the packages of Debian 12 with default settings, and with ActiveMQ's scheduler. Every run of CI observes Lockstep again.
+ActiveMQ 5.17 and RabbitMQ 3.10. ActiveMQ and RabbitMQ are the packages of Debian 12 with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again.
 
 - *Accepted*: there is no ERROR, and the connection still works.
 - *ERROR, usable*: the connection still works after the ERROR.

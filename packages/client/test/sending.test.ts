@@ -105,6 +105,18 @@ t.test('an ERROR that is not about a send rejects no send', async (t) => {
   t.equal(await bench.run(() => codeOf(send)), 'fine');
 });
 
+t.test('the ERROR for missed heart-beats counts as a lost connection, however often it comes', async (t) => {
+  const bench = new ClientBench();
+  const one = await bench.broker('one');
+  one.onFrame = (frame, session) => {
+    const isCut = frame.command === 'SEND' && one.sessions.length < 4;
+    if (isCut) session.refuse({ message: 'No heart-beat for 2000 ms' });
+    return isCut;
+  };
+  const client = await bench.connect('failover:(tcp://one:61613)');
+  t.equal(await bench.run(() => codeOf(client.send('/queue/a', 'x'))), 'fine');
+});
+
 t.test('without failover, the client closes when its connection is lost, and reports it', async (t) => {
   const bench = new ClientBench();
   const one = await bench.broker('one');

@@ -3,6 +3,7 @@ import { acknowledgingSection } from './acknowledging.ts';
 import { clientHeaderSection } from './client-headers.ts';
 import { connectingSection, heartBeatSection } from './connecting.ts';
 import { declaredQueueSection } from './declared-queues.ts';
+import { dialectSection } from './dialects.ts';
 import { errorSection } from './errors.ts';
 import { bodySection, headerSection } from './frames.ts';
 import { queueSection } from './queues.ts';
@@ -28,6 +29,7 @@ export const sections: readonly Section[] = [
   temporarySection,
   formSection,
   clientHeaderSection,
+  dialectSection,
   declaredQueueSection,
   relaySection,
 ];

@@ -12,6 +12,7 @@ const guestPlugin = `<plugins>
       <simpleAuthenticationPlugin anonymousAccessAllowed="true">
         <users><authenticationUser username="guest" password="guest" groups="users"/></users>
       </simpleAuthenticationPlugin>
+      <statisticsBrokerPlugin/>
     </plugins>`;
 
 /** Returns the configuration of STOMP connectors and a user. `keys`: the result of `keyStores`, or null without TLS. */
@@ -43,7 +44,7 @@ async function addAdvisoryJars(directory: string): Promise<void> {
 }
 
 export interface ActiveMqWishes {
-  /** Enables advisories about consumers in JSON. */
+  /** Enables advisories about consumers in JSON, and statistics. */
   readonly advisories?: boolean;
   /** Waits for syncs, as ActiveMQ does by default. Tests that never kill the server do not need this. */
   readonly syncs?: boolean;

@@ -48,6 +48,18 @@ testInBothPlaces(
   },
 );
 
+testInBothPlaces(t, 'the Close frame has the reason of an end, and follows the output', async (t, openListener) => {
+  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+  const client = webSocket(t, address);
+  await once(client, 'open');
+  const [message, closed] = [received(client), once(client, 'close') as Promise<[number, Buffer]>];
+  const { connection } = await next();
+  connection.writeMessage!([Buffer.from('ERROR')]);
+  connection.end('silent');
+  const [code, reason] = await closed;
+  t.same([(await message).text, code, reason.toString()], ['ERROR', 1001, 'silent']);
+});
+
 testInBothPlaces(t, 'a small frame is sent in one piece', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);

@@ -172,10 +172,10 @@ t.test('any received data counts as a heart-beat, even a part of a frame', async
       wire.client.send(piece);
     }
     await wire.bench.pass(1500);
-    t.notOk(wire.client.closed, 'the server tolerates twice the agreed interval');
+    t.notOk(wire.client.ended, 'the server tolerates twice the agreed interval');
     t.same(wire.asked, ['send /queue/a "" body'], version);
     await wire.bench.pass(1000);
-    t.ok(wire.client.closed, 'a longer silence ends the connection');
+    t.ok(wire.client.ended, 'a longer silence ends the connection');
   }
 });
 

@@ -34,13 +34,16 @@ t.test('a silent client is disconnected after twice the agreed heart-beat interv
   const bench = await ConnectionBench.start();
   const client = await bench.connected('heart-beat:1000,0\n');
   await bench.pass(1900);
-  t.notOk(client.closed);
+  t.notOk(client.ended);
   client.send('\n');
   await bench.pass(1900);
-  t.notOk(client.closed, 'a line end counts as a heart-beat');
+  t.notOk(client.ended, 'a line end counts as a heart-beat');
   await bench.pass(250);
-  t.ok(client.closed);
+  t.ok(client.ended);
+  t.match(client.received.toString(), /ERROR\nmessage:No heart-beat for 2000 ms.*one every 1000 ms\n/);
   t.same(bench.broker.asked, ['endSession lost']);
+  await bench.pass(3100);
+  t.equal(bench.count.open, 0, 'the broker does not wait for the client to close');
 });
 
 t.test('the broker does not disconnect a silent client while it does not read from it', async () => {
@@ -49,12 +52,12 @@ t.test('the broker does not disconnect a silent client while it does not read fr
   bench.broker.isAccepting = false;
   client.send('SEND\ndestination:/queue/a\n\nx\0');
   await bench.pass(10_000);
-  t.notOk(client.closed);
+  t.notOk(client.ended);
   bench.broker.acceptAgain();
   await bench.pass(900);
-  t.notOk(client.closed, 'the timeout starts when the broker reads again');
+  t.notOk(client.ended, 'the timeout starts when the broker reads again');
   await bench.pass(300);
-  t.ok(client.closed);
+  t.ok(client.ended);
 });
 
 t.test('the broker sends heart-beats while it does not read from the client', async () => {
@@ -79,15 +82,15 @@ t.test('a broker process that was suspended does not disconnect its clients', as
   await bench.pass(100);
   server!.resume();
   await bench.pass(500);
-  t.notOk(client.closed, 'the overdue timer runs before the line end is read');
+  t.notOk(client.ended, 'the overdue timer runs before the line end is read');
   await bench.pass(2500);
-  t.ok(client.closed, 'a client that stays silent is disconnected');
+  t.ok(client.ended, 'a client that stays silent is disconnected');
 });
 
 t.test('the broker accepts heart-beat intervals that are too long for a timer', async () => {
   const bench = await ConnectionBench.start();
   const client = await bench.connected('heart-beat:999999999999999,999999999999999\n');
   await bench.pass(60_000);
-  t.notOk(client.closed);
+  t.notOk(client.ended);
   t.equal(countHeartBeats(client.received), 0);
 });
