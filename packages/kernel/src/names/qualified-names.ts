@@ -15,7 +15,7 @@ export function mayBeQualified(written: string): boolean {
 
 /** Splits `/queue/A::Q` or `/topic/A::Q`. Null: the name has another form, or a wildcard for other than its last level. */
 export function splitQualifiedName(name: string): QualifiedName | null {
-  if (!name.includes('::') || !isNamedDestination(name)) return null;
+  if (!name.includes('::') || name.includes(',') || !isNamedDestination(name)) return null;
   const [address = '', queue = '', ...rest] = bareName(name).split('::');
   if (queue === '' || rest.length > 0 || /(?:^|\.)[*#>]\./.test(address) || /(?:^|\.)[*#>](?:\.|$)/.test(queue))
     return null;
