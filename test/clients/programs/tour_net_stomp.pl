@@ -137,6 +137,8 @@ for (1 .. 7) {
 }
 publish($beating, queue_of('beats'), 'alive');
 ok('heart-beats kept');
+my $reason = $beating->receive_frame({ timeout => $patience });
+check($reason->headers->{message} =~ /^No heart-beat/, 'the broker says that heart-beats are missing');
 my $nothing = $beating->receive_frame({ timeout => $patience });
 check(!defined $nothing && !$beating->_connected, 'the broker disconnects a client without heart-beats');
 ok('heart-beats broken');

@@ -163,7 +163,7 @@ beating.connection.instance_variable_get(:@st).kill
 sleep(3.5 * BEAT_MS / 1000.0)
 gone =
   begin
-    Timeout.timeout(PATIENCE) { beating.connection.receive.nil? }
+    Timeout.timeout(PATIENCE) { beating.connection.receive.command == 'ERROR' && beating.connection.receive.nil? }
   rescue Stomp::Error::StompException, SystemCallError, IOError
     true
   end

@@ -245,6 +245,7 @@ export const heartBeatSection: Section = {
     },
     {
       id: 'heart-beat-broken',
+      note: 'A client whose timers are only slow, as in a hidden tab of a browser, learns the reason from Lockstep.',
       description: 'Connection of a client that announced heart-beats every 500 ms, and is silent for 4 s',
       observe: async (context) => {
         const client = await context.client('1.2', { 'heart-beat': '500,0' });

@@ -112,16 +112,6 @@ export const dialectSection: Section = {
       note: 'The program means that subscription. Lockstep sends no ERROR for an unknown `id`, so it ends the subscription.',
     },
     {
-      id: 'heart-beat-reason',
-      description: 'Last frame for a client that announced heart-beats every 500 ms, and is silent',
-      observe: async (context) => {
-        const client = await context.client('1.2', { 'heart-beat': '500,0' });
-        await client.ends(6000);
-        return client.raw.frames.at(-1)!.command;
-      },
-      note: 'A client whose timers are only slow, as in a hidden tab of a browser, learns the reason from Lockstep.',
-    },
-    {
       id: 'statistics-queue',
       description: '`size` in the reply to `ActiveMQ.Statistics.Destination.NAME`, for a queue with 2 messages',
       observe: async (context) => sizesIn(await askStatistics(context, `Destination.${context.name('q')}.a`, 1)),

@@ -240,7 +240,7 @@ export function writeError(writer: FrameWriter, error: ErrorFrame): void {
   writer.header('message', truncateToBytes(error.message, ERROR_MESSAGE_BYTES_MAX, isSpecialUnit).toString('utf8'));
   if (error.receiptId !== undefined) writer.header('receipt-id', error.receiptId);
   for (const [name, value] of error.headers ?? []) writer.header(name, value);
-  writer.header('content-type', 'text/plain');
+  if (error.headers?.some(([name]) => name === 'content-type') !== true) writer.header('content-type', 'text/plain');
   writer.number('content-length', body.length);
   writer.end(body);
 }

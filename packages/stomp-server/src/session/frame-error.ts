@@ -81,6 +81,8 @@ export function missedHeartBeats(promisedMs: number): FrameError {
   return {
     message: `No heart-beat for ${promisedMs * 2} ms: the client has promised one every ${promisedMs} ms`,
     hint: "Send heart-beats also while the program is busy, or promise a longer interval in CONNECT. Browsers slow down the timers of hidden tabs: with stompjs, set heartbeatStrategy to 'worker'.",
+    // With exactly `text/plain`, stompit 1.0 throws an exception that ends the program, which should only reconnect.
+    headers: [['content-type', 'text/plain;charset=utf-8']],
   };
 }
 
