@@ -1,12 +1,14 @@
 import { splitComposite } from '@lockstep/core';
-import { durableQueueName, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
+import { durableQueueName, hasPrefix, isDurableQueue, isNamedTopic, isOfKind, isTopic } from '@lockstep/kernel';
 import { readHeaders } from '../headers/header-rule.ts';
 import { durableHeaders } from '../headers/subscribe-headers.ts';
 import { resolveDestination } from './destination.ts';
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
+import { withQualifiedSources } from './qualified-names.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { Subscription } from './subscription.ts';
+import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import type { SubscriptionOptions } from '@lockstep/core';
 import type { SubscribeRequest } from '../broker-port.ts';
 import type { Frame } from '../codec/index.ts';
@@ -29,6 +31,8 @@ export class SubscribeHandler {
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
   readonly #replySubscriptions = new Map<string, Subscription>();
+  /** The destination as the client wrote it, and whether its `transformation` asks for JSON. */
+  readonly #asked = new Map<Subscription, { readonly written: string; readonly wantsJson: boolean }>();
   /** The names of the durable subscriptions. */
   readonly #durableNames = new Map<Subscription, string>();
   /**
@@ -53,16 +57,21 @@ export class SubscribeHandler {
   }
 
   subscribe(frame: Frame): FrameError | null {
-    const request = readSubscribe(frame, this.#context);
-    if ('message' in request) return request;
+    const parsed = readSubscribe(frame, this.#context);
+    if ('message' in parsed) return parsed;
+    const written = frame.header('destination')!;
+    const request = withQualifiedSources(parsed, written, this.#context);
     const { destination, options } = request;
     const refused = this.#context.refuseQueueArguments(frame, destination);
     if (refused !== null) return refused;
     const replySubscription = this.#replySubscriptions.get(destination);
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const fault = this.#addSubscription(request, frame.header('receipt'));
+    if (fault !== null) return fault;
+    const wantsJson = /-json$/i.test(frame.header('transformation')?.trim() ?? '');
+    this.#asked.set(this.#context.deliveries.findById(request.id)!, { written, wantsJson });
     // A browser, and a consumer of another client's durable subscription, have no say in how long a queue is kept.
-    if (fault !== null || options?.browser === true || splitComposite(destination).some(isDurableQueue)) return fault;
+    if (options?.browser === true || splitComposite(destination).some(isDurableQueue)) return null;
     this.#context.declareExpiry(frame, options?.durableName ? durableQueueName(options.durableName) : destination);
     return null;
   }
@@ -73,16 +82,26 @@ export class SubscribeHandler {
    */
   awaitReplies(id: string, destination: string): FrameError | null {
     if (!isOfKind('temp-queue', id) || this.#context.deliveries.findById(id) !== undefined) return null;
-    const request = { prefetchMessages: PREFETCH_MESSAGES_DEFAULT, attributes: null, options: null };
+    const request = {
+      prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
+      prefetchBytes: Infinity,
+      attributes: null,
+      options: null,
+    };
     const fault = this.#addSubscription({ id, destination, mode: 'auto', ...request }, undefined);
     if (fault === null) this.#replySubscriptions.set(destination, this.#context.deliveries.findById(id)!);
     return fault;
   }
 
-  #addSubscription(
-    { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false }: ParsedSubscribe,
-    receipt: string | undefined,
-  ): FrameError | null {
+  /** Whether the client has subscribed to the destination with a `transformation` to JSON. */
+  wantsJson(destination: string): boolean {
+    for (const [one, { wantsJson }] of this.#asked)
+      if (wantsJson && splitComposite(one.destination).includes(destination)) return true;
+    return false;
+  }
+
+  #addSubscription(parsed: ParsedSubscribe, receipt: string | undefined): FrameError | null {
+    const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
     if (this.#context.deliveries.findById(id) !== undefined) {
       return { message: `SUBSCRIBE: subscription id ${quoteForError(id)} is already in use` };
     }
@@ -90,7 +109,10 @@ export class SubscribeHandler {
       return { message: `SUBSCRIBE: more than ${this.#context.limits.subscriptions} subscriptions on one connection` };
     }
     const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
-    const prefetchBytes = Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left));
+    const prefetchBytes = Math.min(
+      parsed.prefetchBytes,
+      Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left)),
+    );
     const request = {
       type: 'subscribe' as const,
       session: this.#context.id,
@@ -138,11 +160,12 @@ export class SubscribeHandler {
   unsubscribe(frame: Frame): FrameError | null {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
-    const subscription = this.#findSubscription(id);
+    const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
     const topic = subscription?.destination ?? this.#topicOf(destination);
     const asked = readHeaders(frame, durableHeaders);
     if ('message' in asked) return asked;
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
+    for (const other of others) this.#endSubscription(other, undefined);
     // A queue that collects topics belongs to the settings, and stays.
     if (subscription?.showsTopics === true) {
       this.#endSubscription(subscription, frame.header('receipt'));
@@ -177,14 +200,22 @@ export class SubscribeHandler {
     }
   }
 
-  /** STOMP 1.0, UNSUBSCRIBE: a destination can identify a subscription, too. */
-  #findSubscription(id: string | undefined): Subscription | undefined {
-    if (id === undefined) return undefined;
-    const { deliveries, writer } = this.#context;
+  /**
+   * A destination can identify subscriptions, too: in STOMP 1.0 (UNSUBSCRIBE) the first one, and in later versions all,
+   * for programs that pass it to their library in place of the id.
+   */
+  #findSubscriptions(id: string): readonly Subscription[] {
+    const { deliveries, writer, temporary, exchanges } = this.#context;
     const subscription = deliveries.findById(id);
-    if (subscription !== undefined || writer.version !== '1.0') return subscription;
-    const resolved = resolveDestination('SUBSCRIBE', id, this.#context);
-    return typeof resolved === 'string' ? deliveries.findByDestination(resolved) : undefined;
+    if (subscription !== undefined) return [subscription];
+    const isOld = writer.version === '1.0';
+    const names = { temporary: unresolvedTemporaryNames, exchanges };
+    // An id such as `1` must not end a subscription to `/queue/1`.
+    const resolved = isOld || hasPrefix(id) ? resolveDestination('SUBSCRIBE', id, names) : null;
+    const found = [...deliveries.all()].filter(
+      (one) => this.#asked.get(one)?.written === id || temporary.toClientName(one.destination) === resolved,
+    );
+    return isOld ? found.slice(0, 1) : found;
   }
 
   #topicOf(written: string | undefined): string | undefined {
@@ -213,6 +244,7 @@ export class SubscribeHandler {
     if (isLast) this.#context.temporary.setSubscribed(destination, false);
     this.#replySubscriptions.delete(destination);
     this.#durableNames.delete(subscription);
+    this.#asked.delete(subscription);
     if (!subscription.awaitsOutput) return this.#submitUnsubscribe(subscription, receipt);
     this.#unsubscribing.set(subscription, receipt);
     this.#context.events.onUnsubscribeWaiting?.();

@@ -9,6 +9,7 @@ import type { DestinationPolicy, Effect, Message, MessageAttributes, Refusal, Re
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials } from '../../src/access.ts';
 import type { Command, StompVersion } from '../../src/codec/index.ts';
+import type { StatisticsSource } from '../../src/statistics-source.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 
 export type Headers = Readonly<Record<string, string>>;
@@ -87,6 +88,7 @@ export class SessionBench {
   access: Access = fullAccess;
   appliedPosition = 0;
   exchanges: ExchangeNames = ExchangeNames.none;
+  statistics: StatisticsSource | null = null;
   policy: Partial<DestinationPolicy> = {};
   onClaim: (claim: ConnectCredentials) => void = () => {};
   /** Called during each request. */
@@ -104,8 +106,10 @@ export class SessionBench {
     this.id = id as SessionId;
     const self = { broker: 'paris', server: 'lockstep/test', failover: () => failover };
     const options = { session: this.id, self, limits: { ...defaultStompLimits, ...limits }, budget };
-    this.session = new Session({ ...options, exchanges: () => this.exchanges }, this.#writer, this, {
+    const statistics = (): StatisticsSource => this.statistics!;
+    this.session = new Session({ ...options, statistics, exchanges: () => this.exchanges }, this.#writer, this, {
       onConnected: () => this.opened++,
+      onCompleted: (token, refusal) => this.session.complete(token, refusal),
       checkLogin: (claim) => {
         this.onClaim(claim);
         this.session.completeLogin({ outcome: 'admitted', access: this.access });
@@ -119,7 +123,8 @@ export class SessionBench {
   }
 
   readonly policyOf = (): DestinationPolicy => ({ ...defaultPolicy, ...this.policy });
-  readonly durableChange = (): 'new' => 'new';
+  durableChange = (): 'new' | 'none' => 'new';
+  needsLiteralName = (): boolean => false;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */
