@@ -1,5 +1,5 @@
 import t from 'tap';
-import { Bench, deliveries, replies, send, subscribe } from './support/test-bench.ts';
+import { Bench, deliveries, replies, send, settle, subscribe, tags, unsubscribe } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const options = { browser: false, noLocal: false, retroactive: false, durableName: null };
@@ -12,15 +12,54 @@ function subscribeWith(of: string, destination: string, more: object): UnsentReq
 t.test('a queue A::Q receives the topic A only if a subscriber binds it', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('plain', 1, '/queue/A::P'));
-  t.same(replies(bench.do(subscribeWith('c', '/queue/Q,/queue/A::Q', { bindsQualified: true }))), ['c']);
+  t.same(replies(bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }))), ['c']);
   t.same(deliveries(bench.do(send('p', '/topic/A', '1'))), ['c/1 1']);
 });
 
-t.test('the literal name is needed below feature level 5, and for its own durable subscriptions', async (t) => {
-  t.ok(new Bench({ featureLevel: () => 4 }).broker.edge.needsLiteralName('/queue/A::Q'));
-  const bench = new Bench({ featureLevel: () => 5 });
-  bench.do(subscribeWith('all', '/topic/>', { durableName: 'all' }));
-  t.notOk(bench.broker.edge.needsLiteralName('/topic/A::Q'));
-  bench.do(subscribeWith('one', '/topic/A::Q', { durableName: 'one' }));
-  t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+t.test(
+  'the topic A::Q is needed without a bound queue, below feature level 5, and for its durable subscriptions',
+  async (t) => {
+    let level = 5;
+    const bench = new Bench({ featureLevel: () => level });
+    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+    bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
+    level = 4;
+    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+    level = 5;
+    bench.do(subscribeWith('all', '/topic/>', { durableName: 'all' }));
+    t.notOk(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+    bench.do(subscribeWith('one', '/topic/A::Q', { durableName: 'one' }));
+    t.ok(bench.broker.edge.needsLiteralName('/topic/A::Q'));
+  },
+);
+
+function subscribeBare(of: string): UnsentRequest {
+  return { ...(subscribe(of, 1, '/queue/Q') as Extract<UnsentRequest, { type: 'subscribe' }>), isBare: true };
+}
+
+t.test('a subscriber of Q without a prefix gets the waiting and the later messages of each A::Q', async (t) => {
+  const bench = new Bench();
+  t.same(deliveries(bench.do(subscribe('prefixed', 1, '/queue/Q'), send('p', '/queue/A::Q', '1'))), []);
+  const subscribed = bench.do(subscribeBare('c'));
+  t.same([replies(subscribed), deliveries(subscribed)], [['c'], ['c/1 1']]);
+  t.same(deliveries(bench.do(send('p', '/queue/B::Q', '2'), send('p', '/queue/A::P', 'other'))), ['c/1 2']);
+  t.same(replies(bench.do(unsubscribe('c', 1))), ['c']);
+  t.same(deliveries(bench.do(send('p', '/queue/C::Q', '3'))), [], 'the subscription has ended');
+  t.same(deliveries(bench.do(subscribe('own', 1, '/queue/A::Q'))), ['own/1 1 again'], 'the message stays in its queue');
+});
+
+t.test('such a subscriber can settle the messages that it got before the first one for A::Q', async (t) => {
+  const bench = new Bench();
+  const before = tags(bench.do(subscribeBare('c'), send('p', '/queue/Q', '1'), send('p', '/queue/Q', '2')));
+  const after = tags(bench.do(send('p', '/queue/A::Q', '3'), send('p', '/queue/Q', '4')));
+  t.equal(after.length, 2);
+  bench.do(settle('c', 1, 'ack', [before[0]!, ...after]));
+  bench.do(unsubscribe('c', 1));
+  t.same(deliveries(bench.do(subscribeBare('next'))), ['next/1 2 again']);
+});
+
+t.test('such a subscriber gets nothing from a queue that its user may not read', async (t) => {
+  const bench = new Bench({ mayRead: (_session, queue) => queue !== '/queue/A::Q' });
+  bench.do(subscribeBare('c'));
+  t.same(deliveries(bench.do(send('p', '/queue/A::Q', 'secret'), send('p', '/queue/B::Q', '1'))), ['c/1 1']);
 });

@@ -124,7 +124,7 @@ export {
 } from './names/reserved-names.ts';
 export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from './names/broker-requests.ts';
 export type { StatisticsName } from './names/broker-requests.ts';
-export { mayBeQualified, qualifiedTopicOf, splitQualifiedName } from './names/qualified-names.ts';
+export { mayBeQualified, qualifiedTopicOf, splitQualifiedName, unqualifiedQueueOf } from './names/qualified-names.ts';
 export { formatAddress, isLoopback, NetworkError } from './network.ts';
 export type {
   Address,

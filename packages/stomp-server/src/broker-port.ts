@@ -68,7 +68,7 @@ export interface BrokerPort {
    * has none.
    */
   durableChange(request: SubscribeRequest, clientId: string): DurableChange;
-  /** Whether messages for a name of the form `A::Q` must go to that very name, and not to the queue `Q`. */
+  /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;

@@ -3,6 +3,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import { AdvisoryEvents } from './advisory-events.ts';
+import { BareSubscriptions } from './bare-subscriptions.ts';
 import { DurableUnsubscribes } from './durable-unsubscribes.ts';
 import type { EdgeContext, EdgeOptions } from './edge-context.ts';
 import { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
@@ -33,6 +34,7 @@ export class EdgeParts implements EdgeContext {
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
+  readonly bare: BareSubscriptions = new BareSubscriptions(this);
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.stream);
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;

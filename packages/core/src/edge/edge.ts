@@ -1,5 +1,5 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
-import { isDurableQueue } from '@lockstep/kernel';
+import { bareName, isDurableQueue, queueNamed } from '@lockstep/kernel';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -45,6 +45,7 @@ export class Edge {
     const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, stream } = this.#parts;
     turns.setOrder([
       this.#attachment,
+      this.#parts.bare,
       multiQueue,
       localCopies,
       topics,
@@ -284,12 +285,13 @@ export class Edge {
   }
 
   /**
-   * Whether messages for `/queue/A::Q` or `/topic/A::Q` must go to that very name, because some of its subscribers do
-   * not consume `/queue/Q`: those at nodes of earlier versions, and durable subscriptions.
+   * Whether messages for `/topic/A::Q` must go to that topic: no client has bound `/queue/A::Q`, or some subscribers do
+   * not consume it. These are at nodes of earlier versions, or have durable subscriptions.
    */
   needsLiteralName(destination: string): boolean {
     const { options, state } = this.#parts;
     if (!hasFeature(options, 'qualifiedNames')) return true;
+    if (state.declarations.bindingOf(queueNamed(bareName(destination))) === undefined) return true;
     for (const { queue, topic } of state.declarations.matching(destination))
       if (isDurableQueue(queue) && splitComposite(topic).includes(destination)) return true;
     return false;

@@ -294,6 +294,7 @@ export class MasterAttachment {
     topics.clear();
     localCopies.clear();
     multiQueue.clear();
+    this.#parts.bare.clear();
     topicRequests.takeAll();
     unbindings.clear();
     this.#answeredByAttachment = [];

@@ -68,6 +68,22 @@ export class MultiQueueSubscriptions {
     return subscription;
   }
 
+  /** Turns a subscription to one queue into one that can get more. That queue keeps its own prefetch window. */
+  adopt(consumer: QueueSubscription, request: SessionSubscribeRequest): MultiQueueSubscription {
+    const queues = { names: [consumer.destination], patterns: [] };
+    const subscription = new MultiQueueSubscription(consumer.session, request, ++this.#lastWindow, queues);
+    consumer.parent = subscription;
+    subscription.consumers.set(consumer.destination, consumer);
+    // So far, the tag of a message was its position.
+    for (const position of consumer.ledger.keys()) subscription.noteWritten(position, consumer, position);
+    return subscription;
+  }
+
+  /** Adds consumers for those of the queues that the client may read. */
+  addQueues(subscription: MultiQueueSubscription, queues: Iterable<string>): void {
+    this.#start(this.#addConsumers(subscription, queues));
+  }
+
   /**
    * Ends the subscription and returns its client's messages. `lost`: the message held longest counts a delivery.
    * `token`: the request that the master's answer about one of the consumers completes.
@@ -180,7 +196,11 @@ export class MultiQueueSubscriptions {
       yield step.value;
       if (!subscription.isOpen) return;
     }
-    for (const name of step.value) {
+    yield* this.#addConsumers(subscription, step.value);
+  }
+
+  *#addConsumers(subscription: MultiQueueSubscription, queues: Iterable<string>): Steps {
+    for (const name of queues) {
       if (!subscription.isOpen) return;
       yield this.#addConsumer(subscription, name);
     }

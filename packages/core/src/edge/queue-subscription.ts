@@ -179,7 +179,7 @@ export const idleMin = 1000;
 /**
  * A subscription to several queues, and perhaps topics. The node and the master keep a consumer for each queue; all
  * share one prefetch window. A message may be in two of the queues, so the subscription assigns its own delivery tags:
- * negative ones for queues, positive ones for topics.
+ * negative ones for queues, positive ones for topics. An adopted consumer's earlier messages keep their positions as tags.
  */
 export class MultiQueueSubscription {
   readonly kind = 'multi-queue';

@@ -68,8 +68,12 @@ export class SessionSubscriptions {
 
   /** The client's read permissions have changed. */
   recheckAccess(session: EdgeSession): void {
-    for (const one of this.of(session).values())
-      if (one.kind === 'multi-queue') this.#parts.multiQueue.recheckAccess(one);
+    for (const one of this.of(session).values()) {
+      if (one.kind !== 'multi-queue') continue;
+      this.#parts.multiQueue.recheckAccess(one);
+      const consumer = namedConsumerOf(one);
+      if (consumer !== undefined) this.#parts.bare.recheck(consumer);
+    }
   }
 
   /** Null: the request is answered once the master knows the subscription. */
@@ -105,7 +109,21 @@ export class SessionSubscriptions {
     const consumer = this.#parts.consumers.add(session, consumerRequest, subscription);
     consumer.token = request.token;
     this.of(session).set(subscription, consumer);
+    if (request.isBare === true && bound === null)
+      this.#parts.bare.add(consumer, (more) => this.#extend(consumer, request, more));
     return null;
+  }
+
+  #extend(consumer: QueueSubscription, request: SessionSubscribeRequest, queues: ReadonlySet<string>): void {
+    const { multiQueue } = this.#parts;
+    const subscription = consumer.parent ?? multiQueue.adopt(consumer, request);
+    this.of(consumer.session).set(request.subscription, subscription);
+    multiQueue.addQueues(subscription, queues);
+  }
+
+  #forgetBare(subscription: SessionSubscription | undefined): void {
+    const consumer = subscription?.kind === 'multi-queue' ? namedConsumerOf(subscription) : subscription;
+    if (consumer?.kind === 'queue') this.#parts.bare.delete(consumer);
   }
 
   /**
@@ -175,6 +193,7 @@ export class SessionSubscriptions {
   unsubscribe(session: EdgeSession, number: number, token: number): number | null {
     const subscription = this.of(session).get(number);
     this.of(session).delete(number);
+    this.#forgetBare(subscription);
     switch (subscription?.kind) {
       case undefined:
         return token;
@@ -231,6 +250,7 @@ export class SessionSubscriptions {
   /** Ends all subscriptions of the session. */
   end(session: EdgeSession, how: 'clean' | 'lost'): void {
     for (const subscription of this.of(session).values()) {
+      this.#forgetBare(subscription);
       if (subscription.kind === 'topic') this.#leaveTopics(subscription, null);
       else if (subscription.kind === 'local-copy') this.#parts.localCopies.remove(subscription);
       else if (subscription.kind === 'multi-queue') this.#endMultiQueue(subscription, how, null);
@@ -340,6 +360,11 @@ export class SessionSubscriptions {
   }
 }
 
+/** The consumer of the one queue that the request names; undefined: it names several, or a pattern. */
+function namedConsumerOf({ consumers, request }: MultiQueueSubscription): QueueSubscription | undefined {
+  return consumers.get(request.destination);
+}
+
 /** True if the client has yet to settle each queue message that the settlements name, and none is named twice. */
 function areUnsettled(
   subscriptions: ReadonlyMap<number, SessionSubscription>,
@@ -353,7 +378,7 @@ function areUnsettled(
     const named = namedBy.get(number) ?? new Set();
     namedBy.set(number, named);
     for (const tag of tags) {
-      if (subscription.kind === 'multi-queue' && tag > 0) continue;
+      if (subscription.kind === 'multi-queue' && subscription.topic !== null && tag > 0) continue;
       if (named.has(tag) || !subscription.isUnsettled(tag)) return false;
       named.add(tag);
     }

@@ -39,7 +39,7 @@ export const featureLevels = {
   exchanges: 5,
   /** Policies have the keys and values that select the behaviour of other brokers. */
   foreignPolicies: 5,
-  /** Subscribers of Artemis' `A::Q` also consume `/queue/Q`, so that a SEND to `A::Q` can go there. */
+  /** Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there. */
   qualifiedNames: 5,
 } as const;
 

@@ -94,6 +94,8 @@ export type Request =
       readonly attributes: ConsumerAttributes | null;
       /** Usually null: there are none. */
       readonly options: SubscriptionOptions | null;
+      /** The client has named one queue `Q` without a prefix, and so also consumes each `/queue/A::Q`. */
+      readonly isBare?: boolean;
     }
   /**
    * Registers the owner of the session's temporary queues, whose names contain `owner` (`temporaryName`). They accept

@@ -4,6 +4,7 @@ import type { LiveRecords } from '../model/live-records.ts';
 import type { Epochs } from './message-list.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
+import { QualifiedQueues } from './qualified-queues.ts';
 import { QueueDirectory } from './queue-directory.ts';
 import type { Queue } from './queue.ts';
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
@@ -114,6 +115,7 @@ export class MessageStore {
    * of the replicated state.
    */
   grownQueues: Set<Queue> | null = null;
+  readonly qualified: QualifiedQueues = new QualifiedQueues();
   /** Tells the master that the empty queue of a virtual topic gets a message. */
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
 
@@ -153,6 +155,7 @@ export class MessageStore {
     if (queue.list.length === 0) {
       this.#counts.queues++;
       this.newlyNonEmpty?.add(queue.name);
+      this.qualified.add(queue);
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
     }
     this.#counts.change(1);
@@ -175,6 +178,7 @@ export class MessageStore {
     queue.removeFound(reason);
     if (queue.list.length > 0) return;
     this.#counts.queues--;
+    this.qualified.delete(queue);
     queue.suspectBelow = 0;
   }
 

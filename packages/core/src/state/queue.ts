@@ -1,4 +1,4 @@
-import { assert, isTemporaryQueue, isVirtualTopicQueue } from '@lockstep/kernel';
+import { assert, isTemporaryQueue, isVirtualTopicQueue, unqualifiedQueueOf } from '@lockstep/kernel';
 import type { DeadLetters } from '../model/commands/settlements-reader.ts';
 import type { DeadLetter } from '../model/effects.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
@@ -38,6 +38,8 @@ export class Queue {
   /** Temporary queues are deleted with their messages when their owner is gone. */
   readonly isTemporary: boolean;
   readonly isOfVirtualTopic: boolean;
+  /** `/queue/Q` for `/queue/A::Q`; usually null. */
+  readonly unqualifiedName: string | null;
   readonly list: QueueMessages;
   readonly traffic: QueueTraffic;
   listener: QueueListener | null = null;
@@ -55,6 +57,7 @@ export class Queue {
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
     this.isOfVirtualTopic = isVirtualTopicQueue(name);
+    this.unqualifiedName = unqualifiedQueueOf(name);
     this.list = new QueueMessages(epochs);
     this.traffic = new QueueTraffic(time);
   }

@@ -1,5 +1,5 @@
 // Artemis' fully qualified queue names: `ADDRESS::QUEUE`.
-import { bareName, hasPrefix, isNamedDestination, isNamedQueue, topicNamed } from './destination-name.ts';
+import { bareName, hasPrefix, isNamedDestination, isNamedQueue, queueNamed, topicNamed } from './destination-name.ts';
 
 /** The bare names in a qualified name. */
 export interface QualifiedName {
@@ -26,4 +26,10 @@ export function splitQualifiedName(name: string): QualifiedName | null {
 export function qualifiedTopicOf(queue: string): string | null {
   const address = isNamedQueue(queue) ? splitQualifiedName(queue)?.address : undefined;
   return address === undefined || address === '' ? null : topicNamed(address);
+}
+
+/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form. */
+export function unqualifiedQueueOf(queue: string): string | null {
+  const name = isNamedQueue(queue) ? splitQualifiedName(queue) : null;
+  return name === null ? null : queueNamed(name.queue);
 }

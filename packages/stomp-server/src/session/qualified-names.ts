@@ -1,8 +1,9 @@
-// Artemis' `A::Q` is the queue `Q` of the address `A`. Messages can also be under the literal names `/queue/A::Q` and
-// `/topic/A::Q`: from earlier versions, and from users whose permissions name these. Subscribers therefore get both.
+// Artemis' `A::Q` is the queue `Q` of the address `A`. Here that queue is `/queue/A::Q`. Programs also use such names as
+// ordinary ones, so only a routing type connects them with `A`.
 import { splitComposite } from '@lockstep/core';
 import {
   bareName,
+  hasPrefix,
   isNamedTopic,
   mayBeQualified,
   qualifiedTopicOf,
@@ -18,14 +19,14 @@ const NO_OPTIONS: SubscriptionOptions = { browser: false, noLocal: false, retroa
 
 /** The destinations of a SEND for which `mayBeQualified` holds. `parts`: their literal names. */
 export function toQualifiedTargets(parts: readonly string[], context: SessionContext): readonly string[] {
-  return [...new Set(parts.map((part) => targetOf(part, 'write', context)))];
+  return [...new Set(parts.map((part) => targetOf(part, context)))];
 }
 
-function targetOf(literal: string, action: 'read' | 'write', { broker, access }: SessionContext): string {
-  const name = splitQualifiedName(literal);
-  if (name === null || broker.needsLiteralName(literal)) return literal;
-  const queue = queueNamed(name.queue);
-  return access.denies(action, queue) !== null && access.denies(action, literal) === null ? literal : queue;
+function targetOf(literal: string, { broker, access }: SessionContext): string {
+  if (!isNamedTopic(literal) || splitQualifiedName(literal) === null || broker.needsLiteralName(literal))
+    return literal;
+  const queue = queueNamed(bareName(literal));
+  return access.denies('write', queue) === null ? queue : literal;
 }
 
 /** Extends a subscription to qualified names to all their sources. `written`: its destination in the frame. */
@@ -34,12 +35,12 @@ export function withQualifiedSources(
   written: string,
   context: SessionContext,
 ): ParsedSubscribe {
-  if (!mayBeQualified(written)) return request;
-  const { destination, options } = request;
+  const { destination, options, hasRouting } = request;
+  if (!mayBeQualified(written)) return hasPrefix(written.trim()) ? request : { ...request, isBare: true };
+  // A client can declare only a single queue.
+  if (hasRouting !== true || options?.declares !== undefined) return request;
   const parts = splitComposite(destination);
   if (parts.every((part) => splitQualifiedName(part) === null) || keepsDurable(request, context)) return request;
-  // A client can declare only a single queue.
-  if (options?.declares !== undefined) return { ...request, destination: targetOf(destination, 'read', context) };
   const mayRead = (name: string): boolean => context.access.denies('read', name) === null;
   const sources = parts.flatMap((part) => {
     const permitted = sourcesOf(part, mayRead).filter(mayRead);
@@ -62,11 +63,10 @@ function keepsDurable(request: ParsedSubscribe, { broker, id, clientId }: Sessio
 function sourcesOf(literal: string, mayRead: (name: string) => boolean): readonly string[] {
   const name = splitQualifiedName(literal);
   if (name === null) return [literal];
-  const queue = queueNamed(name.queue);
-  if (name.address === '') return [literal, queue];
-  if (!isNamedTopic(literal)) return [literal, queue, queueNamed(name.address)];
+  if (name.address === '') return [literal, queueNamed(name.queue)];
+  if (!isNamedTopic(literal)) return [literal, queueNamed(name.address)];
   const bound = queueNamed(bareName(literal));
   const topic = qualifiedTopicOf(bound)!;
   // The queue is bound to the topic, so it needs the permissions for both.
-  return [literal, queue, mayRead(topic) && mayRead(bound) ? bound : topic];
+  return [literal, mayRead(topic) && mayRead(bound) ? bound : topic];
 }

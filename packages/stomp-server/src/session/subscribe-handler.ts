@@ -122,6 +122,7 @@ export class SubscribeHandler {
       prefetchBytes,
       attributes,
       options: this.#withOwner(options),
+      ...(parsed.isBare === true ? { isBare: true } : {}),
     };
     const fault = this.#findForbidden(request);
     if (fault !== null) return fault;

@@ -43,6 +43,10 @@ export interface ParsedSubscribe {
   readonly exchanges?: readonly ExchangeDestination[];
   /** See `Subscription.showsTopics`. */
   readonly showsTopics?: boolean;
+  /** The client has given one of Artemis' routing types. */
+  readonly hasRouting?: boolean;
+  /** See the request `subscribe`. */
+  readonly isBare?: boolean;
 }
 
 type RequestedHeaders = SubscribeHeaders & DurableHeaders;
@@ -80,7 +84,18 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   if (options !== null && 'message' in options) return options;
   const exchanges = findExchanges('SUBSCRIBE', written, context);
   const showsTopics = namedQueue !== null;
-  return { id, destination, mode: asked.ackMode, ...toPrefetch(asked), attributes, options, exchanges, showsTopics };
+  const hasRouting = asked.routing !== null;
+  return {
+    id,
+    destination,
+    mode: asked.ackMode,
+    ...toPrefetch(asked),
+    attributes,
+    options,
+    exchanges,
+    showsTopics,
+    hasRouting,
+  };
 }
 
 function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {

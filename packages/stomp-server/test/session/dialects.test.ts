@@ -6,6 +6,7 @@ import { errorOf, SessionBench } from './support.ts';
 import type { MessageAttributes } from '@lockstep/core';
 import type { Headers } from './support.ts';
 
+const anycast = { 'subscription-type': 'ANYCAST' };
 const multicast = { 'subscription-type': 'MULTICAST' };
 
 function attributesAt(nowMs: number, headers: Headers): MessageAttributes {
@@ -67,36 +68,36 @@ t.test("a request to Artemis' management address is refused, also after other me
   t.match(errorOf(bench.written()), /management address is not supported/);
 });
 
-t.test('a SEND to A::Q goes to the queue Q, and other names stay literal', async (t) => {
-  for (const [destination, expected] of [
-    ['A::Q', '/queue/Q'],
-    ['::Q', '/queue/Q'],
-    ['A::Q,B::Q,C', '/queue/Q,/queue/C'],
-    ['/queue/A::Q', '/queue/A::Q'],
-    ['A::', '/queue/A::'],
-    ['A::B::C', '/queue/A::B::C'],
-    ['A::>', '/queue/A::>'],
-  ] as const)
-    t.equal(destinationOf('SEND', { destination }), expected, destination);
-  t.equal(destinationOf('SEND', { destination: 'A::Q', ...multicast }), '/queue/Q');
-});
-
-t.test('a SEND to A::Q uses the literal name for as long as subscribers need it', async (t) => {
-  const bench = SessionBench.connected('1.2');
-  bench.needsLiteralName = () => true;
-  t.equal(destinationOf('SEND', { destination: 'A::Q' }, bench), '/queue/A::Q');
-  bench.needsLiteralName = () => false;
-  t.equal(destinationOf('SEND', { destination: 'A::Q' }, bench), '/queue/Q');
-});
-
-t.test('a subscriber of A::Q gets the messages of all names that its user may read', async (t) => {
-  const destination = 'A::Q';
-  t.equal(destinationOf('SUBSCRIBE', { destination }), '/queue/A::Q,/queue/Q,/queue/A');
-  t.equal(destinationOf('SUBSCRIBE', { destination, ...multicast }), '/topic/A::Q,/queue/Q,/queue/A::Q');
-  t.equal(destinationOf('SUBSCRIBE', { destination }, permitted('/queue/Q')), '/queue/Q');
-  t.match(destinationOf('SUBSCRIBE', { destination }, permitted()), /no read permission/);
+t.test('without a routing type, A::Q is an ordinary name', async (t) => {
   for (const command of ['SEND', 'SUBSCRIBE'] as const)
-    t.equal(destinationOf(command, { destination }, permitted('/queue/A::Q')), '/queue/A::Q');
+    t.equal(destinationOf(command, { destination: 'A::Q' }), '/queue/A::Q', command);
+  t.equal(destinationOf('SEND', { destination: 'A::Q', ...anycast }), '/queue/A::Q');
+});
+
+t.test('only a subscription without a prefix is bare', async (t) => {
+  const requestOf = (destination: string): unknown =>
+    SessionBench.connected('1.2').client('SUBSCRIBE', { id: 's', destination }).requests()[0];
+  t.match(requestOf('Q'), { destination: '/queue/Q', isBare: true });
+  t.notMatch(requestOf('/queue/Q'), { isBare: true });
+});
+
+t.test('a SEND to A::Q with MULTICAST goes to the queue, unless subscribers need the topic', async (t) => {
+  const bench = SessionBench.connected('1.2');
+  const headers = { destination: 'A::Q', ...multicast };
+  bench.needsLiteralName = () => true;
+  t.equal(destinationOf('SEND', headers, bench), '/topic/A::Q');
+  bench.needsLiteralName = () => false;
+  t.equal(destinationOf('SEND', headers, bench), '/queue/A::Q');
+  t.equal(destinationOf('SEND', headers, permitted('/topic/A::Q')), '/topic/A::Q');
+  t.equal(destinationOf('SEND', { ...headers, destination: '/topic/A::Q' }), '/topic/A::Q');
+});
+
+t.test('a subscriber of A::Q with a routing type gets the messages of all names that its user may read', async (t) => {
+  const destination = 'A::Q';
+  t.equal(destinationOf('SUBSCRIBE', { destination, ...anycast }), '/queue/A::Q,/queue/A');
+  t.equal(destinationOf('SUBSCRIBE', { destination, ...multicast }), '/topic/A::Q,/queue/A::Q');
+  t.equal(destinationOf('SUBSCRIBE', { destination, ...anycast }, permitted('/queue/A::Q')), '/queue/A::Q');
+  t.match(destinationOf('SUBSCRIBE', { destination, ...anycast }, permitted()), /no read permission/);
   const withoutTopic = permitted('/topic/A::Q', '/queue/A::Q');
   t.equal(destinationOf('SUBSCRIBE', { destination, ...multicast }, withoutTopic), '/topic/A::Q', 'nothing is bound');
 });

@@ -1,0 +1,26 @@
+import type { Queue } from './queue.ts';
+
+/** The queues `/queue/A::Q` that have messages, by `/queue/Q`. It is derived from the queues, and not stored. */
+export class QualifiedQueues {
+  /** Each `/queue/Q` for which such a queue has been added. The reader clears the set. */
+  readonly added: Set<string> = new Set();
+  readonly #names = new Map<string, Set<string>>();
+
+  of(unqualified: string): ReadonlySet<string> | undefined {
+    return this.#names.get(unqualified);
+  }
+
+  add({ name, unqualifiedName }: Queue): void {
+    if (unqualifiedName === null) return;
+    this.#names.set(unqualifiedName, (this.#names.get(unqualifiedName) ?? new Set<string>()).add(name));
+    this.added.add(unqualifiedName);
+  }
+
+  delete({ name, unqualifiedName }: Queue): void {
+    if (unqualifiedName === null) return;
+    const names = this.#names.get(unqualifiedName);
+    if (names?.delete(name) !== true || names.size > 0) return;
+    this.#names.delete(unqualifiedName);
+    this.added.delete(unqualifiedName);
+  }
+}
