@@ -57,8 +57,8 @@ t.test('a key that would leave its exchange, or does not fit a name, is refused'
     t.match(resolved(command, '/topic/a,/exchange/chat/a,secret'), /a comma in the key of an exchange/);
     t.match(resolved(command, '/exchange/chat/a/b'), /a slash in the key of an exchange/);
     t.match(
-      resolved(command, `/exchange/chat/${'k'.repeat(251)}`),
-      /longer than 255 bytes: \/exchange\/chat\/k+\.{3} \(\/topic\/chat\.k+/,
+      resolved(command, `/exchange/chat/${'k'.repeat(command === 'SEND' ? 251 : 1020)}`),
+      /longer than (?:255|1024) bytes: \/exchange\/chat\/k+\.{3} \(\/topic\/chat\.k+/,
     );
     t.match(resolved(command, `/exchange/chat/${'k'.repeat(250)}`), /^\/topic\/chat\.k{250}$/);
   }
