@@ -21,7 +21,7 @@ export interface TopicPublication extends Sent {
 /** True if the log keeps the topic's message for a queue or for another broker. */
 export function isStoredTopic({ declarations, links }: ReplicatedState, topic: string, message: NewMessage): boolean {
   const isStored =
-    declarations.matching(topic).size > 0 || (message.attributes?.persistence !== 'no' && links.hasRemoteDemand(topic));
+    declarations.matching(topic).size > 0 || links.needsStored(topic, message.attributes?.persistence !== 'no');
   // The master must see such a message first, because it may be a command.
   return isStored && topic !== jobCommandTopic;
 }

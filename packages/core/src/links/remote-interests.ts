@@ -60,4 +60,16 @@ export class RemoteInterests {
       if (pattern.covers(topic)) for (const broker of this.#byDestination.get(destination)!.keys()) found.add(broker);
     return [...found].toSorted();
   }
+
+  /** Whether one of these brokers stores the topic's messages in a queue. */
+  hasDurable(topic: string): boolean {
+    const isDurable = (destination: string): boolean => {
+      for (const { durable } of this.#byDestination.get(destination)?.values() ?? []) if (durable) return true;
+      return false;
+    };
+    if (isDurable(topic)) return true;
+    for (const [destination, pattern] of this.#patterns)
+      if (pattern.covers(topic) && isDurable(destination)) return true;
+    return false;
+  }
 }

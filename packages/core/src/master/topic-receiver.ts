@@ -119,7 +119,7 @@ export class TopicReceiver {
    * producer does not want stored, since a consumer may be waiting there.
    */
   #isStoredForBrokers(topic: string, { attributes }: Publish['message']): boolean {
-    return attributes?.persistence !== 'no' && this.#context.state.links.hasRemoteDemand(topic);
+    return this.#context.state.links.needsStored(topic, attributes?.persistence !== 'no');
   }
 
   #decideWaiting(attachedNode: AttachedNode): void {

@@ -125,9 +125,17 @@ export class ReplicatedLinkState {
     if (this.owningLinks.size > owningLinksMax) this.owningLinks.delete(this.owningLinks.keys().next().value!);
   }
 
-  /** True if other brokers have demand for the destination, so that its messages must go through the log. */
+  /** True if other brokers have demand for the destination. */
   hasRemoteDemand(topic: string): boolean {
     return this.brokersFor(topic).length > 0;
+  }
+
+  /**
+   * True if a message of the topic must go through the log for other brokers. Their queues get only such messages, and
+   * like the queues here they also store those that are not persistent.
+   */
+  needsStored(topic: string, isPersistent: boolean): boolean {
+    return isPersistent ? this.hasRemoteDemand(topic) : this.#interestCount > 0 && this.interests.hasDurable(topic);
   }
 
   /**

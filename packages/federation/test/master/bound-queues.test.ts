@@ -39,3 +39,21 @@ t.test('a durable subscription to several topics gets each of them from another 
   t.same(b.given, ['c 1', 'c 2']);
   t.end();
 });
+
+t.test('the queues of a topic store its non-persistent messages from other brokers, too', async (t) => {
+  const net = new Net('a', 'b', 'c');
+  net.link('a', 'b');
+  net.link('b', 'c');
+  const [a, b, c] = [net.at('a'), net.at('b'), net.at('c')];
+  c.collectors = [{ queue: '/queue/audit', topic: '/topic/t.>', selector: '' }];
+  c.broker.master!.updateCollectors();
+  c.subscribe('collected', '/queue/audit');
+  b.subscribeDurably('durable', '/topic/t.1', 'd');
+  b.subscribe('plain', '/topic/t.>');
+  net.run();
+  a.publish('/topic/t.1', '1', { persistence: 'no' });
+  a.publish('/topic/t.2', '2', { persistence: 'no' });
+  net.run();
+  t.same(b.given.toSorted(), ['durable 1', 'plain 1', 'plain 2']);
+  t.same(c.given, ['collected 1', 'collected 2']);
+});
