@@ -1,5 +1,15 @@
 import t from 'tap';
-import { Bench, deliveries, replies, send, settle, subscribe, tags, unsubscribe } from './support/test-bench.ts';
+import {
+  Bench,
+  deliveries,
+  replies,
+  send,
+  session,
+  settle,
+  subscribe,
+  tags,
+  unsubscribe,
+} from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const options = { browser: false, noLocal: false, retroactive: false, durableName: null };
@@ -62,4 +72,21 @@ t.test('such a subscriber gets nothing from a queue that its user may not read',
   const bench = new Bench({ mayRead: (_session, queue) => queue !== '/queue/A::Q' });
   bench.do(subscribeBare('c'));
   t.same(deliveries(bench.do(send('p', '/queue/A::Q', 'secret'), send('p', '/queue/B::Q', '1'))), ['c/1 1']);
+});
+
+t.test('a subscriber can bind a queue A::Q that already has consumers', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribeBare('bare'), send('p', '/queue/A::Q', '1'));
+  const effects = bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
+  effects.push(...bench.do(send('p', '/topic/A', '2'), send('p', '/topic/A', '3')), ...bench.pass(1000));
+  t.same(deliveries(effects).toSorted(), ['bare/1 2', 'c/1 3']);
+});
+
+t.test('an earlier consumer of A::Q gets nothing of a topic that its user may not read', async (t) => {
+  let isBound = false;
+  const bench = new Bench({ mayRead: (id) => id !== session('earlier') || !isBound });
+  bench.do(subscribe('earlier', 1, '/queue/A::Q'));
+  bench.do(subscribeWith('c', '/topic/A::Q,/queue/A::Q', { bindsQualified: true }));
+  isBound = true;
+  t.throws(() => bench.do(send('p', '/topic/A', '1'), send('p', '/topic/A', '2')), /earlier was abandoned/);
 });

@@ -1,3 +1,4 @@
+import { qualifiedTopicOf } from '@lockstep/kernel';
 import { isClientDestination } from '../model/destinations/client-id.ts';
 import { isAuxiliaryKey } from '../model/declaration-encoding.ts';
 import { withCopiedBytes } from '../model/copy-bytes.ts';
@@ -196,7 +197,7 @@ export class MasterAttachment {
         return this.#parts.advisories.setEnabled(message.on);
       case 'deliver':
         this.#parts.turnBudget.spend(message.consumers.length);
-        if (this.isAccepted) consumers.deliver(message, this.#number, effects);
+        if (this.isAccepted) this.#deliver(message, effects);
         return;
       case 'deliverFromMemory':
         if (this.isAccepted) consumers.deliverFromMemory(message, effects);
@@ -229,6 +230,26 @@ export class MasterAttachment {
       case 'unsubscribed':
         this.#handleConsumerAnswer(message, effects);
     }
+  }
+
+  #deliver(message: Extract<EdgeMessage, { type: 'deliver' }>, effects: BrokerEffect[]): void {
+    const { state, consumers } = this.#parts;
+    if (!state.messages.qualified.isEmpty)
+      for (const key of new Set(message.consumers)) this.#checkAccessAfterBinding(consumers.get(key), effects);
+    consumers.deliver(message, this.#number, effects);
+  }
+
+  /**
+   * Another client may have bound a queue `A::Q` to its topic since this consumer subscribed. It then needs the permission
+   * for the topic too, which its next SUBSCRIBE is checked for.
+   */
+  #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
+    if (consumer?.isOpen !== true || consumer.binding !== null) return;
+    const { state, options } = this.#parts;
+    const { destination, session } = consumer;
+    if (state.declarations.bindingOf(destination) === undefined || qualifiedTopicOf(destination) === null) return;
+    if (!options.mayRead(session.id, destination))
+      this.#sessions.abandon(session, `${destination} is now bound to a topic that its user may not read`, effects);
   }
 
   #handleAttached({ applied, number, windowBytes, leaseExpired }: Attached, effects: BrokerEffect[]): void {

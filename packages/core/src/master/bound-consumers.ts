@@ -1,4 +1,4 @@
-import { isNamedQueue, isSharedSubscription, isTopicBacklog } from '@lockstep/kernel';
+import { isNamedQueue, isSharedSubscription, isTopicBacklog, qualifiedTopicOf } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Refusal } from '../model/requests.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -203,7 +203,9 @@ export class BoundConsumers {
     const { node } = pending.connection;
     const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
     const isLate = mayBeOwn ? pending.isOverdue : pending.isLate;
-    const refusal = isShared ? null : this.#inUse(queue, isLate);
+    // A queue `A::Q` can have consumers before its first binding, which deletes none of its messages.
+    const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
+    const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
     if (refusal === null && !isSame) {
       changes.declare(wanted);

@@ -6,6 +6,10 @@ export class QualifiedQueues {
   readonly added: Set<string> = new Set();
   readonly #names = new Map<string, Set<string>>();
 
+  get isEmpty(): boolean {
+    return this.#names.size === 0;
+  }
+
   of(unqualified: string): ReadonlySet<string> | undefined {
     return this.#names.get(unqualified);
   }
