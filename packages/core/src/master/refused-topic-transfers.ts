@@ -5,30 +5,56 @@ import type { MasterPorts } from './master-ports.ts';
 
 type Transfer = Extract<LinkCommand, { type: 'takeOver' }>;
 
+interface Refused {
+  readonly series: SeriesId;
+  /** The number of each message's last transfer, by its origin and its number there, in the order of the topic. */
+  readonly transfers: Map<string, number>;
+}
+
 /** Decides which topic messages from links stay at their senders, because a queue with `rejectsTopics` is full. */
 export class RefusedTopicTransfers {
   readonly #ports: MasterPorts;
-  /** The last transfer for which a queue had no room, by lane and topic. */
-  readonly #last = new Map<string, { readonly series: SeriesId; readonly number: number }>();
+  /** The messages that their sender has to transfer again, by lane and topic. */
+  readonly #refused = new Map<string, Refused>();
 
   constructor(ports: MasterPorts) {
     this.#ports = ports;
   }
 
   /** `route`: the queues that select the message. */
-  refuses({ series, number, settled, message }: Transfer, route: string): boolean {
+  refuses(transfer: Transfer, route: string): boolean {
     const { options, limits, state } = this.#ports;
-    const { destination, headerBlock, body, to } = message;
-    if (!options.hasQueueLimits() || !to.some(([broker]) => broker === state.links.self.broker)) return false;
-    const key = `${seriesLane(series)} ${destination}`;
-    const last = this.#last.get(key);
-    // The sender did not know of the refusal yet, so this message would overtake the refused one.
-    if (last !== undefined && compareSeries(last.series, series) === 0 && settled < last.number && last.number < number)
-      return true;
+    if (!options.hasQueueLimits()) return false;
+    const { series, number, message } = transfer;
+    const { destination, headerBlock, body, origin, to } = message;
+    const mine = to.find(([broker]) => broker === state.links.self.broker);
+    if (mine === undefined) return false;
+    const [key, id] = [`${seriesLane(series)} ${destination}`, `${origin} ${mine[1]}`];
+    const known = this.#refused.get(key);
+    const transfers = known !== undefined && compareSeries(known.series, series) === 0 ? known.transfers : null;
     const size = headerBlock.length + body.length;
-    const isFull = limits.refusalOfReceived({ destination: route, size })?.code === 'queue-full';
-    if (isFull) this.#last.set(key, { series, number });
-    else this.#last.delete(key);
-    return isFull;
+    const isRefused =
+      (transfers !== null && wouldOvertake(id, transfer, transfers)) ||
+      limits.refusalOfReceived({ destination: route, size })?.code === 'queue-full';
+    if (isRefused) {
+      this.#refused.set(key, { series, transfers: (transfers ?? new Map<string, number>()).set(id, number) });
+      return true;
+    }
+    transfers?.delete(id);
+    if ((transfers?.size ?? 0) === 0) this.#refused.delete(key);
+    return false;
   }
+}
+
+/**
+ * Whether the sender did not know of an earlier message's refusal yet. If it knew, that message is gone or has taken
+ * another route, and is removed from `refused`.
+ */
+function wouldOvertake(id: string, { number, settled }: Transfer, refused: Map<string, number>): boolean {
+  for (const [earlier, refusedAs] of refused) {
+    if (earlier === id) return false;
+    if (settled < refusedAs) return refusedAs < number;
+    refused.delete(earlier);
+  }
+  return false;
 }

@@ -1,5 +1,5 @@
 import type { RefusedNumber } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, isTopic } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { presenceDestination } from '../demand/demand-route.ts';
@@ -360,10 +360,15 @@ export class Link<M> implements LinkCapacity {
     const series = this.#store.bound();
     const last = series?.at(upTo)?.destination;
     if (last !== undefined && refused.at(-1)?.number !== upTo) this.#refusedDestinations.resume(last);
-    for (const { number, reason } of refused) {
-      const destination = series?.at(number)?.destination;
-      if (reason === 'destination' && destination !== undefined)
-        this.#refusedDestinations.suspend(destination, this.#nowMs);
+    if (refused.length === 0 || series === null) return;
+    const reasons = new Map(refused.map(({ number, reason }) => [number, reason]));
+    const first = Math.max(this.#outgoing.takenUpTo, series.settled) + 1;
+    for (let number = first; number <= Math.min(upTo, series.last); number++) {
+      const destination = series.at(number)?.destination;
+      if (destination === undefined) continue;
+      if (reasons.get(number) === 'destination') this.#refusedDestinations.suspend(destination, this.#nowMs);
+      // No credit tells when the queue of a topic has room, so its pause must not grow while it accepts messages.
+      else if (!reasons.has(number) && isTopic(destination)) this.#refusedDestinations.resume(destination);
     }
   }
 

@@ -173,6 +173,11 @@ export class OutgoingMessages<M> {
     return null;
   }
 
+  /** The receiver has reported the outcome of the messages up to this number. */
+  get takenUpTo(): number {
+    return this.#settlingUpTo;
+  }
+
   /** The receiver has committed everything up to `upTo`. */
   handleTaken(upTo: number, refused: readonly RefusedNumber[], out: LinkAction<M>[]): void {
     const series = this.#store.bound();

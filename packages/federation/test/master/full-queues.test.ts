@@ -117,3 +117,43 @@ t.test('the queue of a virtual topic is bound as soon as a link has filled it', 
   t.match(b.broker.status.describeQueue(queue), { depth: 1, topic: '/topic/VirtualTopic.t' });
   t.end();
 });
+
+t.test('the pause after a refusal does not grow while the queue of a topic accepts some messages', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b');
+  const [a, b] = [net.at('a'), net.at('b')];
+  const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
+  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.subscribe('c', queue);
+  net.run();
+  for (const body of bodies) a.publish(topic, body);
+  // Twelve of the shortest pauses fit into this time.
+  net.run(1000);
+  t.same(
+    b.given,
+    bodies.map((body) => `c ${body}`),
+  );
+  t.end();
+});
+
+t.test('refused messages of a topic keep their order on a line that is slower than the pause', (t) => {
+  const net = new Net('a', 'b');
+  net.link('a', 'b', { inFlightMax: 20 });
+  net.lines.set('a-b', { delayMs: 30, bytesPerSecond: 1500 });
+  const [a, b] = [net.at('a'), net.at('b')];
+  const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
+  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.subscribe('hoarder', queue);
+  net.run(2000);
+  for (const body of bodies) a.publish(topic, body);
+  while (a.links!.refusals.length === 0) net.run(10);
+  b.end('hoarder');
+  b.given = [];
+  b.subscribe('c', queue);
+  net.run(10_000);
+  t.same(
+    b.given,
+    bodies.map((body) => `c ${body}`),
+  );
+  t.end();
+});
