@@ -61,7 +61,10 @@ async function testObstacles(t: Test, remote: RabbitMq, local: LinkedLockstep): 
   t.match(await local.alarm('/queue/forbidden.out', /access.refused/i), { code: 'link-refused' });
   t.match(await local.alarm('/queue/frames', /some messages .* 524\d{4} bytes/), { remedy: /max_frame_size/ });
   await local.alarm('/queue/odd', /some messages/);
-  t.match(await local.run('explain', '/queue/rejecting'), /reject-publish/);
+  // During each new attempt, the messages are on their way.
+  await until('explain names the refusal', async () =>
+    (await local.run('explain', '/queue/rejecting')).includes('reject-publish'),
+  );
 
   t.same(await bodiesOf(await there('/queue/frames'), 2), ['before', 'after']);
   t.same(await bodiesOf(await there('/queue/odd'), 1), ['even']);
