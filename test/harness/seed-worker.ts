@@ -1,7 +1,16 @@
 /** A process that runs seeds for `runSeeds` one after the other, and sends a report about each. */
+import { AssertionError } from '@lockstep/kernel';
+
+import type { SeedReport } from '../simulation/index.ts';
 import { mutants, runNetwork, runSeed, runSteadySeed } from '../simulation/index.ts';
 import { reportOf } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
+
+/** An assertion of the product detects a bug too. Any other error is one of the trial. */
+function violationOfAssertion(error: unknown): SeedReport['violation'] {
+  if (!(error instanceof AssertionError)) throw error;
+  return { invariant: error.message, detail: error.stack ?? '' };
+}
 
 async function work({ seed, mutant, nodes, steady, federation }: SeedJob): Promise<void> {
   const {
@@ -11,7 +20,7 @@ async function work({ seed, mutant, nodes, steady, federation }: SeedJob): Promi
     isSteady = steady === true,
   } = mutants.find(({ name }) => name === mutant) ?? {};
   if (trial !== undefined) {
-    process.send?.(reportOf(seed, await trial.run(seed)));
+    process.send?.(reportOf(seed, await trial.run(seed).catch(violationOfAssertion)));
     return;
   }
   if (network !== undefined || federation === true) {

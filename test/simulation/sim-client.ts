@@ -94,7 +94,7 @@ export class SimClient {
           if (frame.command === 'CONNECTED') {
             parser.version = '1.2';
             this.#script.connected(this);
-          } else this.#script.frame(this, frame);
+          } else if (!isAboutHeartBeats(frame)) this.#script.frame(this, frame);
         }
       },
       drain() {},
@@ -134,4 +134,9 @@ export function bodyText(frame: Frame): string {
  */
 export function isExpectedRefusal(message: string): boolean {
   return message.startsWith('COMMIT') && /no longer|not yours|gone|settled|given to/.test(message);
+}
+
+/** A fault of the network has held up the heart-beats. The broker refuses nothing, and the connection ends next. */
+function isAboutHeartBeats(frame: Frame): boolean {
+  return frame.command === 'ERROR' && frame.header('message')?.startsWith('No heart-beat for ') === true;
 }
