@@ -16,7 +16,7 @@ const budgets: Readonly<Record<string, Partial<Work>>> = {
   'all clients subscribe': { longestTurn: 200_000 },
   // The node looks at each of its consumers in one turn, to report those that hold messages.
   'the node of that subscription attaches to a new master': { longestTurn: 150_000 },
-  'all subscriptions are listed': { longestTurn: 30_000 },
+  'all subscriptions are listed': { longestTurn: 25_000 },
   'all queues are listed': { total: 600_000 },
   'a client sends while all others leave': { total: 100_000 },
   'a transaction acknowledges one of all messages': { total: 5000 },

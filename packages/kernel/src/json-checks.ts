@@ -60,6 +60,6 @@ export function withFields<Value>(checks: FieldChecks<Value>): JsonCheck<Value> 
 
 /** Checks only these fields. The receiver must not rely on the others, which it passes on or compares. */
 export function withSomeFields<Value>(checks: Partial<FieldChecks<Value>>): JsonCheck<Value> {
-  const fields = Object.entries(checks) as [string, JsonCheck<unknown>][];
-  return (json): json is Value => isObject(json) && fields.every(([key, check]) => check(json[key]));
+  const fields = Object.entries(checks).map(([key, check]) => ({ key, check: check as JsonCheck<unknown> }));
+  return (json): json is Value => isObject(json) && fields.every(({ key, check }) => check(json[key]));
 }
