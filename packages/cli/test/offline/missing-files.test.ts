@@ -150,6 +150,13 @@ t.test('the messages after a missing or damaged snapshot can be exported, but no
     // The node's clients sent these messages before and after the snapshot, without a new start of the node.
     const readable = await exportedMessages(t, data, '--partial');
     t.same(readable, expectedMessages(made).slice(-readable.length));
-    t.ok(readable.length > 50, `${readable.length} messages`);
+    const journal = Buffer.concat(segmentsOf(data).map((path) => readFileSync(path)));
+    const inJournal = made.waiting.filter((body) => journal.includes(body));
+    t.ok(inJournal.length > 0, 'the journal has messages');
+    t.same(
+      inJournal.filter((body) => !readable.includes(`/queue/a ${body}`)),
+      [],
+      'each of them is exported',
+    );
   }
 });
