@@ -15,7 +15,7 @@ function attributesAt(nowMs: number, headers: Headers): MessageAttributes {
   return withTimestamp(request?.type === 'send' ? request.message.attributes : null, nowMs, Infinity) ?? noAttributes;
 }
 
-/** A session of a user who has permissions for these names only. */
+/** Returns a session whose user may use only these destinations. */
 function permitted(...names: readonly string[]): SessionBench {
   const bench = new SessionBench();
   const isPermitted = (destination: string): boolean => destination.split(',').every((one) => names.includes(one));
