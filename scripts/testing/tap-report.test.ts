@@ -49,6 +49,7 @@ ok 2 - test/build/fences/b.test.js # time=3ms`);
   t.same(result.counts(), { passed: 2, failed: 1 });
   t.same(result.filesFailed, ['test/fences/a.test.ts']);
   t.ok(said.includes('        not ok 2 - two'));
+  t.notOk(said.includes('        ok 1 - one'));
   t.end();
 });
 

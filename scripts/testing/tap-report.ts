@@ -16,6 +16,7 @@ export interface FileTime {
 }
 
 const RESULT = /^(not ok|ok) \d+ - (.*?)(?: # (.*))?$/;
+const PASSED_WITHIN = /^(?: {4})+ok \d+ - /;
 
 /** Begins the line with the command that repeats a failed process. */
 export const repeatPrefix = '# to repeat: ';
@@ -66,7 +67,8 @@ export class TapReport {
     if (bad) {
       this.#filesFailed.push(source);
       this.#print(`not ok ${source}${ranNothing ? ' (no assertion ran)' : ''}`);
-      for (const detail of this.#block) this.#print(detail);
+      // A CI service shows only some lines of the output, so the passed checks must not push the failed one out.
+      for (const detail of this.#block) if (!PASSED_WITHIN.test(detail)) this.#print(detail);
       this.#print(`    ${line}`);
     } else {
       this.#print(`ok ${source} ${passed} passed, ${note}`);

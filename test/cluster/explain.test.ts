@@ -64,11 +64,12 @@ t.test('every node explains why messages are stuck, also without a majority', as
   t.match(away, { node: slave.id, count: 1, messages: 1 });
   cluster.signal(slave, 'SIGCONT');
   await until('the node to be attached again', async () =>
-    (await reasonCodes(master, 'orders')).includes('windows-full') ? true : null,
+    (await reasonCodes(master, 'orders')).join() === 'windows-full' ? true : null,
   );
 
-  await cluster.kill(master);
+  // In the other order, the two slaves could elect the last node in between.
   await cluster.kill(other);
+  await cluster.kill(master);
   const { alone } = await until('the last node to have no master', async () => {
     const alone = await explain(slave, 'orders');
     return alone.confirmed ? null : { alone };
