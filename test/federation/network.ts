@@ -81,13 +81,13 @@ export class Network {
     return ((await this.ask(name, '/api/v1/links')) as readonly LinkView[] | null) ?? [];
   }
 
-  /** Changes the links of a running broker by SIGHUP. */
+  /** Changes the links of a running broker by SIGHUP, and resolves when its nodes have reloaded them. */
   async relink(name: string, links: readonly (string | LinkPlan)[]): Promise<void> {
     const plan = { ...this.#plans.get(name)!, links };
     this.#plans.set(name, plan);
     const broker = this.broker(name);
     await broker.configure(await this.#configOf(plan));
-    for (const node of broker.nodes) broker.signal(node, 'SIGHUP');
+    for (const node of broker.nodes) await broker.reload(node);
   }
 
   /** The number of messages in a queue. */

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { createWriteStream, mkdtempSync, rmdirSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmdirSync, writeSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -216,14 +216,13 @@ export class ProcessCluster {
     if (this.#config !== null) args.push('--config', join(this.directory, 'lockstep.yaml'));
     const launch = this.secured?.launch(node.launch, this.#wires?.addresses.get(node.id)) ?? node.launch;
     const child = spawnProgram([...args, ...node.flags, ...more], launch);
-    const output = createWriteStream(`${node.data}.log`, { flags: 'a' });
-    child.stdout.pipe(output, { end: false });
-    child.stderr.pipe(output, { end: false });
+    // Written at once, so that the file has the last lines of a process when its end is seen.
+    const output = openSync(`${node.data}.log`, 'a');
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => writeSync(output, bytes));
     child.once('exit', () => {
       if (node.process === child) node.process = null;
     });
-    // `close` comes after the last lines of output, which say why the process ended.
-    child.once('close', () => output.end());
+    child.once('close', () => closeSync(output));
     node.process = child;
   }
 
@@ -312,6 +311,33 @@ export class ProcessCluster {
       if (!(await Promise.all(serving.map(async (node) => this.#ready(node)))).every(Boolean)) return null;
       return running.find((node) => node.id === master) ?? null;
     });
+  }
+
+  /** Like `settled`, but each node also reaches every other one. For a cluster whose members all run. */
+  async connected(): Promise<ProcessNode> {
+    return until('all nodes to reach each other', async () => {
+      const master = await this.settled();
+      const statuses = await Promise.all(this.nodes.map(async (node) => this.status(node, attemptMs)));
+      return statuses.every((status) => status?.members.every(({ alive }) => alive !== false)) && master;
+    });
+  }
+
+  /** The complete lines that the node has logged so far. A line can arrive after the events that it caused: see `logged`. */
+  log({ data }: ProcessNode): string {
+    const text = readFileSync(`${data}.log`, 'utf8');
+    return text.slice(0, text.lastIndexOf('\n') + 1);
+  }
+
+  /** Resolves with the match when the node has logged it. */
+  async logged(node: ProcessNode, pattern: RegExp): Promise<RegExpExecArray> {
+    return until(`node ${node.id} to log ${pattern}`, () => pattern.exec(this.log(node)));
+  }
+
+  /** Sends SIGHUP, and resolves when the node has applied or refused its configuration. */
+  async reload(node: ProcessNode): Promise<void> {
+    const { length } = this.log(node);
+    this.signal(node, 'SIGHUP');
+    await until(`node ${node.id} to reload`, () => this.log(node).includes('"action":"reload"', length));
   }
 
   /** Ends all nodes and removes their data, unless `keep`. */

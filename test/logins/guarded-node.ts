@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -11,7 +11,6 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import type { Launch } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
-import { until } from '../harness/until.ts';
 
 export const permissions: readonly object[] = [
   { match: '/queue/orders', read: ['shop', 'ops'], write: ['shop', 'ops'] },
@@ -56,16 +55,13 @@ export class GuardedNode {
   }
 
   get log(): string {
-    return readFileSync(`${this.node.data}.log`, 'utf8');
+    return this.#cluster.log(this.node);
   }
 
   /** Replaces the configuration, with a reload by signal. */
   async configure(config: object): Promise<void> {
-    const reloads = (): number => this.log.split('"action":"reload"').length;
-    const before = reloads();
     writeFileSync(join(this.#cluster.directory, 'lockstep.yaml'), JSON.stringify({ ...this.#base, ...config }));
-    this.#cluster.signal(this.node, 'SIGHUP');
-    await until('the reload', () => reloads() > before);
+    await this.#cluster.reload(this.node);
   }
 
   /** Sends CONNECT, and does not wait for the answer. */
