@@ -11,6 +11,8 @@ import { until } from '../harness/until.ts';
 const subscribers = 1000;
 const messages = 200;
 const patienceMs = 300_000;
+/** A longer turn would cause an election with this timeout. The cluster has a longer one, which a busy machine does not reach. */
+const turnMsMax = 1000;
 
 /** Keeps only the received bodies, because there are many frames. */
 interface Subscriber {
@@ -46,7 +48,8 @@ async function subscribe(port: number, name: string): Promise<Subscriber> {
 }
 
 t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect cause no election', async (t) => {
-  const cluster = await ProcessCluster.start({ config: '{ cluster: { electionMs: 1s }, limits: { sendWait: 5m } }' });
+  const launch = { nodeOptions: ['--import', new URL('../harness/long-turns.js', import.meta.url).href] };
+  const cluster = await ProcessCluster.start({ config: 'limits: { sendWait: 5m }', launch });
   t.teardown(() => cluster.stop());
   const master = await cluster.settled();
   const termOf = async (node: ProcessNode): Promise<number> =>
@@ -57,6 +60,7 @@ t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect c
     all.push(...(await Promise.all(names.map(async (name) => subscribe(master.stompPort, name)))));
   }
   const term = await termOf(master);
+  const logged = cluster.log(master).length;
   const producer = await RawClient.connected(master.stompPort);
   const send = (i: number): string => `SEND\ndestination:/topic/t\npersistent:true\nreceipt:${i}\n\n${i}\0`;
   const sent = Array.from({ length: messages }, (_, i) => i);
@@ -71,4 +75,15 @@ t.test('a burst to 1,000 durable subscribers and their simultaneous disconnect c
   await until('the broker to notice the disconnects', async () => (await cluster.status(master))?.connections === 1);
   t.equal(await termOf(master), term, 'the disconnects cause no election');
   producer.drop();
+  await cluster.kill(master, 'SIGTERM');
+  await cluster.logged(master, /"msg":"stopped"/);
+  const turns =
+    cluster
+      .log(master)
+      .slice(logged)
+      .match(/(?<=a turn took )\d+/g) ?? [];
+  t.ok(
+    turns.every((ms) => Number(ms) < turnMsMax),
+    `the master's longest turns, in ms of CPU time: ${turns.join(', ')}`,
+  );
 });

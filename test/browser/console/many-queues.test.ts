@@ -7,10 +7,16 @@ import { OpenConsole, startBrowser } from './open-console.ts';
 import { send } from './sample-data.ts';
 
 const queues = 10_000;
-/** The maximum duration of a browser task in milliseconds, from issue 8. */
+/** The most CPU time of a browser task in milliseconds. Unlike its duration, it does not depend on other processes. */
 const taskMax = 200;
-/** Other load on the machine can cause a long task. A fault of the page causes one in every attempt. */
-const triesMax = 4;
+
+interface TraceEvent {
+  readonly name: string;
+  readonly tid: number;
+  /** The CPU time of its thread, in microseconds. */
+  readonly tdur?: number;
+  readonly args: { readonly name?: string };
+}
 
 const cluster = await ProcessCluster.start({ nodes: 1 });
 const browser = await startBrowser();
@@ -47,24 +53,20 @@ t.test('a long list can be paged, sorted and scrolled, and has fewer than 100 re
 });
 
 t.test(`sorting, searching, scrolling and updating a long list block the page for at most ${taskMax} ms`, async (t) => {
-  await page.evaluate(`new PerformanceObserver((list) => {
-    for (const { duration } of list.getEntries()) (globalThis.tasks ??= []).push(duration);
-  }).observe({ type: 'longtask' })`);
-  const longest: number[] = [];
-  do {
-    await page.evaluate('globalThis.tasks = [0]');
-    for (const column of ['Messages', 'Size', 'Queue'])
-      await page.getByRole('button', { name: column, exact: true }).click();
-    for (const text of ['shop.07', 'shop.0777', '']) await page.getByRole('searchbox').fill(text);
-    for (let at = 0; at < 10; at++) {
-      await page.evaluate(`scrollTo(0, document.body.scrollHeight * ${at / 10})`);
-      await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
-    }
-    await page.waitForResponse((response) => response.url().includes('/api/v1/queues?'));
+  await browser.startTracing(page, { categories: ['disabled-by-default-devtools.timeline'] });
+  for (const column of ['Messages', 'Size', 'Queue'])
+    await page.getByRole('button', { name: column, exact: true }).click();
+  for (const text of ['shop.07', 'shop.0777', '']) await page.getByRole('searchbox').fill(text);
+  for (let at = 0; at < 10; at++) {
+    await page.evaluate(`scrollTo(0, document.body.scrollHeight * ${at / 10})`);
     await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
-    longest.push(Number(await page.evaluate('Math.max(...globalThis.tasks)')));
-  } while (longest.at(-1)! > taskMax && longest.length < triesMax);
-  t.comment(`longest tasks: ${longest.join(', ')} ms`);
-  t.ok(longest.at(-1)! <= taskMax);
+  }
+  await page.waitForResponse((response) => response.url().includes('/api/v1/queues?'));
+  await page.evaluate('new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)))');
+  const { traceEvents } = JSON.parse(String(await browser.stopTracing())) as { traceEvents: readonly TraceEvent[] };
+  const threads = new Set(traceEvents.filter(({ args }) => args.name === 'CrRendererMain').map(({ tid }) => tid));
+  const tasks = traceEvents.filter(({ name, tid }) => name === 'RunTask' && threads.has(tid));
+  const longest = Math.max(...tasks.map(({ tdur = 0 }) => tdur / 1000));
+  t.ok(longest > 0 && longest <= taskMax, `the longest of ${tasks.length} tasks took ${longest} ms`);
   t.same(opened.browserErrors, []);
 });
