@@ -45,7 +45,7 @@ async function connected(port: number): Promise<string> {
 t.test('every node reports the state of the broker', async (t) => {
   const cluster = await ProcessCluster.start();
   t.teardown(async () => cluster.stop());
-  const master = await cluster.settled();
+  const master = await cluster.connected();
   t.equal((await lockstep('send', cluster.failoverUri, '/queue/q', 'x', '--count', '20')).code, 0);
 
   for (const node of cluster.nodes) {

@@ -69,6 +69,8 @@ async function callAdminApi(method: string, path: string): Promise<void> {
 }
 
 t.test('an alarm reports that the process was blocked', async (t) => {
+  // On a busy machine, the start can raise it before the advisories have a subscriber.
+  await alarms.absent('event-loop');
   node.child.kill('SIGSTOP');
   // oxlint-disable-next-line no-restricted-properties -- the alarm is about this time
   await t.rejects(fetch(`http://${ready.admin}/healthz`, { signal: AbortSignal.timeout(2500) }));
@@ -101,8 +103,10 @@ t.test('an alarm reports that the journal has reached its soft limit, until mess
 });
 
 t.test('an alarm reports a full index of waiting messages, until they are consumed', async (t) => {
-  // Queues use most of the index.
-  for (let i = 0; i < 700; i++) client.say(`SEND\ndestination:/queue/index.${i}\n\nx\0`);
+  // Queues use most of the index. Without the transaction, the first ones could fill it before the last SEND arrives.
+  client.say('BEGIN\ntransaction:t\n\n\0');
+  for (let i = 0; i < 700; i++) client.say(`SEND\ndestination:/queue/index.${i}\ntransaction:t\n\nx\0`);
+  client.say('COMMIT\ntransaction:t\n\n\0');
   t.match(await alarms.raised('index-full'), { severity: 'critical', reason: /limits\.indexBytes/ });
   const refused = await RawClient.connected(places.stompPort);
   refused.say('SEND\ndestination:/queue/index.0\n\nx\0');

@@ -129,7 +129,7 @@ t.test('connections with unfinished messages are closed when they exceed the mem
     (client) => new Promise((resolve) => client.send(Buffer.alloc(1_000_000), { fin: false }, resolve)),
   );
   await Promise.all(sent);
-  await controlClients.progress(50);
+  await Promise.all([controlClients.progress(50), Promise.race(closed)]);
   for (const client of greedy) client.terminate();
   const codes = await Promise.all(closed);
   t.ok(codes.includes(1013), 'the node closes connections with the code for an overload');

@@ -14,8 +14,9 @@ import { until } from '../harness/until.ts';
 
 const mebibyte = 1024 * 1024;
 
-/** Fills the node's file system. */
+/** Fills the node's file system. The node is suspended meanwhile, or this could also take the reserve that it releases. */
 function fill(node: ProcessNode): void {
+  node.process?.kill('SIGSTOP');
   const file = openSync(join(node.data, 'somebody-elses'), 'a');
   try {
     for (const bytes of [mebibyte, 65_536, 4096]) {
@@ -28,6 +29,7 @@ function fill(node: ProcessNode): void {
     }
   } finally {
     closeSync(file);
+    node.process?.kill('SIGCONT');
   }
 }
 
@@ -94,9 +96,9 @@ if (mayMount()) {
       fill(master);
       const { receipts, error } = await sendUntilRefused(master, 0);
       t.match(error.headers, { message: /^SEND \/queue\/kept: the disk is full/ });
-      t.match(logOf(master), /"level":"warn".*the disk is full: released the disk space reserve/);
-      t.match(
-        logOf(master),
+      await cluster.logged(master, /"level":"warn".*the disk is full: released the disk space reserve/);
+      await cluster.logged(
+        master,
         /"level":"error".*the disk is full: SENDs are refused until disk space is available again/,
       );
       t.match(await alarms.raised('disk-full', told), {
@@ -138,8 +140,8 @@ if (mayMount()) {
       const master = await cluster.settled();
       return master !== full && master;
     });
-    t.match(
-      logOf(full),
+    await cluster.logged(
+      full,
       new RegExp(`the disk is full: transferring mastership to node ${next.id}, whose disk has space`),
     );
     const producer = await RawClient.connected(full.stompPort);
@@ -164,8 +166,9 @@ if (mayMount()) {
       // Failed starts of the released version on a full disk leave such files.
       for (const id of ['2f1c0c5e-0000-4000-8000-000000000001', '2f1c0c5e-0000-4000-8000-000000000002'])
         writeFileSync(join(node.data, `lock.${id}`), '');
-      fill(node);
+      // In this order, because a running node may release its reserve.
       await cluster.kill(node);
+      fill(node);
       producer.drop();
       t.throws(
         () => writeFileSync(join(node.data, 'one-byte'), '1'),

@@ -39,7 +39,7 @@ async function ask<Answer>(node: ProcessNode, path: string, body?: object): Prom
   return (await response.json()) as Answer;
 }
 
-type Named = Readonly<Record<'code' | 'about' | 'node', string>>;
+type Named = Readonly<Record<'code' | 'about' | 'node' | 'remedy', string>>;
 
 t.test('every node accepts messages over HTTP, and streams events and alarms of the broker', async (t) => {
   const cluster = await ProcessCluster.start();
@@ -63,7 +63,11 @@ t.test('every node accepts messages over HTTP, and streams events and alarms of 
   const refused = await ask(slave, 'queues/q/messages', { headers: { priority: 'high' } });
   t.match(refused, { done: false, why: 'refused', reason: 'SEND: bad priority: high' });
   t.match(await ask(slave, 'queues?search=Q'), { items: [{ name: '/queue/q', depth: 3 }], matched: 1, next: null });
-  await until('the messages to be counted', () => last('figures')['received'] === 3);
+  // A busy node is missing from some events.
+  await until('all nodes to count the messages', () => {
+    const { received: count, messages: stored, missing } = last('figures');
+    return count === 3 && stored === 3 && (missing as readonly string[]).length === 0;
+  });
   t.match(last('figures'), { messages: 3, nodes: { length: 3 }, missing: [] });
   t.match(last('nodes'), { master: master.id, node: slave.id, role: 'slave' });
 
@@ -79,7 +83,8 @@ t.test('every node accepts messages over HTTP, and streams events and alarms of 
   await cluster.kill(other);
   const { alarm } = await until('the last node to raise an alarm about the missing majority', async () => {
     const alarm = (await ask<Named[]>(slave, 'alarms')).find(({ code }) => code === 'no-majority');
-    return alarm === undefined ? null : { alarm };
+    // The alarm of a slow election may last until its next check.
+    return alarm?.remedy.includes(' and 1 can be reached') === true ? { alarm } : null;
   });
   t.match(alarm, {
     node: slave.id,

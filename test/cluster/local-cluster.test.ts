@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -34,10 +35,9 @@ async function startLocalCluster(t: Test): Promise<LocalCluster> {
 
 /** Resolves when the process has ended. A zombie counts as ended. */
 async function waitUntilEnded(pid: number): Promise<void> {
-  await until(`process ${pid} to end`, () => {
-    if (!existsSync(`/proc/${pid}/stat`)) return true;
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    return stat.slice(stat.lastIndexOf(')') + 2).startsWith('Z');
+  await until(`process ${pid} to end`, async () => {
+    const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => null);
+    return stat === null || stat.slice(stat.lastIndexOf(')') + 2).startsWith('Z');
   });
 }
 

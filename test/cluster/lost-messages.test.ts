@@ -1,5 +1,4 @@
 /** What an operator sees of destroyed messages, at a slave of real processes. */
-import { readFile } from 'node:fs/promises';
 
 import t from 'tap';
 
@@ -60,7 +59,7 @@ t.test('messages that a subscriber misses are counted beyond its subscription', 
   t.match(await run('topics', '--missed'), /\/topic\/t +7 +displaced +backlog-limit/);
   t.match(await run('explain', '/topic/t'), 'subscribers missed 7 messages (displaced)');
   t.match(await (await cluster.ask(master, '/api/v1/topic-drops')).json(), [{ topic: '/topic/t', messages: 7 }]);
-  t.match(await readFile(`${slave.data}.log`, 'utf8'), 'a subscriber of /topic/t misses messages (displaced)');
+  await cluster.logged(slave, /a subscriber of \/topic\/t misses messages \(displaced\)/);
 });
 
 t.test('commands, metrics and rates call the displaced messages destroyed', async (t) => {

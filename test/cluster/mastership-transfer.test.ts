@@ -13,7 +13,8 @@ interface LogLine {
 }
 
 function logOf(node: ProcessNode): readonly LogLine[] {
-  const lines = readFileSync(`${node.data}.log`, 'utf8').split('\n');
+  // The last line may be incomplete.
+  const lines = readFileSync(`${node.data}.log`, 'utf8').split('\n').slice(0, -1);
   return lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as LogLine);
 }
 

@@ -107,7 +107,7 @@ t.test('a broker with a witness survives the loss of any one node without losing
     async ({ cluster, progress, kill }) => {
       const witness = cluster.nodes[2]!;
       for (let round = 0; round < 3; round += 1) {
-        const master = await cluster.settled();
+        const master = await cluster.connected();
         t.not(master, witness);
         const status = (await cluster.status(witness)) as NodeStatus;
         t.match(status, { role: 'witness', master: master.id });

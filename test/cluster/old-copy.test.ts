@@ -56,7 +56,11 @@ t.test(
     cluster.revive(keeper);
     const remedy = `save its messages with \`lockstep export DATA FILE --from-entry ${entry}\``;
     await until('the remedy in the log', () => readFileSync(`${keeper.data}.log`, 'utf8').includes(remedy));
-    const alarms = await (await fetch(`http://127.0.0.1:${keeper.adminPort}/api/v1/alarms`)).text();
+    // The node may log this before its admin port is open.
+    const alarms = await until('the alarm', async () => {
+      const text = await (await cluster.ask(keeper, '/api/v1/alarms').catch(() => null))?.text();
+      return text?.includes('"code":"removed"') === true && text;
+    });
     t.match(alarms, remedy);
     t.notMatch(alarms, 'delete');
     await cluster.kill(keeper, 'SIGTERM');

@@ -52,8 +52,9 @@ t.test('queues can be administered through any node, and stay paused after a fai
       { name: '/queue/orders', depth: 1, unsettled: 0, paused: true },
     ],
   );
+  const seen = client.frames.length;
   t.equal(await run('resume', 'orders'), '/queue/orders is resumed');
-  const again = await client.frame('MESSAGE');
+  const again = await client.frame('MESSAGE', seen);
   t.match(again.headers, { 'message-id': headers['message-id'], 'delivery-count': '1', destination: '/queue/orders' });
   const refused = await lockstep('delete', 'orders', '--admin', `127.0.0.1:${slave.adminPort}`);
   t.match([refused.code, refused.stderr], [1, /1 consumer has subscribed to \/queue\/orders/]);

@@ -54,11 +54,16 @@ export class AlarmWatch {
   /** Resolves when the end of the alarm is reported everywhere. */
   async resolved(code: string, { resolved, isAdvised }: AlarmReport = {}): Promise<void> {
     const line = resolved ?? new RegExp(`"alarm":"${code}".*"msg":"resolved: `);
-    await until(`the end of ${code} in the API`, async () => (await this.#listed(code)) === null);
+    await this.absent(code);
     await until(`the end of ${code} in the metrics`, async () => !(await this.#metrics()).includes(`code="${code}"`));
     await until(`the end of ${code} in the log`, () => line.test(this.#sources.log()));
     if (isAdvised === false) return;
     await until(`the advisory that ${code} is over`, () => this.#advised(code, 'stopped'));
+  }
+
+  /** Resolves when the node does not have the alarm. Only then is its next beginning advised. */
+  async absent(code: string): Promise<void> {
+    await until(`the end of ${code} in the API`, async () => (await this.#listed(code)) === null);
   }
 
   close(): void {
