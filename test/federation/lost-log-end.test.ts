@@ -38,6 +38,8 @@ t.test('after `lockstep recover` of a log without its end, links go on and no me
     await client.send('/queue/local', round);
     await client.bodiesUpTo(round);
     ids.push(client.messages.at(-1)!.headers['message-id']!);
+    // A copy of the data with a message in transfer would send it again.
+    await until('the receipts of the hub', async () => (await network.links('branch'))[0]?.bound === 0);
     await client.send('/queue/kept', round);
     await client.leave();
   };
@@ -149,6 +151,7 @@ t.test(
     const producer = await way.connect('near');
     await producer.send(way.queue, 'first');
     await consumer.next();
+    await until('the first answer', async () => (await network.links('branch'))[0]?.bound === 0);
     line.mute('near');
     for (const i of [1, 2, 3]) await producer.send(way.queue, `queue-${i}`);
     for (const i of [1, 2, 3]) await producer.send('/topic/t', `topic-${i}`);

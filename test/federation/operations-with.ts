@@ -1,5 +1,3 @@
-import { readFile } from 'node:fs/promises';
-
 import type { LinkView } from '@lockstep/node';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -56,10 +54,11 @@ export function testOperationsWith(remote: RestartableServer, own: Certificate):
     await network.relink('local', [{ ...link, passcode: 'wrong' }]);
     const { lastError } = await stateOf(network, 'waiting');
     t.match(lastError?.reason, /refused|invalid|denied/i);
-    const { adminPort, data } = network.broker('local').nodes[0]!;
-    const { stdout } = await lockstep('links', '--admin', `127.0.0.1:${adminPort}`);
+    const local = network.broker('local');
+    const node = local.nodes[0]!;
+    const { stdout } = await lockstep('links', '--admin', `127.0.0.1:${node.adminPort}`);
     t.match(stdout, lastError!.reason, '`lockstep links` shows the reason');
-    const log = await readFile(`${data}.log`, 'utf8');
+    const { input: log } = await local.logged(node, /link remote is down/);
     t.equal(log.split('link remote is down').length - 1, 1, 'the log reports the failure once');
     t.notMatch(stdout + log, 'wrong', 'neither the command nor the log shows the passcode');
     await network.relink('local', [link]);

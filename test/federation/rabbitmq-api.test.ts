@@ -11,7 +11,7 @@ import { until } from '../harness/until.ts';
 const launch = { variables: { LOCKSTEP_USERS: 'ann:secret:ops' } };
 const cluster = await ProcessCluster.start({ launch, login: 'ann:secret' });
 t.teardown(async () => cluster.stop(!t.passing()));
-const master = await cluster.settled();
+const master = await cluster.connected();
 const [slave, other] = cluster.nodes.filter((node) => node !== master);
 
 async function rabbitmqadmin(password: string, ...args: string[]): Promise<unknown> {

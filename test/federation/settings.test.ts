@@ -146,6 +146,7 @@ t.test('messages bound to a lost broker can be released to other consumers', asy
   const first = await consume(network.port('hub'), '/queue/orders');
   await send(network.port('branch'), '/queue/orders', '0');
   await until('the route to be known', () => first.length === 1);
+  await until('the receipt of the hub', async () => (await network.links('branch'))[0]?.bound === 0);
   const sender = await RawClient.connected(network.port('branch'));
   // The suspended node receives nothing, and its connections stay open.
   hub.signal(hub.nodes[0]!, 'SIGSTOP');

@@ -129,6 +129,8 @@ t.test('the production guide installs three nodes with TLS and users, and adds a
   nodes.set('d', await open('d', '/', 'node'));
   nodes.get('d')!.start(start.replace('--node a', '--node d'));
   await client.run(guide.next('members add'));
+  // The command does not wait for the new node, which knows the users only when it has caught up.
+  await client.run('until curl -sf --cacert ca.crt https://broker-d.example:8161/readyz; do :; done');
   t.match(await client.run('lockstep members --admin https://broker-d.example:8161 --ca ca.crt'), /^d /m);
   t.same(guide.rest, [], 'every command was run');
 });

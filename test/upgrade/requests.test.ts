@@ -55,7 +55,7 @@ for (const version of oldestAndNewest) {
       [today, old],
     ] as const) {
       await until(`${master.id} to be master`, async () => {
-        const present = await cluster.settled();
+        const present = await cluster.connected();
         if (present !== master)
           await cluster.ask(present, '/api/v1/transfer', { method: 'POST', body: { to: master.id } });
         return present === master;

@@ -77,7 +77,8 @@ const damages: Readonly<Record<string, (node: ProcessNode) => void>> = {
 async function openRecords(t: Test, released: string, withDamage: boolean): Promise<void> {
   const { cluster, node } = await filledNode(t, released, smallFiles);
   await churn(node);
-  await until('a snapshot and records', () => filesOf(node, 'snapshot').length * filesOf(node, 'records').length > 0);
+  const hasTable = (): boolean => filesOf(node, 'records').some((name) => name.endsWith('.idx'));
+  await until('a snapshot and records', () => filesOf(node, 'snapshot').length > 0 && hasTable());
   await cluster.kill(node);
   const whole = `${node.data}-whole`;
   cpSync(node.data, whole, { recursive: true });
