@@ -71,7 +71,11 @@ t.test('nodes measure the times for receipts, end-to-end delivery, replication a
   t.equal(valueOf(ofSlave, 'lockstep_receipt_seconds_count'), 50);
   t.equal(valueOf(ofSlave, 'lockstep_end_to_end_seconds_count'), 50);
   t.ok(valueOf(ofSlave, 'lockstep_receipt_seconds_sum') > 0);
-  const ofMaster = await metricsOf(master);
+  // The receipts need only one of the slaves.
+  const ofMaster = await until('the replication times of both slaves', async () => {
+    const metrics = await metricsOf(master);
+    return metrics.match(/^lockstep_replication_seconds_count\{.*\} [1-9]/gm)?.length === 2 && metrics;
+  });
   for (const { id } of cluster.nodes) {
     const count = valueOf(ofMaster, `lockstep_replication_seconds_count{member="${id}"}`);
     t.equal(count > 0, id !== master.id, `${id} has replication times unless it is the master`);

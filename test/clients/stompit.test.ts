@@ -6,7 +6,7 @@ import type { Test } from 'tap';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
 async function open(port: number): Promise<Client> {
-  const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': '1000,1000' };
+  const connectHeaders = { host: 'test', login: 'test', passcode: 'test', 'heart-beat': '5000,5000' };
   // By default, stompit ends the connection when a heart-beat is 100 ms late.
   const options = { host: '127.0.0.1', port, connectHeaders, heartbeatDelayMargin: 5000 };
   return new Promise((resolve, reject) => {

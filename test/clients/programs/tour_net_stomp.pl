@@ -9,7 +9,7 @@ use Time::HiRes qw(sleep);
 
 my ($name, @ports) = @ARGV;
 my $patience = 60;
-my $beat_ms = 1500;
+my $beat_ms = 3000;
 my $octopus = "\x{1F419} gr\x{FC}\x{DF}e";
 utf8::encode($octopus);
 my $all_bytes = pack('C*', 0 .. 255);

@@ -5,7 +5,7 @@
 $name = $argv[1];
 $ports = array_slice($argv, 2);
 const PATIENCE = 60;
-const BEAT_MS = 1500;
+const BEAT_MS = 3000;
 // The default of two seconds is too short for a busy machine.
 ini_set('stomp.default_connection_timeout_sec', (string) PATIENCE);
 ini_set('stomp.default_read_timeout_sec', (string) PATIENCE);

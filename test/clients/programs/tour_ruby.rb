@@ -6,7 +6,7 @@ require 'timeout'
 NAME = ARGV[0]
 PORTS = ARGV[1..].map(&:to_i)
 PATIENCE = 60
-BEAT_MS = 1500
+BEAT_MS = 3000
 OCTOPUS = '🐙 grüße'.freeze
 ALL_BYTES = (0..255).to_a.pack('C*').freeze
 $stdout.sync = true
@@ -35,7 +35,7 @@ class Session
     @count = 0
     @connection = Stomp::Connection.new(
       hosts: ports.map { |port| { login: 'test', passcode: passcode, host: '127.0.0.1', port: port } },
-      reliable: reliable, initial_reconnect_delay: 0.1, use_exponential_back_off: false, connect_timeout: 2,
+      reliable: reliable, initial_reconnect_delay: 0.1, use_exponential_back_off: false, connect_timeout: PATIENCE,
       connect_headers: { 'accept-version' => '1.2', 'host' => 'test', 'heart-beat' => beats }
     )
   end

@@ -11,7 +11,7 @@ import stomp
 
 NAME, PORTS = sys.argv[1], [int(port) for port in sys.argv[2:]]
 PATIENCE = 60
-BEAT_MS = 1500
+BEAT_MS = 3000
 OCTOPUS = "🐙 grüße"
 ALL_BYTES = bytes(range(256))
 

@@ -78,7 +78,8 @@ export const stompIt: Library = {
       randomize: false,
       initialReconnectDelay: 100,
       useExponentialBackOff: false,
-      connect: { connectHeaders },
+      // By default, stompit ends the connection when a heart-beat is 100 ms late.
+      connect: { connectHeaders, heartbeatDelayMargin: 5000 },
     };
     const failover = new stompit.ConnectFailover(`failover:(${servers})`, options);
     return new Promise((resolve, reject) => {

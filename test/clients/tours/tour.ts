@@ -35,7 +35,8 @@ export interface Library {
   readonly connect: (ports: readonly number[], heartBeats: HeartBeats) => Promise<Session>;
 }
 
-const beatMs = 1500;
+/** Longer than a busy machine keeps a process waiting. The programs in ../programs have the same. */
+const beatMs = 3000;
 const none: HeartBeats = [0, 0];
 /** The header has no backslash, because stompjs would turn an escaped backslash before a `c` into a colon. */
 const kind = 'a:b\nd';

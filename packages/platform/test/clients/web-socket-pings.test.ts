@@ -12,12 +12,24 @@ const keepAlive = (afterMs: number): KeepAlive =>
   new KeepAlive(afterMs, { readTable: () => Promise.resolve(new Map()) });
 
 t.test('a silent WebSocket gets a ping, and is closed if it does not answer', async (t) => {
+  mock.timers.enable({ apis: ['setInterval'] });
+  t.teardown(() => mock.timers.reset());
   const made = await openListener(t, { webSocket: anyOrigin(), keepAlive: keepAlive(100) });
   const mute = webSocket(t, made.address, { autoPong: false });
+  await once(mute, 'open');
+  mock.timers.tick(200);
   await once(mute, 'ping');
+  mock.timers.tick(100);
   await once(mute, 'close');
   const answering = webSocket(t, made.address);
-  for (let i = 0; i < 5; i++) await once(answering, 'ping');
+  await once(answering, 'open');
+  for (let i = 0; i < 5; i++) {
+    // The first check finds input, and the second one silence.
+    mock.timers.tick(200);
+    await once(answering, 'ping');
+    // The node reads the answer within the turns that another connection needs to open.
+    await once(webSocket(t, made.address), 'open');
+  }
   t.equal(answering.readyState, answering.OPEN);
 });
 
