@@ -42,6 +42,8 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
 
 /** How often, and at which interval, the master is asked. */
 const attemptsMax = 12;
+const countWarning =
+  'the request is complete, but the count may be too low, because the master did not confirm one step in time';
 const retryMs = 500;
 /** Maximum for the bodies on one page, unless the first message alone is larger. */
 const pageBytesMax = 4 * 1024 * 1024;
@@ -93,8 +95,10 @@ export class QueueService {
     let cursor: QueueAdminCursor | null = null;
     let messages = 0;
     let withoutOrigin = 0;
+    let mayMissMessages = false;
     for (let attempts = 1; ;) {
-      const step: QueueAdminStep | undefined = (await this.#ports.requests.changeQueue.ask({ order, cursor })).reply;
+      const asked = await this.#ports.requests.changeQueue.ask({ order, cursor });
+      const step: QueueAdminStep | undefined = asked.reply;
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== undefined && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;
@@ -104,12 +108,15 @@ export class QueueService {
           const warning = `left ${formatQuantity(withoutOrigin, 'dead letter')} whose subscription or queue is gone or at another broker: consume, move or purge such messages`;
           return { done: true, messages, warning };
         }
+        if (step.next === null && mayMissMessages) return { done: true, messages, warning: countWarning };
         if (step.next === null) return { done: true, messages, ...found };
         cursor = step.next;
         attempts = 1;
         continue;
       }
       messages += step?.messages ?? 0;
+      const mayHaveWorked = step === undefined ? asked.failure === 'silent' : step.why === 'unknown';
+      mayMissMessages ||= mayHaveWorked && order.type !== 'pause' && order.type !== 'resume';
       // A request with a message count can't be repeated, because it must be known how many messages were moved.
       const isRepeatable = order.type !== 'move' || order.count === null;
       if (attempts++ < attemptsMax && isRepeatable) await this.#pause(retryMs);

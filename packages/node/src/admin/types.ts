@@ -33,7 +33,7 @@ export interface QueueAdminRefusal {
 }
 
 export type QueueAdminResult =
-  /** `warning`: the request names a queue that the master did not know, or a retry has left dead letters. */
+  /** `warning`: the request names a queue that the master did not know, a retry has left dead letters, or the count may be too low. */
   { readonly done: true; readonly messages: number; readonly warning?: string } | QueueAdminRefusal;
 
 /** The response to `GET /api/v1/queues/{name}`. */

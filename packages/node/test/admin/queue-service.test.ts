@@ -194,6 +194,14 @@ t.test('a purge continues when the log or the master is available again, but a m
   t.match(await carryOut({ type: 'pause', queue: '/queue/q' }), { done: false, why: 'no-leader' });
 });
 
+t.test('a purge that repeats a step without a reply says that its count may be too low', async (t) => {
+  const { bench, network, carryOut, send } = await start();
+  await send(2);
+  network.lost = 1;
+  t.match(await carryOut({ type: 'purge', queue: '/queue/q' }), { done: true, warning: /the count may be too low/ });
+  t.equal(bench.broker.status.describeQueue('/queue/q').depth, 0);
+});
+
 t.test('a queue is shown with its depth and state, and its messages with headers and truncated bodies', async (t) => {
   const { bench, service, network, carryOut, send } = await start();
   t.equal(await service.queue('/queue/q'), null);
