@@ -18,7 +18,7 @@ const queueRows: RowDescription<QueueStatus> = {
 
 /** Returns whether the user may see everything. */
 export function seesAll(access: Access): boolean {
-  return access.denies('manage', null) === null;
+  return access.denies('see', null) === null;
 }
 
 export function sees(access: Access, destination: string): boolean {

@@ -47,6 +47,7 @@ export interface PermissionValues {
   readonly read: readonly string[];
   readonly write: readonly string[];
   readonly create?: readonly string[] | undefined;
+  readonly watch?: readonly string[] | undefined;
   readonly admin: readonly string[];
 }
 
@@ -104,7 +105,7 @@ export const user: z.ZodObject = sectionKey('', {
   password: valueKey(
     textKey(passwordAllowed),
     passwordAllowed,
-    'Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only. A hash of RabbitMQ is accepted, too: see docs/operate/security.md.',
+    'Hash of the password, which clients send as `passcode`. Without it, the user can log in with a certificate only. A hash of RabbitMQ or Artemis is accepted, too: see docs/operate/security.md.',
     (given) => (parsePasswordHash(String(given)) === undefined ? undefined : String(given)),
   ).optional(),
   groups: listKey(name(''), '[ops, shop]', 'Groups of the user. `permissions` are given to groups.').prefault([]),
@@ -123,6 +124,9 @@ export const permission: z.ZodObject = sectionKey('', {
   write: groups('Groups that can SEND.').prefault([]),
   create: groups(
     'Groups whose SEND or SUBSCRIBE can create a queue. They need `write` or `read` as well. Default: all groups with that permission.',
+  ).optional(),
+  watch: groups(
+    "Groups that can see the destinations with their sizes, rates and consumers at the admin port, but no messages. With `match: '>'`, they see all destinations, whatever earlier entries say. Default: none.",
   ).optional(),
   admin: groups(
     "Groups that can purge, move, pause and delete through the admin port. With `match: '>'`, they can also manage the members, links and connections of the broker.",

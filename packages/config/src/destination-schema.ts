@@ -150,10 +150,10 @@ export const destinationKey: z.ZodObject = sectionKey('', {
     'Whether `deleteIdle` also deletes plain queues, including dead letter queues, that have had no consumer for that time. Their time starts again with each new master. Paused queues and queues with `topics` stay.',
   ).prefault(defaultPolicy.deletesIdleQueue),
   collectVirtualTopic: flagKey(
-    'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message.',
+    'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message. Its consumers then need no permission for the topic.',
   ).prefault(defaultPolicy.collectsVirtualTopic),
   subscribeByName: flagKey(
-    'For a queue with `topics`: whether a SUBSCRIBE to one of them with `x-queue-name:NAME` consumes the queue NAME, as in RabbitMQ. With `false`, it gets a separate subscription.',
+    'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: it needs the permissions for this queue, and consumes it if it has `topics`. Otherwise it gets a separate subscription.',
   ).prefault(false),
   retain: wholeNumber(
     'none',

@@ -318,6 +318,7 @@ function settleSecurity(
     users: (values.users ?? []).map((user) => ({ ...user, password: user.password ?? null })),
     permissions: values.permissions?.map((rule) => ({ ...rule, create: rule.create ?? null })) ?? null,
     hosts: values.hosts ?? null,
+    ...(values.anonymousNeedsPermissions && { anonymousNeedsPermissions: true }),
     ...loginSettings(values, (key, text) => {
       const path = absolute(key, text);
       loginFiles.push({ key: key.join('.'), path });

@@ -47,6 +47,7 @@ export interface ConfigValues extends LoginValues {
   readonly admin?: AdminValues | undefined;
   readonly tls?: TlsValues | undefined;
   readonly users?: readonly UserValues[] | undefined;
+  readonly anonymousNeedsPermissions: boolean;
   readonly permissions?: readonly PermissionValues[] | undefined;
   readonly hosts?: readonly string[] | undefined;
   readonly destinations?: readonly DestinationRule[] | undefined;
@@ -323,6 +324,9 @@ const top = sectionKey('', {
     '[{ name: ann, password: "scrypt$…" }]',
     "Users that can log in. Without `users`, any login is accepted. Those in the file of a node are added to the broker's, and override users of the same name: see docs/operate/settings.md.",
   ).optional(),
+  anonymousNeedsPermissions: flagKey(
+    'Refuse clients without a login while there are users but no `permissions`, with which they could do everything. Set it if the permissions come later, with the settings of the broker.',
+  ).prefault(false),
   ldap: ldap.optional(),
   oidc: oidc.optional(),
   permissions: listKey(

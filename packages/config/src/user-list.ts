@@ -1,4 +1,4 @@
-import { isRabbitMqHash, parsePasswordHash } from '@lockstep/security';
+import { isArtemisHash, isRabbitMqHash, parsePasswordHash } from '@lockstep/security';
 
 interface ListedUser {
   readonly name: string;
@@ -23,7 +23,8 @@ export async function hashListedPasswords(
   if (text === undefined) return undefined;
   const hashed = entriesOf(text).map(async (entry) => {
     const [, name, password, groups = ''] = ENTRY.exec(entry) ?? [];
-    if (password === undefined || password.startsWith('scrypt') || isRabbitMqHash(password)) return entry;
+    if (password === undefined || password.startsWith('scrypt') || isRabbitMqHash(password) || isArtemisHash(password))
+      return entry;
     return `${name}:${await hash(password)}:${groups}`;
   });
   return (await Promise.all(hashed)).join(' ');

@@ -54,3 +54,9 @@ t.test('the settings accept these keys from feature level 5 on', async (t) => {
     t.same(findValuesAboveLevel({ destinations: [entry] }, 5), []);
   }
 });
+
+t.test('so they do `watch`, and the hashes of Artemis', async (t) => {
+  const document = { permissions: [{ watch: [] }], users: [{ password: 'artemis_pbkdf2$' }] };
+  t.match(findValuesAboveLevel(document, 4), [/`watch` needs/, /Artemis needs/]);
+  t.same(findValuesAboveLevel(document, 5), []);
+});

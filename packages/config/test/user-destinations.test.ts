@@ -30,6 +30,7 @@ const directory: DestinationDirectory = {
   topicOf: (queue) => (queue === '/dsub/web.main' ? '/topic/user.ann.x' : null),
   ownerOf: (queue) => (queue === '/dsub/web.main' ? 'ann' : null),
   exclusiveTo: () => null,
+  collectsVirtualTopic: () => false,
 };
 
 function refusal(user: string | null, action: Action, destination: string): string | null {

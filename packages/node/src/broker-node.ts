@@ -86,7 +86,7 @@ export class BrokerNode implements RunningNode {
       avoidBlocking: () => options.disk.avoidBlocking?.(),
       checksInvariants: options.checksInvariants ?? false,
     });
-    access?.useDirectory(createDestinationDirectory(this.#broker.replica));
+    access?.useDirectory(createDestinationDirectory(this.#broker.replica, (name) => this.#broker.edge.policyOf(name)));
     this.#clients = new ClientServer(options, {
       host: this.#host,
       turns,

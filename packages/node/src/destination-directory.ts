@@ -1,4 +1,4 @@
-import type { Replica } from '@lockstep/core';
+import type { DestinationPolicy, Replica } from '@lockstep/core';
 /** The state of destinations that access decisions depend on. */
 export interface DestinationDirectory {
   /** Returns whether the queue exists. */
@@ -12,6 +12,8 @@ export interface DestinationDirectory {
   readonly ownerOf: (queue: string) => string | null;
   /** Returns the connection that owns an exclusive queue (see `Access.denies`); null if all may use it. */
   readonly exclusiveTo: (queue: string) => string | null;
+  /** Returns whether the queue's policy has `collectVirtualTopic`. */
+  readonly collectsVirtualTopic: (queue: string) => boolean;
 }
 
 /** Used before the node has started: all queues exist, and none is bound to a topic. */
@@ -20,11 +22,13 @@ export const noDirectory: DestinationDirectory = {
   topicOf: () => null,
   ownerOf: () => null,
   exclusiveTo: () => null,
+  collectsVirtualTopic: () => false,
 };
 
 /** Provides access control with this node's replicated knowledge of destinations. */
 export function createDestinationDirectory(
   replica: Pick<Replica, 'hasQueue' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
+  policyOf: (queue: string) => DestinationPolicy,
 ): DestinationDirectory {
   const topicOf = (queue: string): string | null => replica.topicOf(queue);
   return {
@@ -32,5 +36,6 @@ export function createDestinationDirectory(
     topicOf,
     ownerOf: (queue) => replica.durableOwnerOf(queue),
     exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),
+    collectsVirtualTopic: (queue) => policyOf(queue).collectsVirtualTopic,
   };
 }

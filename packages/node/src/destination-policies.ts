@@ -99,8 +99,8 @@ export class DestinationPolicies {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;
     const rule = this.ruleOf(destination);
-    const named = rule?.subscribeByName === true ? this.rules.filter(({ match }) => match === destination) : [];
-    const topics = named.flatMap((one) => one.topics ?? []);
+    const named = rule?.subscribeByName === true ? this.rules.filter(({ match }) => match === destination) : null;
+    const topics = named?.flatMap((one) => one.topics ?? []) ?? null;
     const policy = rule === undefined ? defaultPolicy : createPolicy(rule, destination, topics);
     if (this.#cache.size >= cachedMax) this.#cache.clear();
     this.#cache.set(destination, policy);
@@ -117,7 +117,7 @@ function parsePattern({ match, glob = false }: DestinationRule): Pattern {
 function createPolicy(
   rule: DestinationRule,
   destination: string,
-  subscribedTopics: readonly string[],
+  subscribedTopics: readonly string[] | null,
 ): DestinationPolicy {
   const deadLetterQueues = {
     shared: rule.deadLetterQueue,

@@ -30,9 +30,14 @@ export interface AccessBasis {
   readonly directory: DestinationDirectory;
 }
 
-type Rules = Pick<PermissionRules, 'missingPermission' | 'isAdmin' | 'canWriteSomewhere'>;
+type Rules = Pick<PermissionRules, 'missingPermission' | 'isAdmin' | 'isWatcher' | 'canWriteSomewhere'>;
 
-const noRules: Rules = { missingPermission: () => null, isAdmin: () => true, canWriteSomewhere: () => true };
+const noRules: Rules = {
+  missingPermission: () => null,
+  isAdmin: () => true,
+  isWatcher: () => true,
+  canWriteSomewhere: () => true,
+};
 
 /**
  * Decides whether a user may access a destination, for all protocols; null if so. The source of the data counts too: a
@@ -47,6 +52,7 @@ export function decideAccess(
   { rules, directory }: AccessBasis,
 ): Denial | null {
   const decision = new Decision(requester, rules ?? noRules, directory);
+  if (action === 'see' && rules?.isWatcher(requester, null) === true) return null;
   if (destination === null) return decision.ofBroker();
   if (action === 'see' && decision.ofBroker() === null) return null;
   for (const member of splitDestination(destination)) {
@@ -95,8 +101,14 @@ class Decision {
     const isElsewhere = this.#requester.temporaryOwner === null && this.#directory.exclusiveTo(destination) !== null;
     if (action === 'read' && isElsewhere && this.#rules !== noRules) return { permission: 'read', destination };
     const denial = this.#checkName(action, destination);
-    const topic = action === 'read' ? (virtualTopicOf(destination) ?? this.#boundAddressOf(destination)) : null;
+    const topic = action === 'read' ? (this.#virtualTopicOf(destination) ?? this.#boundAddressOf(destination)) : null;
     return denial ?? (topic === null ? null : this.#checkName('read', topic));
+  }
+
+  /** Null also if the queue's policy lets it collect the topic, which gives its consumers the messages. */
+  #virtualTopicOf(queue: string): string | null {
+    const topic = virtualTopicOf(queue);
+    return topic === null || this.#directory.collectsVirtualTopic(queue) ? null : topic;
   }
 
   /** The topic of a queue `A::Q` that a client has bound to it; null for any other queue. */
@@ -121,7 +133,8 @@ class Decision {
         const isUsed = (['read', 'write'] as const).some(
           (wanted) => this.#rules.missingPermission(who, wanted, destination, known) === null,
         );
-        return isUsed || this.#rules.isAdmin(who, destination) ? null : { permission: 'read', destination };
+        const isShown = isUsed || this.#rules.isWatcher(who, destination) || this.#rules.isAdmin(who, destination);
+        return isShown ? null : { permission: 'read', destination };
       }
       case 'share':
       case 'end':

@@ -17,8 +17,9 @@ export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string |
   const listed = users.map(({ name, password, isHashedHere, groups, link }) => {
     return [name, isHashedHere === true ? true : password, sorted(groups), link];
   });
-  const rules = permissions?.map(({ match, read, write, create, admin }) => {
-    return [match, sorted(read), sorted(write), create === null ? null : sorted(create), sorted(admin)];
+  const rules = permissions?.map(({ match, read, write, create, watch = [], admin }) => {
+    const lists = [sorted(read), sorted(write), create === null ? null : sorted(create), sorted(admin)];
+    return [match, ...lists, ...(watch.length > 0 ? [sorted(watch)] : [])];
   });
   // The order of users has no effect. That of permissions has one.
   const text = JSON.stringify([listed.map((user) => JSON.stringify(user)).sort(), rules ?? null, ...realms]);

@@ -15,8 +15,8 @@ export function findMisspelledGroups(
 ): readonly MisspelledGroup[] {
   const own = new Set(groups);
   const byLowerCase = new Map(groups.map((group) => [group.toLowerCase(), group]));
-  const names = (permissions ?? []).flatMap(({ read, write, create, admin }) =>
-    [read, write, create ?? [], admin].flat(),
+  const names = (permissions ?? []).flatMap(({ read, write, create, watch, admin }) =>
+    [read, write, create ?? [], watch ?? [], admin].flat(),
   );
   return [...new Set(names)].flatMap((written) => {
     const group = byLowerCase.get(written.toLowerCase());

@@ -12,7 +12,7 @@ export { forgetOldest } from './login-cache.ts';
 export type { LoginTrace } from './login-step.ts';
 export { NodeSecurity } from './node-security.ts';
 export type { NodeProgress, RefusedLogin } from './node-security.ts';
-export { isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
+export { ARTEMIS_HASH_PREFIX, isArtemisHash, isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
 export { PermissionRules } from './permission-rules.ts';
 export type { PermissionRule, UserView } from './permission-rules.ts';
 export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';

@@ -322,6 +322,8 @@ export class NodeSecurity implements NodeAccess {
     if (name !== undefined && (login === undefined || login === name))
       return this.#enter(policy, name, { by: 'certificate' });
     const isGuest = policy.anonymous && login === undefined && !this.#isTokenLogin(claim);
+    if (isGuest && this.#rules === null && this.#settings.anonymousNeedsPermissions === true)
+      return refused('this broker asks for a login until it has permissions');
     return isGuest ? this.#enter(policy, null, { by: 'anonymous' }) : null;
   }
 

@@ -1,5 +1,5 @@
 /** A password hash in one of the formats of the configuration. */
-export type PasswordHash = ScryptHash | RabbitMqHash;
+export type PasswordHash = ScryptHash | RabbitMqHash | ArtemisHash;
 
 /**
  * `scrypt$ln=14,r=8,p=1$SALT$HASH`, with salt and hash in base64 without padding. The cost of scrypt is 2^ln (RFC 7914).
@@ -22,6 +22,13 @@ interface RabbitMqHash {
   readonly hash: Uint8Array;
 }
 
+/** `artemis_pbkdf2$ITERATIONS:SALT:HASH`: what Artemis writes within `ENC(…)`. It is PBKDF2 with SHA-1, in hexadecimal. */
+interface ArtemisHash {
+  readonly iterations: number;
+  readonly salt: Uint8Array;
+  readonly hash: Uint8Array;
+}
+
 /** Parameters of new hashes: each guess costs 16 MiB of memory and about 50 ms of CPU time. */
 export const PASSWORD_COST = { logCost: 14, blockSize: 8, parallel: 1 } as const;
 export const SALT_BYTES = 16;
@@ -38,6 +45,19 @@ const RABBITMQ_FORMAT = /^rabbit_password_hashing_(sha256|sha512|md5)\$([A-Za-z0
 const RABBITMQ_SALT_BYTES = 4;
 const DIGEST_BYTES: Readonly<Record<string, number>> = { sha256: 32, sha512: 64, md5: 16 };
 
+export const ARTEMIS_HASH_PREFIX = 'artemis_pbkdf2$';
+const ARTEMIS_FORMAT = /^([1-9]\d{0,4}):((?:[\da-f]{2}){8,64}):((?:[\da-f]{2}){16,64})$/i;
+
+export function isArtemisHash(password: string): boolean {
+  return password.startsWith(ARTEMIS_HASH_PREFIX);
+}
+
+function parseArtemisHash(text: string): ArtemisHash | undefined {
+  const [, iterations, salt = '', hash = ''] = ARTEMIS_FORMAT.exec(text.slice(ARTEMIS_HASH_PREFIX.length)) ?? [];
+  if (iterations === undefined) return undefined;
+  return { iterations: Number(iterations), salt: Buffer.from(salt, 'hex'), hash: Buffer.from(hash, 'hex') };
+}
+
 /** Whether the hash comes from RabbitMQ. Such a hash is fast to compute, so a stolen one reveals a weak password. */
 export function isRabbitMqHash(password: string | null | undefined): boolean {
   return password?.startsWith(RABBITMQ_PREFIX) === true;
@@ -53,6 +73,7 @@ function parseRabbitMqHash(text: string): RabbitMqHash | undefined {
 /** Returns undefined if the text is not a valid hash. */
 export function parsePasswordHash(text: string): PasswordHash | undefined {
   if (isRabbitMqHash(text)) return parseRabbitMqHash(text);
+  if (isArtemisHash(text)) return parseArtemisHash(text);
   const match = HASH_FORMAT.exec(text);
   if (match === null) return undefined;
   const [logCost, blockSize, parallel] = [Number(match[1]), Number(match[2]), Number(match[3])];

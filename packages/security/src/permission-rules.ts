@@ -12,6 +12,8 @@ export interface PermissionRule {
   readonly write: readonly string[];
   /** Null if all groups with read or write permission may also create queues. */
   readonly create: readonly string[] | null;
+  /** Permission to see destinations without their messages. */
+  readonly watch?: readonly string[] | undefined;
   /** Permission for operations: purge, move, pause, delete. */
   readonly admin: readonly string[];
 }
@@ -115,18 +117,26 @@ export class PermissionRules {
 
   /** Returns whether the client has admin permission for the destination, or with null for the whole broker. */
   isAdmin({ user, groups }: Grantee, destination: string | null): boolean {
-    const rule =
-      destination === null
-        ? this.#rules[this.#ofBroker]
-        : this.#candidatesFor(destination).find((one) => patternFor(one, user)?.covers(destination));
-    return rule !== undefined && allows(rule.admin, groups);
+    return allows(this.#ruleFor(user, destination)?.admin ?? [], groups);
+  }
+
+  /** Like `isAdmin`, for the permission `watch`. */
+  isWatcher({ user, groups }: Grantee, destination: string | null): boolean {
+    return allows(this.#ruleFor(user, destination)?.watch ?? [], groups);
+  }
+
+  #ruleFor(user: string | null, destination: string | null): CompiledRule | undefined {
+    return destination === null
+      ? this.#rules[this.#ofBroker]
+      : this.#candidatesFor(destination).find((one) => patternFor(one, user)?.covers(destination));
   }
 
   /** Returns the permissions that each rule grants to the user, in order of precedence, with `{user}` replaced. */
   permissionsOf({ user, groups }: Grantee & { readonly user: string }): readonly GrantedPermission[] {
     return this.#rules.map((rule) => {
-      const may = (['read', 'write', 'admin'] as const).filter((action) => allows(rule[action], groups));
-      const creates = rule.create === null ? may.some((action) => action !== 'admin') : allows(rule.create, groups);
+      const may = (['read', 'write', 'watch', 'admin'] as const).filter((action) => allows(rule[action] ?? [], groups));
+      const creates =
+        rule.create === null ? may.includes('read') || may.includes('write') : allows(rule.create, groups);
       return { match: withUserLevel(rule.match, levelOfUser(user)), may: creates ? [...may, 'create'] : may };
     });
   }
@@ -139,7 +149,9 @@ export class PermissionRules {
 
   /** See `Access.grantedPrefixes`. */
   grantedPrefixes({ user, groups }: Grantee): readonly string[] {
-    const granting = this.#rules.filter(({ read, write, admin }) => allows([...read, ...write, ...admin], groups));
+    const granting = this.#rules.filter(({ read, write, watch = [], admin }) =>
+      allows([...read, ...write, ...watch, ...admin], groups),
+    );
     return granting.flatMap((rule) => patternFor(rule, user)?.prefix ?? []);
   }
 

@@ -1,4 +1,4 @@
-import { createHash, createHmac, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, pbkdf2, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 
 import { formatPasswordHash, HASH_BYTES, parsePasswordHash, PASSWORD_COST, SALT_BYTES } from './password-hash.ts';
 import type { PasswordHash, ScryptHash } from './password-hash.ts';
@@ -26,12 +26,15 @@ export class ScryptHasher implements PasswordHasher {
   readonly #key = randomBytes(32);
 
   matches(password: string, hash: PasswordHash, done: (matches: boolean) => void): void {
-    if ('digest' in hash) {
-      // RabbitMQ refuses an empty password, whatever the hash is.
-      const matches = password !== '' && hasDigest(password, hash.digest, hash.salt, hash.hash);
-      // The unused scrypt hash makes a guess as slow as for other users, and for users that do not exist.
+    // The unused scrypt hash makes a guess as slow as for other users, and for users that do not exist.
+    const doneLater = (matches: boolean): void =>
       derive(password, { ...PASSWORD_COST, salt: hash.salt }, HASH_BYTES, () => done(matches));
-      return;
+    // RabbitMQ refuses an empty password, whatever the hash is.
+    if ('digest' in hash) return doneLater(password !== '' && hasDigest(password, hash.digest, hash.salt, hash.hash));
+    if ('iterations' in hash) {
+      return pbkdf2(password, hash.salt, hash.iterations, hash.hash.length, 'sha1', (error, key) =>
+        doneLater(error === null && timingSafeEqual(key, hash.hash)),
+      );
     }
     // If the hash cannot be computed, the password does not match.
     derive(password, hash, hash.hash.length, (error, key) => done(error === null && timingSafeEqual(key, hash.hash)));
@@ -46,12 +49,12 @@ export class ScryptHasher implements PasswordHasher {
 
 /**
  * Returns the hash for a user whose hash is `current`. It stays if it is one of this password, because a new hash
- * disconnects the user's clients. A hash of RabbitMQ is weak, and is always replaced.
+ * disconnects the user's clients. A hash of another broker is weak, and is always replaced.
  */
 export async function hashUnlessSame(password: string, current: unknown): Promise<string> {
   if (typeof current !== 'string') return hashPassword(password);
   const hash = parsePasswordHash(current);
-  if (hash === undefined || 'digest' in hash) return hashPassword(password);
+  if (hash === undefined || !('logCost' in hash)) return hashPassword(password);
   const isSame = await new Promise<boolean>((resolve) => new ScryptHasher().matches(password, hash, resolve));
   return isSame ? current : hashPassword(password);
 }

@@ -53,6 +53,8 @@ export interface SecuritySettings {
   readonly permissions: readonly PermissionRule[] | null;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
   readonly hosts: readonly string[] | null;
+  /** Whether clients without a login are refused while `permissions` is null. */
+  readonly anonymousNeedsPermissions?: boolean;
   /** Whether a node without users refuses clients: it listens beyond loopback, or has permissions. */
   readonly needsUsers?: boolean;
   /** Whether the node cannot use the broker's settings, so that these are only its local users. */

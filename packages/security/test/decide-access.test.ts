@@ -38,6 +38,7 @@ const directory: DestinationDirectory = {
   exists: (queue) => !/^\/queue\/new\.|not/.test(queue),
   topicOf: (queue) => topics[queue] ?? null,
   ownerOf: (queue) => owners[queue] ?? null,
+  collectsVirtualTopic: () => false,
   exclusiveTo: (queue) => (queue === '/queue/exclusive' ? 'a-1-1.paris' : null),
 };
 

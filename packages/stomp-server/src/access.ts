@@ -2,7 +2,7 @@ import { quoteForError, describeUser } from './session/frame-error.ts';
 import type { Address } from '@lockstep/kernel';
 
 /** `create` is required in addition to the other permission if the queue does not exist yet. */
-export type Permission = 'read' | 'write' | 'create' | 'admin';
+export type Permission = 'read' | 'write' | 'create' | 'watch' | 'admin';
 
 /**
  * An action on a destination. `see`: learn that it exists, and its size. `share`: consume a durable subscription

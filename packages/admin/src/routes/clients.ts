@@ -116,7 +116,9 @@ export function addClientRoutes(server: TypedServer): void {
         : node.services.clients.list(kind, listRequest, isVisible));
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       const shown = (rows: readonly ClientRow[]): readonly ClientRow[] =>
-        kind === 'connections' && !seesAll(access) ? rows.map((one) => withoutOthersGroups(one, access.user)) : rows;
+        kind === 'connections' && access.denies('manage', null) !== null
+          ? rows.map((one) => withoutOthersGroups(one, access.user))
+          : rows;
       if ('page' in found) return reply.send({ ...found.page, items: shown(found.page.items) });
       return reply.type('application/json').send(streamList(inSlices(shown(found.items), isVisible)));
     });

@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import { USER_PLACEHOLDER } from '@lockstep/security';
+import { isArtemisHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { isTrustedUrl } from '../oidc-schema.ts';
 import type { SettingsDocument } from '../settings-document.ts';
@@ -20,6 +20,12 @@ const newerValues: readonly NewerValue[] = [
     'userDestinations',
     `${USER_PLACEHOLDER} in a permission`,
     (document) => entriesOf(document, 'permissions').some(({ match }) => String(match).includes(USER_PLACEHOLDER)),
+  ],
+  ['watchers', '`watch`', (document) => entriesOf(document, 'permissions').some((entry) => 'watch' in entry)],
+  [
+    'artemisHashes',
+    'a hash of Artemis',
+    (document) => entriesOf(document, 'users').some(({ password }) => isArtemisHash(String(password))),
   ],
   policyKey('accounts', 'countLostConnections'),
   ...['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'].map((key) =>

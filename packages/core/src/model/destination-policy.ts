@@ -45,8 +45,8 @@ export interface DestinationPolicy {
   readonly deletesIdleQueue: boolean;
   /** The queue of a virtual topic is bound by its first message, if no consumer has come before. */
   readonly collectsVirtualTopic: boolean;
-  /** Subscribers of these topics or patterns consume the queue if they name it. */
-  readonly subscribedTopics: readonly string[];
+  /** Subscribers of these topics or patterns consume the queue if they name it. Null: no `subscribeByName`. */
+  readonly subscribedTopics: readonly string[] | null;
   /** Topics: number of last messages retained for subscribers with `activemq.retroactive:true`. */
   readonly retained: number;
   /** Topics: what happens to a subscriber whose backlog is too large. */
@@ -73,7 +73,7 @@ export const defaultPolicy: DestinationPolicy = {
   deleteIdleMs: Infinity,
   deletesIdleQueue: false,
   collectsVirtualTopic: false,
-  subscribedTopics: [],
+  subscribedTopics: null,
   retained: 0,
   whenSlow: 'disconnect',
   sharesDurable: false,

@@ -33,6 +33,10 @@ export const featureLevels = {
   deadLetterHomes: 5,
   /** `{user}` in the `match` of a permission stands for the client's name. */
   userDestinations: 5,
+  /** A permission can have `watch`. */
+  watchers: 5,
+  /** A user's password can be a hash of Artemis. */
+  artemisHashes: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
   /** The settings have `exchanges`, and links can include them. */

@@ -16,8 +16,10 @@ export function findNamedQueue(
 ): string | null | FrameError {
   if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
   const queue = queueNamed(queueName);
-  const collected = context.broker.policyOf(queue).subscribedTopics.map((topic) => DestinationPattern.parse(topic));
-  if (collected.length === 0) return null;
+  const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
+  if (collected === undefined) return null;
+  // All who use the name share one subscription, so the name needs the permission of a queue.
+  if (collected.length === 0) return context.findForbidden('SUBSCRIBE', 'read', queue);
   const missing = destinations.find((topic) => !collected.some((pattern) => pattern?.covers(topic) === true));
   if (missing === undefined) return queue;
   return (

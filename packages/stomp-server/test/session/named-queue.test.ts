@@ -38,3 +38,16 @@ t.test('it needs a topic of the queue, and the permission for the queue alone', 
   t.match(errorFor('', '/topic/>'), 'does not collect /topic/>');
   t.equal(errorFor('/queue/billing', '/topic/>'), errorFor('/queue/billing'));
 });
+
+t.test('a name without topics is a subscription, and needs the permission for the queue, too', async (t) => {
+  const subscribe = (name: string): SessionBench => {
+    const bench = SessionBench.connected('1.2');
+    bench.policy = { subscribedTopics: [] };
+    const denies = (_: unknown, asked: string | null) =>
+      asked === '/queue/billing' ? ({ permission: 'read', destination: asked } as const) : null;
+    bench.session.context.access = { ...fullAccess, denies };
+    return bench.client('SUBSCRIBE', { ...named, 'x-queue-name': name });
+  };
+  t.match(subscribe('own').requests(), [{ options: { durableName: '~~.own.sales.eu' } }]);
+  t.match(errorOf(subscribe('billing').written()), '/queue/billing');
+});
