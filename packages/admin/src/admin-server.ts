@@ -1,6 +1,7 @@
 import { fastify } from 'fastify';
 import type { FastifyServerOptions } from 'fastify';
 import type { SettingsHost } from '@lockstep/config';
+import type { ExchangeNames } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import { httpTimeouts } from '@lockstep/platform';
 import type { AuditEvent, TriedSecurity } from '@lockstep/security';
@@ -45,6 +46,8 @@ export interface AdminOptions {
   readonly page: ReadonlyMap<string, ConsoleFile>;
   /** If absent, all destinations have the default policy. */
   readonly policies?: DestinationPolicies;
+  /** Returns the exchanges of the settings in force; absent: there are none. */
+  readonly exchanges?: () => ExchangeNames;
   /** If absent, every client may do everything. */
   readonly gate?: AdminAuthenticator;
   /** Absent: the route that tests logins does not exist. */
@@ -174,7 +177,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addPublishRoutes(nodeServer);
     addEventRoutes(nodeServer);
     addHistoryRoutes(nodeServer);
-    addRabbitMqRoutes(nodeServer, () => gate?.security.hosts ?? null, options.limits);
+    addRabbitMqRoutes(nodeServer, () => gate?.security.hosts ?? null, options);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.security.failedLogins ?? 0,
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),

@@ -61,7 +61,7 @@ t.test("a member's alarms are its own, and one that has not answered has none", 
 });
 
 t.test('another call gets 404 with a hint', async (t) => {
-  t.match(await get('exchanges'), { status: 404, detail: /replacing-tools/ });
+  t.match(await get('parameters'), { status: 404, detail: /replacing-tools/ });
 });
 
 t.test('destroyed messages are neither delivered nor acknowledged', async (t) => {

@@ -78,7 +78,9 @@ export const rights: Readonly<Record<string, Right>> = {
 
 /** Whether the route is one of RabbitMQ's management API. */
 export function isRabbitMqRoute(route: string): boolean {
-  return /^\/api\/(?:queues|overview|vhosts|nodes|aliveness-test|healthchecks|health)(?:\/|$)/.test(route);
+  return /^\/api\/(?:queues|exchanges|bindings|connections|channels|consumers|shovels|federation-links|overview|vhosts|nodes|aliveness-test|healthchecks|health)(?:\/|$)/.test(
+    route,
+  );
 }
 
 /** Whether the request makes the master do something: all changes but those of this node, and a backup. */

@@ -11,7 +11,7 @@ const dayMs = 86_400_000;
 const daysByUnit = new Map(Object.entries({ days: 1, weeks: 7, months: 30, years: 365 }));
 
 /** RabbitMQ's names for each kind of listener. */
-const protocolNames = {
+export const protocolNames = {
   stomp: ['stomp'],
   stomps: ['stomp/ssl', 'stomp+ssl', 'stomp+tls', 'stomps'],
   ws: ['http/web-stomp', 'web-stomp', 'web_stomp'],

@@ -1,4 +1,5 @@
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { bareName, isNamedQueue } from '@lockstep/kernel';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -8,6 +9,21 @@ export interface ProcessLimits {
   readonly connectionsMax: () => number;
   /** The configuration keys of the certificates in use that will not be valid after this time. */
   readonly certificatesEndingWithin: (ms: number) => readonly string[];
+}
+
+/** Adds a call below `/api/`. `vhost`: the one in the path, or else the first one. */
+export type AddCall = (
+  path: string,
+  answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown,
+) => void;
+
+/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
+export function nodeName(id: string): string {
+  return `rabbit@${id}`;
+}
+
+export function shortName(name: string): string {
+  return isNamedQueue(name) ? bareName(name) : name;
 }
 
 export function refuseCall(statusCode: number, reason: string): never {

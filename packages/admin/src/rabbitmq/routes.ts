@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import { bareName, isNamedQueue } from '@lockstep/kernel';
+import { ExchangeNames } from '@lockstep/kernel';
+import { DestinationPolicies } from '@lockstep/node';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
 
@@ -8,14 +9,25 @@ import { streamList } from '../answers.ts';
 import { parseQueueName } from '../queue-names.ts';
 import type { TypedServer, AdminNode } from '../typed-server.ts';
 import { sees, visibleQueues } from '../visible.ts';
-import { healthChecks } from './health-checks.ts';
-import { columnSelector, parameter, pathParameter, refuseCall } from './requests.ts';
-import type { ProcessLimits, Row } from './requests.ts';
+import { addClientCalls } from './clients.ts';
+import { addExchangeCalls, visibleExchanges } from './exchanges.ts';
+import { healthChecks, protocolNames } from './health-checks.ts';
+import { columnSelector, nodeName, parameter, pathParameter, refuseCall, shortName } from './requests.ts';
+import type { AddCall, ProcessLimits, Row } from './requests.ts';
 
+/** The version of RabbitMQ whose calls these are. Tools choose their calls by it. */
+const rabbitMqVersion = '4.2.0';
 const pageSizeMax = 500;
 const patternLengthMax = 1000;
 const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
-type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond'>;
+type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond' | 'account'>;
+
+/** See `AdminOptions`. */
+interface RabbitMqSources {
+  readonly limits?: ProcessLimits;
+  readonly policies?: DestinationPolicies;
+  readonly exchanges?: () => ExchangeNames;
+}
 
 /**
  * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
@@ -24,11 +36,11 @@ type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond'>;
 export function addRabbitMqRoutes(
   server: TypedServer,
   hosts: () => readonly string[] | null,
-  limits?: ProcessLimits,
+  { limits, policies = new DestinationPolicies([]), exchanges = () => ExchangeNames.none }: RabbitMqSources,
 ): void {
   const matcher = new NameMatcher();
   const listedHosts = (): readonly string[] => hosts() ?? ['/'];
-  const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
+  const get: AddCall = (path, answer) =>
     void server.get(`/api/${path}`, async (request, reply) => {
       const vhost = pathParameter(request, 'vhost');
       if (vhost && hosts()?.includes(vhost) === false)
@@ -40,16 +52,23 @@ export function addRabbitMqRoutes(
     get(path, (request, reply, vhost) => listQueues(request, reply, vhost, matcher));
   }
   get('queues/:vhost/:queue', showQueue);
-  get('overview', async (request) => selectColumns(request, await describeBroker(request)));
+  addExchangeCalls(get, exchanges, policies);
+  addClientCalls(get);
+  get('overview', async (request) => selectColumns(request, await describeBroker(request, exchanges())));
   get('vhosts', async (request) => {
     const totals = messageFields(await sumQueues(request));
     return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
   });
   get('nodes', async (request) => (await describeNodes(request, limits)).map(columnSelector(request)));
-  get('nodes/:member', async (request) => {
+  const findNode = async (request: FastifyRequest): Promise<Row> => {
     const wanted = nodeName(pathParameter(request, 'member').replace(/^rabbit@/, ''));
     const row = (await describeNodes(request, limits)).find(({ name }) => name === wanted);
-    return selectColumns(request, row ?? refuseCall(404, 'there is no such member; /api/nodes lists them'));
+    return row ?? refuseCall(404, 'there is no such member; /api/nodes lists them');
+  };
+  get('nodes/:member', async (request) => selectColumns(request, await findNode(request)));
+  get('nodes/:member/memory', async (request) => {
+    const { mem_used: rss } = await findNode(request);
+    return { memory: rss === undefined ? null : { total: { rss } } };
   });
   for (const [path, check] of Object.entries(healthChecks(limits))) {
     get(path, async (request, reply) => {
@@ -69,22 +88,27 @@ function consumedRateOf({ consumedPerSecond, outPerSecond }: QueueFigures): numb
   return consumedPerSecond ?? outPerSecond;
 }
 
+/** Redeliveries are not counted. */
+function countersOf({ entered, left }: NonNullable<QueueStatus['account']>, unsettled: number): Row {
+  const ack = left.acknowledged + left.forwarded;
+  const [deliver, automatic] = [ack + unsettled, left.autoAcknowledged];
+  return { publish: entered, ack, deliver, deliver_no_ack: automatic, deliver_get: deliver + automatic };
+}
+
 function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
-  const { depth, unsettled, inPerSecond } = queue;
+  const { depth, unsettled, inPerSecond, account } = queue;
   return {
     messages: depth,
     messages_ready: Math.max(0, depth - unsettled),
     messages_unacknowledged: unsettled,
     message_stats: {
+      ...(account && countersOf(account, unsettled)),
       publish_details: { rate: inPerSecond },
       deliver_get_details: { rate: consumedRateOf(queue) },
+      deliver_details: { rate: consumedRateOf(queue) },
       ack_details: { rate: consumedRateOf(queue) },
     },
   };
-}
-
-function shortName(name: string): string {
-  return isNamedQueue(name) ? bareName(name) : name;
 }
 
 function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
@@ -171,32 +195,51 @@ function nameFilter(
   };
 }
 
-async function sumQueues(request: FastifyRequest): Promise<QueueFigures & { readonly count: number }> {
-  const sum = { ...emptyQueue, consumedPerSecond: 0, count: 0 };
+async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record<'count' | 'ack', number>> {
+  const sum = { ...emptyQueue, consumedPerSecond: 0, count: 0, ack: 0 };
   const keys = Object.keys(emptyQueue) as (keyof typeof emptyQueue)[];
   for await (const queues of queueSlices(request)) {
     sum.count += queues.length;
     for (const queue of queues) {
       for (const key of keys) sum[key] += queue[key];
+      if (queue.account) sum.ack += queue.account.left.acknowledged + queue.account.left.forwarded;
       sum.consumedPerSecond += consumedRateOf(queue);
     }
   }
   return sum;
 }
 
-async function describeBroker(request: FastifyRequest): Promise<Row> {
+async function describeBroker(request: FastifyRequest, exchanges: ExchangeNames): Promise<Row> {
   const { broker, node, version } = request.node.status();
   const [sum, { received, delivered, connections }] = await Promise.all([sumQueues(request), readFigures(request)]);
   const { message_stats: rates, ...totals } = messageFields(sum);
   return {
     product_name: 'Lockstep',
     product_version: version,
+    rabbitmq_version: rabbitMqVersion,
+    management_version: rabbitMqVersion,
     cluster_name: broker,
     node: nodeName(node),
     queue_totals: totals,
-    message_stats: { publish: received, deliver_get: delivered, ...rates },
-    object_totals: { queues: sum.count, consumers: sum.consumers, connections },
+    message_stats: { publish: received, deliver_get: delivered, ack: sum.ack, ...rates },
+    object_totals: {
+      queues: sum.count,
+      exchanges: visibleExchanges(request.access, exchanges).length,
+      consumers: sum.consumers,
+      connections,
+      channels: connections,
+    },
+    listeners: describeListeners(request.node),
   };
+}
+
+function describeListeners(node: AdminNode): readonly Row[] {
+  const ports = [
+    ...node.listeners.map(({ kind, bound }) => [protocolNames[kind][0], bound] as const),
+    ...(node.peerAddress === null ? [] : [['clustering', node.peerAddress] as const]),
+  ];
+  const name = nodeName(node.status().node);
+  return ports.map(([protocol, { host, port }]) => ({ node: name, protocol, ip_address: host, port }));
 }
 
 /** Returns the counters of all nodes, which the feed of events collects once for all who ask. */
@@ -209,11 +252,6 @@ async function readFigures({ node }: FastifyRequest): Promise<FiguresEvent> {
   });
   unsubscribe?.();
   return JSON.parse(figures) as FiguresEvent;
-}
-
-/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
-function nodeName(id: string): string {
-  return `rabbit@${id}`;
 }
 
 /** Describes all members. Alarms are known of those that answer, and the use of resources only of this node. */

@@ -123,12 +123,14 @@ function fromLevel(level: string): string {
 /** The exchanges that the settings declare. It never changes: other settings get another instance. */
 export class ExchangeNames {
   static readonly none: ExchangeNames = new ExchangeNames([]);
+  readonly entries: readonly ExchangeEntry[];
   readonly #byName = new Map<string, ExchangeEntry>();
   readonly #byRoot = new Map<string, ExchangeEntry>();
   readonly #patterns: readonly ExchangeEntry[];
 
   /** No entry may cover the name of a later one. */
   constructor(entries: readonly ExchangeEntry[]) {
+    this.entries = entries;
     this.#patterns = entries.filter(({ name }) => isExchangePattern(name));
     for (const entry of entries) {
       const root = rootOfEntry(entry);

@@ -169,6 +169,7 @@ export class NodeHost {
         gate: new AdminAuthenticator({ ...gateOptions(settings), security, clock, random }),
         security,
         policies: destinations,
+        exchanges: () => this.reloader.exchangeNames ?? exchangeNames,
         times: { sync: syncTimes, eventLoop: this.#eventLoopDelay },
         refused: () => slots.refused,
         limits: this.#processLimits(slots),
@@ -231,7 +232,7 @@ export class NodeHost {
 
   async #openAdmin(
     sockets: Pick<HttpPortOptions, 'keepAlive' | 'slots' | 'createServer'>,
-    options: Pick<AdminPortOptions, 'gate' | 'security' | 'policies' | 'times' | 'refused' | 'limits'>,
+    options: Pick<AdminPortOptions, 'gate' | 'security' | 'policies' | 'exchanges' | 'times' | 'refused' | 'limits'>,
   ): Promise<void> {
     const { settings, reloader, logs } = this;
     if (settings.admin === null) return;

@@ -1,0 +1,98 @@
+import type { FastifyRequest } from 'fastify';
+import {
+  addressOfTopic,
+  allTopics,
+  bareName,
+  builtInExchanges,
+  isNamedQueue,
+  parseExchangeAddress,
+  rootOfEntry,
+  topicExchange,
+} from '@lockstep/kernel';
+import type { ExchangeEntry, ExchangeNames } from '@lockstep/kernel';
+import { splitComposite } from '@lockstep/core';
+import type { QueueStatus } from '@lockstep/core';
+import type { DestinationPolicies } from '@lockstep/node';
+import type { Access } from '@lockstep/stomp-server';
+
+import { streamList } from '../answers.ts';
+import { parseQueueName } from '../queue-names.ts';
+import { sees, visibleQueues } from '../visible.ts';
+import { columnSelector, pathParameter, refuseCall, shortName } from './requests.ts';
+import type { AddCall, Row } from './requests.ts';
+
+/** The exchanges that work without an entry in the settings. The first one stands for the SENDs to queues. */
+const alwaysPresent: readonly ExchangeEntry[] = ['', topicExchange, 'amq.direct', 'amq.fanout'].map((name) => {
+  return { name, type: builtInExchanges.get(name) ?? 'direct' };
+});
+
+/** Returns the built-in exchanges, and those of the settings whose topics the user may see. */
+export function visibleExchanges(access: Access, { entries }: ExchangeNames): readonly ExchangeEntry[] {
+  const listed = entries.filter((entry) => {
+    const root = rootOfEntry(entry);
+    return (
+      !alwaysPresent.some(({ name }) => name === entry.name) && sees(access, root === null ? allTopics : `${root}.>`)
+    );
+  });
+  return [...alwaysPresent, ...listed];
+}
+
+/** Adds the calls for exchanges and bindings. A binding is a topic that a queue or a durable subscription collects. */
+export function addExchangeCalls(get: AddCall, exchanges: () => ExchangeNames, policies: DestinationPolicies): void {
+  const describeAll = (request: FastifyRequest, vhost: string): readonly Row[] =>
+    visibleExchanges(request.access, exchanges()).map(({ name, type }) => {
+      return { name, vhost, type, durable: true, auto_delete: false, internal: false, arguments: {} };
+    });
+  for (const path of ['exchanges', 'exchanges/:vhost'])
+    get(path, (request, _reply, vhost) => describeAll(request, vhost).map(columnSelector(request)));
+  get('exchanges/:vhost/:exchange', (request, _reply, vhost) => {
+    const wanted = pathParameter(request, 'exchange').replace(/^amq\.default$/, '');
+    const row = describeAll(request, vhost).find(({ name }) => name === wanted);
+    return columnSelector(request)(row ?? refuseCall(404, 'there is no such exchange; /api/exchanges lists them'));
+  });
+
+  /** Returns a function that lists the bindings of a queue. */
+  const bindingLister = (
+    request: FastifyRequest,
+    vhost: string,
+  ): ((queue: Pick<QueueStatus, 'name' | 'topic'>) => Row[]) => {
+    const collected = new Map<string, string[]>();
+    for (const { queue, topic } of policies.collectors) collected.set(queue, [...(collected.get(queue) ?? []), topic]);
+    const select = columnSelector(request);
+    return ({ name, topic }) => {
+      const topics = new Set([...(collected.get(name) ?? []), ...(topic === null ? [] : splitComposite(topic))]);
+      const ways = [...topics].map((one) => toBindingKey(one, exchanges()));
+      const common = { vhost, destination: shortName(name), destination_type: 'queue', arguments: {} };
+      return [...(isNamedQueue(name) ? [{ source: '', routing_key: bareName(name) }] : []), ...ways].map((way) =>
+        select({ ...way, ...common, properties_key: way.routing_key || '~' }),
+      );
+    };
+  };
+  for (const path of ['bindings', 'bindings/:vhost']) {
+    get(path, (request, reply, vhost) => {
+      const list = bindingLister(request, vhost);
+      const rows = async function* (): AsyncGenerator<Row[], void> {
+        for await (const queues of visibleQueues(request.node.services.queueAdmin, request.access))
+          yield queues.flatMap(list);
+      };
+      return reply.type('application/json').send(streamList(rows()));
+    });
+  }
+  get('queues/:vhost/:queue/bindings', async (request, _reply, vhost) => {
+    const name = parseQueueName(pathParameter(request, 'queue'));
+    // Datadog asks for each queue of the list, which also has temporary ones, and fails on any error.
+    if (name === null) return [];
+    if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
+    const topic = (await request.node.services.queueAdmin.queue(name))?.topic ?? null;
+    return bindingLister(request, vhost)({ name, topic });
+  });
+}
+
+function toBindingKey(pattern: string, exchanges: ExchangeNames): { source: string; routing_key: string } {
+  const exchange = exchanges.ofTopic(pattern);
+  const topic = pattern.replace(/\.>$|(?<=\/)>$/, (rest) => rest.replace('>', '#'));
+  if (exchange === undefined) return { source: topicExchange, routing_key: bareName(topic) };
+  const hasKeys = exchange.type === 'topic' || exchange.type === 'direct';
+  const key = hasKeys ? parseExchangeAddress(addressOfTopic(exchange, topic) ?? '')?.key : '';
+  return { source: exchange.name, routing_key: key ?? '' };
+}
