@@ -108,10 +108,12 @@ function addConfigCommands(program: Command): void {
     );
   program
     .command('convert')
-    .description("write a node's configuration and the broker's settings from the files of ActiveMQ or RabbitMQ")
+    .description(
+      "write a node's configuration and the broker's settings from the files of ActiveMQ, Artemis or RabbitMQ",
+    )
     .argument(
       '<file...>',
-      'activemq.xml with its properties files and login.config, or definitions.json and rabbitmq.conf',
+      'activemq.xml or broker.xml with its properties files and login.config, or definitions.json and rabbitmq.conf',
     )
     .requiredOption('--to <dir>', 'directory for lockstep.yaml, broker.yaml and report.md')
     .option('--from <uri>', "the old broker's STOMP listener, for the link that fetches its messages: tcp://HOST:PORT")

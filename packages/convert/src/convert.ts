@@ -6,6 +6,7 @@ import { withoutCredentials } from '@lockstep/kernel';
 import { printText } from '@lockstep/platform/program';
 
 import { convertActiveMq } from './activemq/convert-activemq.ts';
+import { convertArtemis, isArtemisFile } from './artemis/convert-artemis.ts';
 import { ADMIN_USER, freeName, hasTls } from './converted-broker.ts';
 import type { ConvertedBroker } from './converted-broker.ts';
 import { InputFiles, refuse } from './input-files.ts';
@@ -26,9 +27,10 @@ export interface ConvertFlags {
 
 const REPORT_FILE = 'report.md';
 
-async function convertFiles(files: InputFiles, report: Report): Promise<readonly ConvertedBroker[]> {
+async function readBrokers(files: InputFiles, old: OldBroker, report: Report): Promise<readonly ConvertedBroker[]> {
   const isXml = ({ name, text }: InputFile): boolean => /^\s*</.test(text) && !name.endsWith('.json');
   const hasBroker = ({ text }: InputFile): boolean => /<(?:[\w-]+:)?broker[\s>/]|BrokerService"/.test(text);
+  const artemis = files.take((file) => isXml(file) && isArtemisFile(file));
   const xml = files.take((file) => isXml(file) && (hasBroker(file) || files.given.length === 1));
   const json = files.take(({ name, text }) => /^\s*\{/.test(text) || /\.json$/i.test(name));
   const confs = files.take(
@@ -38,20 +40,19 @@ async function convertFiles(files: InputFiles, report: Report): Promise<readonly
       !text.includes('LoginModule'),
   );
   const [rabbit] = [...json, ...confs];
-  if (xml.length === 0 && rabbit === undefined) {
+  const [first, second] = [artemis[0], ...xml, rabbit].filter((file) => file !== undefined);
+  if (first === undefined) {
     refuse(
       files.given.map(({ path }) => path).join(', '),
-      "not a broker's configuration: name activemq.xml, or definitions.json and rabbitmq.conf",
+      "not a broker's configuration: name activemq.xml, Artemis' broker.xml, or definitions.json and rabbitmq.conf",
     );
   }
-  if (xml.length > 1 || (xml.length === 1 && rabbit !== undefined)) {
-    refuse(
-      `${xml[0]!.path}, ${(xml[1] ?? rabbit)!.path}`,
-      'the files belong to different brokers: convert one at a time',
-    );
-  }
-  const brokers =
-    xml.length === 1 ? convertActiveMq(xml[0]!, files, report) : await convertRabbitMq(json, confs, files, report);
+  if (second !== undefined)
+    refuse(`${first.path}, ${second.path}`, 'the files belong to different brokers: convert one at a time');
+  let brokers: readonly ConvertedBroker[];
+  if (artemis.length > 0) brokers = [convertArtemis(artemis, files, report)];
+  else if (xml.length > 0) brokers = convertActiveMq({ xml: first, files, report }, old.login);
+  else brokers = await convertRabbitMq(json, confs, files, report);
   for (const { name } of files.unused)
     report.add(name, '', [
       'unneeded',
@@ -71,8 +72,14 @@ function describeBroker({ access, listeners, tls, move }: ConvertedBroker, old: 
   else
     verdicts.push([
       'converted',
-      `The new user ${ADMIN_USER} administers the broker, with the passcode in ${ADMIN_PASSCODE_FILE}. Until the settings are applied, no other user can log in.`,
+      `The new user ${ADMIN_USER} administers the broker, with the passcode in ${ADMIN_PASSCODE_FILE}. Until the settings are applied, no other client can connect.`,
     ]);
+  if (access?.anonymous !== false && listeners.some(({ kind }) => kind.startsWith('ws'))) {
+    verdicts.push([
+      'todo',
+      "As at the old broker, every web page can connect without a login (`origins: ['*']`). List the origins of your pages instead.",
+    ]);
+  }
   if (listeners.every((listener) => tls === undefined && hasTls(listener))) {
     verdicts.push([
       'todo',
@@ -119,23 +126,21 @@ function writeFiles(directory: string, contents: ReadonlyMap<string, string>, fo
   }
 }
 
+export interface Conversion {
+  /** By the paths of the files, from the directory of the output. */
+  readonly contents: ReadonlyMap<string, string>;
+  readonly first: ConvertedBroker;
+  readonly report: Report;
+}
+
 /**
- * Converts the files of ActiveMQ or RabbitMQ. The first logical broker goes into the directory, and each further one
- * into a directory below it. It connects to nothing.
+ * Converts the files of ActiveMQ, Artemis or RabbitMQ. The first logical broker goes into the top directory, and each
+ * further one into a directory below it. It writes nothing, and connects to nothing.
  * @throws CommandError
  */
-export async function convert(paths: readonly string[], flags: ConvertFlags): Promise<void> {
-  const { from: uri } = flags;
-  if (uri !== undefined && (!link.safeParse({ name: 'old', uri }).success || withoutCredentials(uri) !== uri)) {
-    refuse(
-      '--from',
-      'must be the address of a STOMP listener, such as tcp://HOST:61613; give the user with --login and --passcode-file',
-    );
-  }
-  const old = { uri, ...credentials(flags, {}) };
+export async function convertFiles(paths: readonly string[], old: OldBroker = {}): Promise<Conversion> {
   const report = new Report();
-  const brokers = await convertFiles(new InputFiles(paths), report);
-
+  const brokers = await readBrokers(new InputFiles(paths), old, report);
   const contents = new Map<string, string>();
   const taken = new Set(['data', REPORT_FILE, ADMIN_PASSCODE_FILE, 'lockstep.yaml', 'broker.yaml']);
   for (const [index, broker] of brokers.entries()) {
@@ -153,11 +158,24 @@ export async function convert(paths: readonly string[], flags: ConvertFlags): Pr
   }
   const introduction = `# Conversion of ${paths.join(', ')}\n\nSettle the items under "To do". Then run, in this directory:\n\n\`\`\`\n${formatCommands(brokers[0]!, '.').join('\n')}\n\`\`\`\n`;
   contents.set(REPORT_FILE, `${introduction}\n${report.format()}`);
+  return { contents, first: brokers[0]!, report };
+}
+
+/** The command `lockstep convert`. @throws CommandError */
+export async function convert(paths: readonly string[], flags: ConvertFlags): Promise<void> {
+  const { from: uri } = flags;
+  if (uri !== undefined && (!link.safeParse({ name: 'old', uri }).success || withoutCredentials(uri) !== uri)) {
+    refuse(
+      '--from',
+      'must be the address of a STOMP listener, such as tcp://HOST:61613; give the user with --login and --passcode-file',
+    );
+  }
+  const { contents, first, report } = await convertFiles(paths, { uri, ...credentials(flags, {}) });
   writeFiles(flags.to, contents, flags.force === true);
 
   printText(`wrote ${[...contents.keys()].map((name) => join(flags.to, name)).join(', ')}`);
   printText(
     `${report.count('converted')} converted, ${report.count('unneeded')} not needed, ${report.count('todo')} to do: read ${join(flags.to, REPORT_FILE)}, then run`,
   );
-  for (const command of formatCommands(brokers[0]!, flags.to)) printText(`  ${command}`);
+  for (const command of formatCommands(first, flags.to)) printText(`  ${command}`);
 }

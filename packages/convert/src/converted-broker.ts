@@ -9,6 +9,8 @@ import type { Verdict } from './report.ts';
 
 /** The group that administers the whole broker. */
 export const ADMIN_GROUP = 'lockstep-admins';
+/** The group that sees the whole broker, but no messages. */
+export const WATCH_GROUP = 'lockstep-watchers';
 /** The user in the node's file who applies the settings. */
 export const ADMIN_USER = 'lockstep-admin';
 
@@ -148,6 +150,11 @@ export function freeName(name: string, isTaken: (name: string) => boolean): stri
   return free;
 }
 
+/** Whether a list of a permission has the group. */
+export function hasGroup(groups: readonly string[], group: string): boolean {
+  return groups.includes('*') || groups.includes(group);
+}
+
 export function isConvertibleName(name: string): boolean {
   return name !== ADMIN_USER && user.safeParse({ name }).success;
 }
@@ -167,10 +174,11 @@ export function toGrant(
   manage: readonly string[],
   isCreated: boolean,
 ): Grant {
-  const has = (groups: readonly string[], group: string): boolean => groups.includes('*') || groups.includes(group);
   const tidy = (groups: readonly string[]): string[] => (groups.includes('*') ? ['*'] : [...new Set(groups)].sort());
-  const admin = [...read, ...write, ...manage].filter((one) => [read, write, manage].every((list) => has(list, one)));
-  const limitsCreation = isCreated && [...read, ...write].some((group) => !has(manage, group));
+  const admin = [...read, ...write, ...manage].filter((one) =>
+    [read, write, manage].every((list) => hasGroup(list, one)),
+  );
+  const limitsCreation = isCreated && [...read, ...write].some((group) => !hasGroup(manage, group));
   return {
     ...(read.length > 0 ? { read: tidy(read) } : {}),
     ...(write.length > 0 ? { write: tidy(write) } : {}),

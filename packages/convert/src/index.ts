@@ -1,3 +1,3 @@
-/** Converts the configuration of ActiveMQ or RabbitMQ. */
-export { convert } from './convert.ts';
+/** Converts the configuration of ActiveMQ, Artemis or RabbitMQ. */
+export { convert, convertFiles } from './convert.ts';
 export type { ConvertFlags } from './convert.ts';

@@ -4,7 +4,7 @@ import { Document, isScalar, visit } from 'yaml';
 
 import { hashPassword } from '@lockstep/security';
 
-import { ADMIN_GROUP, ADMIN_USER, formatListener, hasTls } from './converted-broker.ts';
+import { ADMIN_GROUP, ADMIN_USER, formatListener, hasTls, WATCH_GROUP } from './converted-broker.ts';
 import type { ConvertedAccess, ConvertedBroker, ConvertedLink, ConvertedListener } from './converted-broker.ts';
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
@@ -41,12 +41,13 @@ function newPasscode(): string {
 }
 
 /** The administrators get `admin` in every entry, because only the first matching one counts. */
-function formatPermissions({ permissions }: ConvertedAccess): readonly object[] {
-  const entries = [...permissions, { match: '>', admin: [] }];
-  return entries.map((entry) => ({
+function formatPermissions({ users, permissions }: ConvertedAccess): readonly object[] {
+  const watch = users.some(({ groups }) => groups.includes(WATCH_GROUP)) ? [WATCH_GROUP] : undefined;
+  const entries = permissions.map((entry) => ({
     ...entry,
     admin: entry.admin?.includes('*') === true ? entry.admin : [...(entry.admin ?? []), ADMIN_GROUP],
   }));
+  return [...entries, { match: '>', watch, admin: [ADMIN_GROUP] }];
 }
 
 /** Adds `topics` to the entry that a queue has. The others come last, because `topics` counts in every entry. */
@@ -63,13 +64,16 @@ function formatDestinations({ destinations, collectors }: ConvertedBroker): read
 
 function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
   const { name, access, tls, laterTls, limits, journal, log } = broker;
+  const anonymous = access?.anonymous !== false || undefined;
   const format = (listener: ConvertedListener): object => {
-    const { clientCertificates, proxyProtocol } = listener;
+    const { kind, clientCertificates, proxyProtocol } = listener;
     return {
       ...formatListener(listener),
       clientCertificates,
       proxyProtocol,
-      anonymous: access?.anonymous !== false || undefined,
+      anonymous,
+      // The old brokers accept every page. With a login, that is the default.
+      origins: anonymous && kind.startsWith('ws') ? ['*'] : undefined,
     };
   };
   const ready = broker.listeners.filter((listener) => tls !== undefined || !hasTls(listener));
@@ -80,6 +84,7 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
     listeners,
     tls,
     admin: `127.0.0.1:${adminPortOf(broker)}`,
+    anonymousNeedsPermissions: access?.anonymous === true || undefined,
     limits,
     journal,
     log,

@@ -39,6 +39,12 @@ export function intersect(one: string, other: string): string | null {
   return kind + levels.join('.');
 }
 
+/** Returns the patterns that no other one covers. */
+export function widest(patterns: readonly string[]): readonly string[] {
+  const all = [...new Set(patterns)];
+  return all.filter((pattern) => !all.some((other) => other !== pattern && covers(other, pattern)));
+}
+
 /** Returns the patterns and all their intersections, each before those that cover it. */
 function narrowFirst(patterns: readonly string[]): readonly string[] {
   const all = new Set<string>();

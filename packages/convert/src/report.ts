@@ -34,6 +34,14 @@ export class Report {
   }
 }
 
+/** Returns a verdict on the ways in which the old broker behaves differently, whatever its settings are. */
+export function listDifferences(differences: readonly string[]): Verdict {
+  return [
+    'todo',
+    ['Check whether your clients rely on one of these:', ...differences.map((one) => `- ${one}`)].join('\n'),
+  ];
+}
+
 /** Hides passwords in URIs: before the host, and in parameters. */
 function hideCredentials(text: string): string {
   return text

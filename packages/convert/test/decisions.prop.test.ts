@@ -76,6 +76,9 @@ t.test('the patterns of a regular expression match nothing else, and everything 
     '|^',
     '$',
     '\\w',
+    '[ab]',
+    '[a-b.]{1,2}',
+    '[^a]',
   );
   const text = fc.array(part, { maxLength: 5 }).map((parts) => parts.join(''));
   const expression = fc.oneof(

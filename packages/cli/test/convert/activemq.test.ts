@@ -6,6 +6,8 @@ const xml = (inner: string, beans = ''): string =>
   `<beans xmlns:amq="http://activemq.apache.org/schema/core">${beans}<!-- <plugins/> -->\n<amq:broker>${inner}</amq:broker></beans>`;
 const connector = (uri: string): string =>
   `<transportConnectors><transportConnector uri="${uri}"/></transportConnectors>`;
+const withDefaults = (entries: readonly object[]): readonly object[] =>
+  entries.map((entry) => ({ maxDeliveries: 1, countLostConnections: false, ...entry }));
 const ann = (password: string): string =>
   `<simpleAuthenticationPlugin><users><authenticationUser username="ann" password="${password}" groups="ops"/></users></simpleAuthenticationPlugin>`;
 
@@ -26,19 +28,22 @@ t.test('limits, policies and virtual destinations are converted, with a BOM and 
     limits: { bodyBytes: '100MiB' },
     journal: { hardLimitBytes: '8GiB' },
   });
-  t.same(document['destinations'], [
-    {
-      match: '/queue/a',
-      deadLetterQueue: '/queue/ActiveMQ.DLQ.Queue.a',
-      expired: 'discard',
-      topics: ['/topic/t'],
-      selector: 'n > 1',
-    },
-    { match: '/queue/Consumer.*.VirtualTopic.>', deadLetter: 'individual', collectVirtualTopic: true },
-    { match: '/queue/plain.>' },
-    { match: '/queue/>', deadLetter: 'individual' },
-    { match: '/topic/>', slowSubscriber: 'drop-oldest' },
-  ]);
+  t.same(
+    document['destinations'],
+    withDefaults([
+      {
+        match: '/queue/a',
+        deadLetterQueue: '/queue/ActiveMQ.DLQ.Queue.a',
+        expired: 'discard',
+        topics: ['/topic/t'],
+        selector: 'n > 1',
+      },
+      { match: '/queue/Consumer.*.VirtualTopic.>', deadLetter: 'individual', collectVirtualTopic: true },
+      { match: '/queue/plain.>' },
+      { match: '/queue/>', deadLetter: 'individual' },
+      { match: '/topic/>', slowSubscriber: 'drop-oldest' },
+    ]),
+  );
   t.match(document['links'], { length: 1, 0: { drain: ['/queue/>'], exclude: ['/topic/VirtualTopic.>', '/topic/t'] } });
   for (const part of [/activemq\.xml:4 .*memoryLimit="1mb"`\n.*no equivalent/, /madeUp="7"/, /as a comment: far/])
     t.match(report, part);
@@ -107,9 +112,63 @@ t.test('queues of virtual topics collect without a consumer where ActiveMQ fills
       'destinations'
     ];
   t.same(await entriesOf(''), [
-    { match: '/queue/Consumer.*.VirtualTopic.>', collectVirtualTopic: true },
+    ...withDefaults([
+      { match: '/queue/Consumer.*.VirtualTopic.>', collectVirtualTopic: true },
+      { match: '/queue/>' },
+      { match: '/topic/>' },
+    ]),
     { match: queue, topics: ['/topic/VirtualTopic.X'] },
   ]);
   const selecting = '<destinationInterceptors><virtualTopic selectorAware="true"/></destinationInterceptors>';
   t.notMatch(JSON.stringify((await entriesOf(selecting)) ?? []), 'collectVirtualTopic');
+});
+
+const todoOf = (report: string): string => report.slice(0, report.indexOf('## Converted'));
+
+t.test('the stock file admits all web pages, keeps the guard for the disk, and has no false tasks', async (t) => {
+  const cursors =
+    '<pendingQueuePolicy><fileQueueCursor/></pendingQueuePolicy><pendingSubscriberPolicy><vmCursor/></pendingSubscriberPolicy>';
+  const { node, report } = await convertTexts(t, {
+    'activemq.xml': xml(
+      `${connector('ws://0.0.0.0:61614')}<storeUsage limit="100 gb"/><policyEntry queue=">">${cursors}</policyEntry><destinationPolicy/>`,
+    ),
+  });
+  t.same(node['listeners'], [{ ws: '0.0.0.0:61614', anonymous: true, origins: ['*'] }]);
+  t.equal(node['journal'], undefined);
+  t.notMatch(todoOf(report), /Cursor|destinationPolicy/);
+});
+
+t.test(
+  'the link drains only what may be read, and the report names what keeps it from forwarding topics',
+  async (t) => {
+    const entry = '<authorizationEntry queue="orders" read="ops" write="ops" admin="ops"/>';
+    const text = xml(
+      `<plugins>${ann('a')}<authorizationPlugin><authorizationMap>${entry}</authorizationMap></authorizationPlugin></plugins>`,
+    );
+    for (const [attribute, remedy] of [
+      ['', /give the link's user `read`/],
+      [' advisorySupport="false"', /Set it to `true` for the move/],
+    ] as const) {
+      const { document, report } = await convertTexts(t, {
+        'activemq.xml': text.replace('<amq:broker', `$&${attribute}`),
+      });
+      t.match(document['links'], [{ drain: { length: 1, 0: '/queue/orders' } }]);
+      t.match(todoOf(report), remedy);
+    }
+  },
+);
+
+t.test('both delays of a redelivery are kept, or the report says which one is not', async (t) => {
+  const convert = (first: number): ReturnType<typeof convertTexts> =>
+    convertTexts(t, {
+      'activemq.xml': xml(
+        `<plugins><redeliveryPlugin><redeliveryPolicy queue="a" initialRedeliveryDelay="${first}" redeliveryDelay="5000"/></redeliveryPlugin></plugins>`,
+      ),
+    });
+  t.match((await convert(2000)).document['destinations'], [
+    { redeliveryDelay: 2000, redeliveryBackoff: 3, redeliveryDelayMax: 5000 },
+  ]);
+  const { document, report } = await convert(9000);
+  t.match(document['destinations'], [{ redeliveryDelay: 5000 }]);
+  t.match(todoOf(report), 'not 9000 ms');
 });

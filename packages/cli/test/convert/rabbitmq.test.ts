@@ -37,7 +37,8 @@ t.test('bindings, arguments and policies become entries of destinations', async 
     }),
   });
   const limits = { timeToLive: 5000, maxMessages: 7, countUnacknowledged: false };
-  const defaults = { maxDeliveries: 0, deadLetter: 'none', expired: 'discard' };
+  const ofTopics = { maxDeliveries: 0, countLostConnections: false, deadLetter: 'none', expired: 'discard' };
+  const defaults = { ...ofTopics, subscribeByName: true };
   const deadLetters = {
     deadLetter: 'shared',
     deadLetterQueue: '/queue/dead',
@@ -47,15 +48,15 @@ t.test('bindings, arguments and policies become entries of destinations', async 
   t.same(document['destinations'], [
     {
       match: '/queue/work',
-      maxDeliveries: 0,
+      ...defaults,
       ...limits,
       ...deadLetters,
-      subscribeByName: true,
       topics: ['/topic/events.order.>'],
     },
     { match: '/queue/wo*', glob: true, ...defaults, ...limits, whenFull: 'drop-oldest' },
-    { match: '/queue/dead', ...defaults, subscribeByName: true, topics: ['/topic/dlx.>'] },
     { match: '/queue/>', ...defaults },
+    { match: '/topic/>', ...ofTopics },
+    { match: '/queue/dead', topics: ['/topic/dlx.>'] },
   ]);
   t.same(
     (document['links'] as readonly { readonly drain: unknown }[]).map(({ drain }) => drain),
@@ -154,9 +155,9 @@ t.test('{username} becomes {user} if one entry grants the same as an entry for e
       const matches = (document['permissions'] as readonly { readonly match: string }[]).map(({ match }) => match);
       t.same(
         matches.filter((match) => match.includes('{user}')),
-        isShared ? ['/topic/user.{user}.*.>'] : [],
+        isShared ? ['/topic/user.{user}.>'] : [],
       );
-      t.equal(matches.includes('/topic/user.ann.*.>'), !isShared);
+      t.equal(matches.includes('/topic/user.ann.>'), !isShared);
       const readers = names.map((owner) => names.filter((user) => may(user, 'read', `/topic/user.${owner}.x`)));
       t.same(readers, [['ann'], [name]]);
       t.equal(may('ann', 'write', '/topic/user.ann.x'), false);
@@ -165,7 +166,7 @@ t.test('{username} becomes {user} if one entry grants the same as an entry for e
 });
 
 t.test('each queue gets the policy with the highest priority whose expression matches it', async (t) => {
-  const patterns = ['^keep', '.*-user.*', '^tmp.[ab]?$', '^(in|out)\\..+_1$', '^a\\.', '.*'];
+  const patterns = ['^keep', '.*-user.*', '^tmp.[ab]*$', '^(in|out)\\..+_1$', '^a\\.', '.*'];
   const names = [
     'keep-user1',
     'errors-userx1',
@@ -199,4 +200,33 @@ t.test('each queue gets the policy with the highest priority whose expression ma
     'a lower policy does not delete the queues of an inexact one',
   );
   t.match(partly.report, 'a policy with a higher priority may match them');
+});
+
+t.test('Web STOMP brings the STOMP listener along, and an opened guest needs no login', async (t) => {
+  const { node, may, report } = await convertTexts(t, {
+    enabled_plugins: '[rabbitmq_web_stomp].',
+    'rabbitmq.conf': 'loopback_users = none',
+  });
+  t.same(node['listeners'], [
+    { stomp: '0.0.0.0:61613', anonymous: true },
+    { ws: '0.0.0.0:15674', anonymous: true, origins: ['*'] },
+  ]);
+  t.same([may('guest', 'read', '/queue/a'), may('', 'write', '/topic/a')], [true, true]);
+  t.match(report, /## To do.*default password.*## Converted/s);
+});
+
+t.test('a quorum queue has the delivery limit of its version, also as the default type', async (t) => {
+  for (const [version, maxDeliveries] of [
+    ['4.1.0', 21],
+    ['3.13.7', Infinity],
+  ] as const) {
+    const vhosts = [{ name: '/', metadata: { default_queue_type: 'quorum' } }];
+    const queues = [{ name: 'old', arguments: { 'x-queue-type': 'classic' } }];
+    const { settings } = await convertTexts(t, {
+      'definitions.json': JSON.stringify({ rabbit_version: version, vhosts, queues }),
+    });
+    const policies = new DestinationPolicies(settings.destinations);
+    t.match(policies.policyOf('/queue/new'), { maxDeliveries, countsLostConnections: maxDeliveries === 21 });
+    t.match(policies.policyOf('/queue/old'), { maxDeliveries: Infinity });
+  }
 });

@@ -1,15 +1,11 @@
-import {
-  allVirtualTopics,
-  isConsumerQueue,
-  isNamedQueue,
-  virtualTopicOf,
-  virtualTopicQueueName,
-} from '@lockstep/kernel';
+import { hasWildcard } from '@lockstep/core';
+import { allVirtualTopics, isNamedQueue, virtualTopicQueueName } from '@lockstep/kernel';
 import { ANONYMOUS_GROUP } from '@lockstep/security';
 
-import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
-import type { ConvertedAccess } from '../converted-broker.ts';
-import { covers, intersect, toFirstMatch } from '../patterns.ts';
+import { ADMIN_GROUP, hasGroup, isConvertibleName, toGrant, WATCH_GROUP } from '../converted-broker.ts';
+import type { ConvertedAccess, ConvertedBroker } from '../converted-broker.ts';
+import { covers, toFirstMatch } from '../patterns.ts';
+import type { Report } from '../report.ts';
 import type { Bean } from './beans.ts';
 import { ALL_DESTINATIONS, patternsOf } from './destinations.ts';
 import { convertLogins, splitList } from './logins.ts';
@@ -29,8 +25,9 @@ interface AuthorizationEntry {
 }
 
 /** Keeps a group from getting the rights that its name has in Lockstep. */
-function renameGroup(group: string, { anonymousGroup }: Logins): string {
-  const isReserved = group === ADMIN_GROUP || (group === ANONYMOUS_GROUP && anonymousGroup !== group);
+export function renameGroup(group: string, { anonymousGroup }: Logins): string {
+  const isReserved =
+    [ADMIN_GROUP, WATCH_GROUP].includes(group) || (group === ANONYMOUS_GROUP && anonymousGroup !== group);
   return isReserved ? `activemq-${group}` : group;
 }
 
@@ -58,7 +55,6 @@ function findDifferences(
   entries: readonly AuthorizationEntry[],
   permissions: ConvertedAccess['permissions'],
 ): readonly string[] {
-  const has = (groups: readonly string[], group: string): boolean => groups.includes('*') || groups.includes(group);
   const differences: string[] = [];
   const limited = permissions.filter(({ create }) => create !== undefined).map(({ match }) => match);
   if (limited.length > 0) {
@@ -66,19 +62,34 @@ function findDifferences(
       `Some groups may use queues but not create them: ${limited.join(', ')}. Lockstep removes a queue that is empty and unused for long, so remove \`create\` where no other client creates it again.`,
     );
   }
-  const unread = permissions.flatMap(({ match, read = [] }) => {
-    const queue = intersect(match, virtualTopicQueueName('*', allVirtualTopics));
-    const topic = queue === null || !isConsumerQueue(match) ? null : virtualTopicOf(queue.replace('*', 'A'));
-    const readers = entries
-      .filter(({ patterns }) => patterns.some((one) => covers(one, topic ?? '')))
-      .flatMap((entry) => entry.read);
-    return topic !== null && read.some((group) => !has(readers, group)) ? [topic] : [];
-  });
-  if (unread.length > 0)
+  const creatorsOf = (pattern: string): readonly string[] =>
+    entries.filter(({ patterns }) => patterns.some((one) => covers(one, pattern))).flatMap(({ admin }) => admin);
+  const uncreated = entries.flatMap(({ patterns, read, write }) =>
+    patterns.filter(
+      (one) => !isNamedQueue(one) && [...read, ...write].some((group) => !hasGroup(creatorsOf(one), group)),
+    ),
+  );
+  if (uncreated.length > 0) {
     differences.push(
-      `The consumers of a virtual topic's queue also need \`read\` for the topic: add them to ${[...new Set(unread)].join(', ')}.`,
+      `Some groups may use topics but not create them: ${[...new Set(uncreated)].join(', ')}. ActiveMQ refuses them until the topic exists. Here every topic exists: check that they may use all of them.`,
     );
+  }
+  if (entries.some(({ patterns }) => patterns.some((one) => hasWildcard(one) && !ALL_DESTINATIONS.includes(one)))) {
+    differences.push(
+      'A subscription with wildcards needs `read` for all that it matches. ActiveMQ accepts some wider ones, such as a.> with `read` for a.*: narrow them.',
+    );
+  }
   return differences;
+}
+
+/** Reports the queues that are those of virtual topics in Lockstep, but that ActiveMQ does not fill in the same way. */
+export function reportVirtualQueues(source: Bean, { destinations }: ConvertedBroker, report: Report): void {
+  const all = virtualTopicQueueName('*', allVirtualTopics);
+  if (destinations.find(({ match }) => covers(match, all))?.['collectVirtualTopic'] === true) return;
+  report.add(source.place, '', [
+    'todo',
+    `Not all of ${allVirtualTopics} are plain virtual topics in this file. Here each queue ${all} collects its topic from its first consumer on. Without \`collectVirtualTopic\` in its policy, consumers also need \`read\` for the topic. Rename plain queues that have such a name.`,
+  ]);
 }
 
 function convertAuthorization(
@@ -94,8 +105,8 @@ function convertAuthorization(
   const entries = map.find('authorizationEntry').map((bean) => readEntry(bean, map, logins));
   for (const bean of map.find('tempDestinationAuthorizationEntry')) {
     bean.reportAll([
-      'unneeded',
-      'Only its own connection reads a temporary destination. Every user who may write somewhere may reply to one.',
+      'todo',
+      'Every user may create temporary destinations, and only their own connection reads them. Every user who may write somewhere may reply to one. Check that this is acceptable.',
     ]);
   }
   const permissions = toFirstMatch([...declared, ...entries.flatMap(({ patterns }) => patterns)], (pattern) => {

@@ -1,23 +1,33 @@
 import { hasWildcard } from '@lockstep/core';
-import { allQueues, allVirtualTopics, isNamedQueue } from '@lockstep/kernel';
+import { isNamedQueue } from '@lockstep/kernel';
 
 import { formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
-import type { InputFile, InputFiles } from '../input-files.ts';
-import { covers } from '../patterns.ts';
-import { HIDDEN } from '../report.ts';
-import type { Report, Verdict } from '../report.ts';
-import { convertActiveMqAccess } from './access.ts';
+import type { InputFile } from '../input-files.ts';
+import { HIDDEN, listDifferences } from '../report.ts';
+import type { Verdict } from '../report.ts';
+import { convertActiveMqAccess, reportVirtualQueues } from './access.ts';
 import { readBeans } from './beans.ts';
 import type { Bean } from './beans.ts';
 import { convertDestinations, destinationsIn } from './destinations.ts';
 import { readProperties, splitList } from './logins.ts';
 import type { Sources } from './logins.ts';
+import { convertMove } from './move.ts';
 import { convertNetwork, convertTransports } from './transports.ts';
 
 /** Eight segments of the journal. */
 const STORE_BYTES_MIN = 512 * MIB;
+
+/** The `storeUsage` of ActiveMQ's example file, which ActiveMQ lowers to the free space of the disk. */
+const STOCK_STORE_BYTES = 100 * 1024 * MIB;
+
+const DIFFERENCES = [
+  'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
+  'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
+  'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
+  'Every user can log in at the admin port, and sees the names of all queues and users there.',
+];
 
 /** Verdicts on what is not converted. The first one that matches `ELEMENT/ELEMENT@ATTRIBUTE` applies. */
 const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
@@ -96,7 +106,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   ],
   [/@discoveryUri$|discoveryAgent/, 'todo', 'Lockstep does not announce itself. Give clients its address.'],
   [
-    /pending(?:Queue|Subscriber|DurableSubscriber)ConvertedPolicy|noSubscriptionRecovery|@(?:optimizedDispatch|\w*[aA]udit\w*|useCache|max\w*PageSize|\w+HighWaterMark|lazyDispatch|reduceMemoryFootprint|useDedicatedTaskRunner|monitorConnectionSplits)$/,
+    /pending(?:Queue|Subscriber|DurableSubscriber)Policy|noSubscriptionRecovery|@(?:optimizedDispatch|\w*[aA]udit\w*|useCache|max\w*PageSize|\w+HighWaterMark|lazyDispatch|reduceMemoryFootprint|useDedicatedTaskRunner|monitorConnectionSplits)$/,
     'unneeded',
     "It tunes ActiveMQ's own memory and threads.",
   ],
@@ -135,12 +145,12 @@ function explain(bean: Bean, attribute: string | null): Verdict {
   for (let above: Bean | null = bean; above !== null; above = above.parent) path = `/${above.name}${path}`;
   const [, ...verdict] = EXPLANATIONS.find(([pattern]) => pattern.test(path)) ?? [];
   if (verdict.length === 2) return verdict;
-  if (attribute === null && /s$|Map$|ConvertedPolicy$/.test(bean.name)) return ['unneeded', 'It is empty.'];
+  if (attribute === null && /s$|Map$|Policy$/.test(bean.name)) return ['unneeded', 'It is empty.'];
   return ['todo', 'Lockstep has no such setting. Check whether your clients rely on it.'];
 }
 
 /** Reads a size as ActiveMQ does: its units are powers of 1024. */
-function parseSize(text: string | undefined): number | undefined {
+export function parseSize(text: string | undefined): number | undefined {
   const [, digits, unit = ''] = /^(\d{1,15})\s*(?:([kmg])i?)?b?$/i.exec(text ?? '') ?? [];
   const bytes = Number(digits) * 1024 ** (unit === '' ? 0 : 'kmg'.indexOf(unit.toLowerCase()) + 1);
   return Number.isSafeInteger(bytes) && bytes > 0 ? bytes : undefined;
@@ -154,12 +164,13 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
       usage.report(['unneeded', 'Messages are on disk, and only their index must fit into memory.'], 'limit');
       continue;
     }
+    if (bytes === STOCK_STORE_BYTES) {
+      usage.report(['unneeded', "It is ActiveMQ's default. SENDs are refused when the disk is 90 % full."], 'limit');
+      continue;
+    }
     broker.journal['hardLimitBytes'] = formatSize(Math.max(STORE_BYTES_MIN, bytes));
-    const remark =
-      bytes < STORE_BYTES_MIN
-        ? ', the minimum.'
-        : '. Remove it if the disk is smaller: the default is 90 % of the disk.';
-    usage.report(['converted', `\`journal.hardLimitBytes: ${broker.journal['hardLimitBytes']}\`${remark}`], 'limit');
+    const remark = `${bytes < STORE_BYTES_MIN ? ', the minimum' : ''}. It replaces the default limit, 90 % of the disk: remove it unless the disk has this much space.`;
+    usage.report(['todo', `\`journal.hardLimitBytes: ${broker.journal['hardLimitBytes']}\`${remark}`], 'limit');
   }
   for (const usage of source.find('systemUsage')) {
     const waitMs = usage.number('sendFailIfNoSpaceAfterTimeout') ?? 0;
@@ -169,7 +180,7 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
   }
 }
 
-function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
+function convertBroker(source: Bean, sources: Sources, login: string | undefined): ConvertedBroker {
   const broker = newBroker();
   const name = source.get('brokerName') ?? 'localhost';
   if (name !== 'localhost' && !isPlaceholder(name)) broker.name = toId(name, broker.name);
@@ -186,12 +197,10 @@ function convertBroker(source: Bean, sources: Sources): ConvertedBroker {
   broker.access = convertActiveMqAccess(source, declared, sources);
   const uri = convertTransports(source, broker);
   convertDestinations(source, declared, broker);
+  reportVirtualQueues(source, broker, sources.report);
   convertUsage(source, broker);
   convertNetwork(source, broker);
-  // These topics arrive in their queues, and would arrive again as topics.
-  const collected = [...broker.collectors.values()].flatMap(({ topics }) => topics);
-  const exclude = [...new Set([allVirtualTopics, ...collected.filter((topic) => !covers(allVirtualTopics, topic))])];
-  broker.move = { name: 'old', peer: 'activemq', uri, duplex: true, drain: [allQueues], exclude };
+  convertMove(source, broker, { uri, login }, sources.report);
   source.reportRest(explain);
   return broker;
 }
@@ -245,14 +254,18 @@ function explainOutside(bean: Bean): Verdict {
   ];
 }
 
-/** Converts each broker in the file. @throws CommandError */
-export function convertActiveMq(xml: InputFile, files: InputFiles, report: Report): readonly ConvertedBroker[] {
+/** Converts each broker in the file. `login`: the user of the link. @throws CommandError */
+export function convertActiveMq(
+  { xml, files, report }: Sources,
+  login: string | undefined,
+): readonly ConvertedBroker[] {
   const placeholders = new Map<string, string>();
   const root = readBeans(xml, { report, placeholders });
   const sources = root.find('broker').filter((bean) => bean.find('broker').length === 0);
   if (sources.length === 0) refuse(xml.path, "the file has no <broker> element: name ActiveMQ's activemq.xml");
   readPlaceholders(root, placeholders, { xml, files, report });
-  const brokers = sources.map((source) => convertBroker(source, { xml, files, report }));
+  const brokers = sources.map((source) => convertBroker(source, { xml, files, report }, login));
+  report.add(xml.name, '', listDifferences(DIFFERENCES));
   for (const bean of root.children) {
     if (sources.includes(bean) || /placeholder/i.test(bean.get('class') ?? bean.name)) continue;
     if (bean.find('broker').length === 0) bean.reportAll(explainOutside(bean));

@@ -22,7 +22,7 @@ import { collectTopics, isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
 import { covers, intersect, isPattern, toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
-import type { Verdict } from '../report.ts';
+import type { Outcome, Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
 
 export const ALL_DESTINATIONS: readonly string[] = [allQueues, allTopics];
@@ -51,6 +51,9 @@ export function destinationsIn(bean: Bean): readonly string[] {
   return bean.find(/^(?:queue|topic)$/).flatMap(patternsOf);
 }
 
+/** After a STOMP client's NACK, ActiveMQ makes the message a dead letter at once. A lost connection never does that. */
+const DEFAULTS: ConvertedPolicy = { maxDeliveries: 1, countLostConnections: false };
+
 interface PolicyEntry {
   readonly pattern: string;
   /** Returns the keys for a queue or a narrower pattern. */
@@ -69,28 +72,29 @@ function choose(entries: readonly PolicyEntry[], pattern: string): ConvertedPoli
 }
 
 /** Returns the policy after it has reported the bean; nothing if a value is out of range. */
-function checked(bean: Bean, policy: ConvertedPolicy, remark = ''): ConvertedPolicy {
+function checked(bean: Bean, policy: ConvertedPolicy, remark = '', outcome: Outcome = 'converted'): ConvertedPolicy {
   const isValid = isPolicy(policy);
   const text = `${formatKeys(policy)} in \`destinations\``;
   bean.reportAll(
-    isValid ? ['converted', `${text}.${remark}`] : ['todo', `Lockstep does not accept ${text}. Set other values.`],
+    isValid ? [outcome, `${text}.${remark}`] : ['todo', `Lockstep does not accept ${text}. Set other values.`],
   );
   return isValid ? policy : {};
 }
 
 function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern: string) => ConvertedPolicy {
-  const [strategy] = entry.find(/^(?:shared|individual|discarding)DeadLetterStrategy$/);
+  const [strategy] = entry.find(/^(?:(?:shared|individual|discarding)DeadLetterStrategy|discarding)$/);
   if (strategy === undefined) return () => ({});
   const takesAll = strategy.flag('processNonPersistent') === true ? 'dead-letter' : undefined;
   const expired = strategy.flag('processExpired') === false ? 'discard' : takesAll;
-  const expiry = strategy.attributes.has('expiration') ? ' Dead letters do not expire: purge their queue.' : '';
+  const expiry = (strategy.number('expiration') ?? 0) > 0 ? ' Dead letters do not expire: purge their queue.' : '';
+  const outcome = expiry === '' ? 'converted' : 'todo';
   if (!strategy.name.startsWith('individual')) {
     const named = toPatterns('queue', strategy.get('deadLetterQueue'));
     const deadLetterQueue = [...named, ...destinationsIn(strategy)][0];
     const keys = strategy.name.startsWith('shared')
       ? { deadLetter: 'shared', deadLetterQueue }
       : { deadLetter: 'none' };
-    const policy = checked(strategy, { ...keys, expired }, expiry);
+    const policy = checked(strategy, { ...keys, expired }, expiry, outcome);
     return () => policy;
   }
   const [prefix, suffix] = [strategy.get('queuePrefix') ?? activeMqDeadLetterPrefix, strategy.get('queueSuffix') ?? ''];
@@ -103,7 +107,7 @@ function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern:
   const renames = patterns.some((one) => isNamedTopic(one) || (!hasSameNames && 'deadLetter' in policyOf(one)));
   const text = `${[...new Set(patterns.map((pattern) => formatKeys(policyOf(pattern))))].join('; ')} in \`destinations\`.${expiry}`;
   const remedy = `Dead letters go to /queue/DLQ.NAME, except those of queues that the file names. Change the consumers and permissions of the old dead letter queues, or give each queue its \`deadLetterQueue\`.`;
-  strategy.reportAll(renames ? ['todo', `${text} ${remedy}`] : ['converted', text]);
+  strategy.reportAll(renames ? ['todo', `${text} ${remedy}`] : [outcome, text]);
   return policyOf;
 }
 
@@ -145,15 +149,41 @@ function convertPolicyEntry(entry: Bean): readonly PolicyEntry[] {
 
 function convertRedelivery(bean: Bean): readonly PolicyEntry[] {
   const patterns = bean.parent?.name === 'defaultEntry' ? ALL_DESTINATIONS : patternsOf(bean);
-  const backsOff = bean.flag('useExponentialBackOff') === true;
+  const [first, later] = [bean.number('initialRedeliveryDelay') ?? 1000, bean.number('redeliveryDelay') ?? 1000];
   const longest = bean.number('maximumRedeliveryDelay') ?? -1;
-  const policy = checked(bean, {
-    maxDeliveries: Math.max(-1, bean.number('maximumRedeliveries') ?? 6) + 1,
-    redeliveryDelay: bean.number('initialRedeliveryDelay') ?? bean.number('redeliveryDelay') ?? 1000,
-    redeliveryBackoff: backsOff ? (bean.number('backOffMultiplier') ?? 5) : undefined,
-    redeliveryDelayMax: longest > 0 ? longest : undefined,
-  });
+  const factor = bean.flag('useExponentialBackOff') === true ? (bean.number('backOffMultiplier') ?? 5) : 1;
+  const growth = factor > 1 && {
+    redeliveryBackoff: factor,
+    redeliveryDelayMax: longest > 0 ? Math.max(longest, later) : undefined,
+  };
+  // A delay that grows once up to its maximum gives ActiveMQ's two delays.
+  const step = first < later &&
+    later <= first * 100 && { redeliveryBackoff: Math.ceil(later / first), redeliveryDelayMax: later };
+  const isExact = first === later || (growth ? first > 0 : step !== false);
+  const maxDeliveries = Math.max(-1, bean.number('maximumRedeliveries') ?? 6) + 1;
+  const keys = { maxDeliveries, redeliveryDelay: isExact ? first : later, ...(growth || step) };
+  const policy = isExact
+    ? checked(bean, keys)
+    : checked(bean, keys, ` The first redelivery has this delay, too, and not ${first} ms: check it.`, 'todo');
   return patterns.map((pattern) => ({ pattern, policyOf: () => policy }));
+}
+
+/** Returns the keys of `redeliveryPlugin` for a pattern, and the patterns at whose borders they change. */
+function convertRedeliveries(source: Bean): Pick<PolicyEntry, 'policyOf'> & { readonly patterns: readonly string[] } {
+  const [plugin] = source.find('redeliveryPlugin');
+  if (plugin === undefined) return { patterns: [], policyOf: () => ({}) };
+  const entries = plugin.find('redeliveryPolicy').flatMap(convertRedelivery);
+  const discards = (attribute: string): ConvertedPolicy => {
+    if (plugin.flag(attribute) !== false) return {};
+    const text =
+      '`deadLetter: none` in `destinations`. It also drops expired messages, which ActiveMQ keeps: check that.';
+    plugin.report(['todo', text], attribute);
+    return { deadLetter: 'none' };
+  };
+  const [exceeded, unmatched] = [discards('sendToDlqIfMaxRetriesExceeded'), discards('fallbackToDeadLetter')];
+  const policyOf = (pattern: string): ConvertedPolicy =>
+    entries.some((entry) => covers(entry.pattern, pattern)) ? { ...choose(entries, pattern), ...exceeded } : unmatched;
+  return { patterns: entries.map(({ pattern }) => pattern), policyOf };
 }
 
 /** Returns the keys that plugins set for all destinations. */
@@ -221,8 +251,9 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
       target.reportAll(isQueue ? collectTopics(broker, queue, source, target.get('selector')) : ['todo', remedy]);
     }
   }
-  const remark = keepsCopy ? '' : ' Its own subscribers get the messages, too.';
-  bean.report(['converted', `Queues collect ${source} with \`topics\` in \`destinations\`.${remark}`]);
+  const text = `Queues collect ${source} with \`topics\` in \`destinations\`.`;
+  const remedy = 'Unlike at ActiveMQ, its own subscribers get the messages, too: check who may read it.';
+  bean.report(keepsCopy ? ['converted', text] : ['todo', `${text} ${remedy}`]);
 }
 
 /** Returns the patterns of the queues of virtual topics that ActiveMQ fills also while they have no consumer. */
@@ -245,9 +276,7 @@ export function convertDestinations(source: Bean, queues: readonly string[], bro
   const [entries, defaults]: [PolicyEntry[], PolicyEntry[]] = [[], []];
   for (const entry of source.find('policyEntry'))
     (entry.parent?.name === 'defaultEntry' ? defaults : entries).push(...convertPolicyEntry(entry));
-  const redeliveries = source
-    .find('redeliveryPlugin')
-    .flatMap((plugin) => plugin.find('redeliveryPolicy').flatMap(convertRedelivery));
+  const { patterns: redelivered, policyOf: redeliveryOf } = convertRedeliveries(source);
   const ofPlugins = convertPlugins(source);
   for (const bean of source.find('virtualTopic')) bean.report(convertVirtualTopic(bean, queues, broker));
   for (const bean of source.find(/^composite(?:Topic|Queue)$/)) convertComposite(bean, broker);
@@ -259,10 +288,11 @@ export function convertDestinations(source: Bean, queues: readonly string[], bro
     if (topic !== null) collectTopics(broker, queue, topic);
   }
 
-  const patterns = [...[...entries, ...redeliveries].map(({ pattern }) => pattern), ...virtualQueues];
+  const patterns = [...entries.map(({ pattern }) => pattern), ...redelivered, ...virtualQueues];
   broker.destinations = toFirstMatch([...queues, ...patterns, ...ALL_DESTINATIONS], (pattern) => ({
+    ...DEFAULTS,
     ...choose(entries.some((entry) => covers(entry.pattern, pattern)) ? entries : defaults, pattern),
-    ...choose(redeliveries, pattern),
+    ...redeliveryOf(pattern),
     ...ofPlugins,
     ...(isVirtual(pattern) && { collectVirtualTopic: true }),
   }));

@@ -1,6 +1,8 @@
 import { parseLines } from 'dot-properties';
 import type { Pair } from 'dot-properties';
 
+import { ARTEMIS_HASH_PREFIX, parsePasswordHash } from '@lockstep/security';
+
 import { isConvertibleName } from '../converted-broker.ts';
 import type { User } from '../converted-broker.ts';
 import { isPlaceholder } from '../input-files.ts';
@@ -55,6 +57,14 @@ function addUser(
 ): Verdict {
   if (!isConvertibleName(name) || isPlaceholder(name))
     return ['todo', 'The name is unknown or not allowed. Add the user with `lockstep users add`.'];
+  const hash = password?.trim().replace(/^ENC\((.*)\)$/, (_all, inner: string) => ARTEMIS_HASH_PREFIX + inner);
+  if (hash?.startsWith(ARTEMIS_HASH_PREFIX) === true && parsePasswordHash(hash) !== undefined) {
+    users.set(name, { name, groups, hash });
+    return [
+      'converted',
+      `The user ${name} with ${formatKeys({ groups })} and Artemis' hash, which is valid until the password is changed.`,
+    ];
+  }
   const isKnown = password !== undefined && password !== '' && !isPlaceholder(password);
   users.set(name, { name, groups, plainPassword: isKnown ? password : undefined });
   const text = `The user ${name} with ${formatKeys({ groups })}`;
@@ -116,7 +126,7 @@ function readLoginConfig({ name: fileName, text }: InputFile): readonly LoginMod
       const pairs = rest.flatMap((key, i) => (i % 2 === 0 ? [[key, rest[i + 1] ?? ''] as const] : []));
       const shown = pairs.map(([key, value]) => ` ${key}=${SECRET_NAME.test(key) ? HIDDEN : value}`).join('');
       const options = new Map(pairs.map(([key, value]) => [key.split('.').slice(-2).join('.'), value]));
-      const name = className.replace(/^org\.apache\.activemq\.jaas\./, '');
+      const name = className.replace(/^org\.apache\.activemq\.(?:artemis\.spi\.core\.security\.)?jaas\./, '');
       modules.push({
         place: `${fileName}:${firstLine}`,
         realm,
@@ -148,7 +158,7 @@ function convertUserFiles(
   const kind = name === 'PropertiesLoginModule' ? 'properties' : 'textfiledn';
   const names = [
     options.get(`${kind}.user`) ?? 'users.properties',
-    options.get(`${kind}.group`) ?? 'groups.properties',
+    options.get(`${kind}.group`) ?? options.get(`${kind}.role`) ?? 'groups.properties',
   ];
   const [userFile, groupFile] = names.map((one) => files.find(one, xml));
   const groups = (groupFile === undefined ? [] : readProperties(groupFile)).map((one) => ({
@@ -182,12 +192,15 @@ function convertUserFiles(
   return ['converted', `See the lines of ${names.join(' and ')}.`];
 }
 
+export function findLoginConfig({ xml, files }: Sources): InputFile | undefined {
+  const [given] = files.take(({ text, name }) => /\.conf(?:ig)?$/.test(name) && text.includes('LoginModule'));
+  return given ?? files.find('login.config', xml);
+}
+
 function convertJaas(plugin: Bean, sources: Sources): Logins {
-  const { xml, files, report } = sources;
+  const { files } = sources;
   const users = new Map<string, User>();
-  const [config = files.find('login.config', xml)] = files.take(
-    ({ text, name }) => /\.conf(?:ig)?$/.test(name) && text.includes('LoginModule'),
-  );
+  const config = findLoginConfig(sources);
   if (config === undefined) {
     // A file that only lies next to activemq.xml may be the unused example, with the password `admin`.
     const isGiven =
@@ -203,6 +216,20 @@ function convertJaas(plugin: Bean, sources: Sources): Logins {
   const realms = [plugin.get('configuration') ?? 'activemq-domain'];
   if (plugin.name === 'jaasDualAuthenticationPlugin')
     realms.push(plugin.get('sslConfiguration') ?? 'activemq-ssl-domain');
+  const ofPasswords = plugin.name === 'jaasCertificateAuthenticationPlugin' ? null : realms[0]!;
+  const { verdict, ...logins } = convertRealms(config, realms, ofPasswords, sources);
+  plugin.report(verdict);
+  return logins;
+}
+
+/** Converts the modules of these realms. `ofPasswords`: the one for clients without a certificate. */
+export function convertRealms(
+  config: InputFile,
+  realms: readonly string[],
+  ofPasswords: string | null,
+  sources: Sources,
+): Logins & { readonly verdict: Verdict } {
+  const users = new Map<string, User>();
   const modules = readLoginConfig(config);
   let anonymousGroup: string | null = null;
   const convert = (module: LoginModule): Verdict => {
@@ -226,26 +253,28 @@ function convertJaas(plugin: Bean, sources: Sources): Logins {
         'Another module must accept its users, too, so they are not converted. Add those who may log in.',
       ];
     if (module.name === 'TextFileCertificateLoginModule') return convertUserFiles(module, users, sources);
-    if (module.realm !== realms[0] || plugin.name === 'jaasCertificateAuthenticationPlugin')
+    if (module.realm !== ofPasswords)
       return ['todo', 'It applies only to clients with a certificate. Add them as users.'];
     if (module.name === 'PropertiesLoginModule') return convertUserFiles(module, users, sources);
-    anonymousGroup = module.options.get('guest.group') ?? 'guests';
-    return [
-      'converted',
-      '`anonymous: true` of the listeners. Clients without a login are in the group `anonymous`. A wrong login is refused.',
-    ];
+    anonymousGroup = module.options.get('guest.group') ?? module.options.get('guest.role') ?? 'guests';
+    const text = '`anonymous: true` of the listeners. Clients without a login are in the group `anonymous`.';
+    return module.options.get('credentialsInvalidate') === 'true'
+      ? ['converted', text]
+      : [
+          'todo',
+          `${text} The old broker also admits a wrong login as a guest, and Lockstep refuses it: remove such logins from the clients.`,
+        ];
   };
-  for (const module of modules) report.add(module.place, module.setting, convert(module));
+  for (const module of modules) sources.report.add(module.place, module.setting, convert(module));
   const missing = realms.filter((realm) => !modules.some((module) => module.realm === realm));
-  plugin.report(
+  const verdict: Verdict =
     missing.length === 0
       ? ['converted', `See the lines of ${config.name}.`]
       : [
           'todo',
           `${config.name} has no realm ${missing.join(' or ')}, so its users are missing. Convert again with the right file.`,
-        ],
-  );
-  return { users: [...users.values()], anonymousGroup };
+        ];
+  return { users: [...users.values()], anonymousGroup, verdict };
 }
 
 /** Converts an authentication plugin. */

@@ -22,7 +22,7 @@ interface Connector {
   readonly options: ReadonlyMap<string, string>;
 }
 
-function isHost(text: string): boolean {
+export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,250}[A-Za-z0-9])?$/.test(text);
 }
 

@@ -1,4 +1,4 @@
-import { allQueues, bareName, isNamedQueue, queueNamed } from '@lockstep/kernel';
+import { allQueues, bareName, isNamedQueue, queueNamed, topicExchange } from '@lockstep/kernel';
 import {
   ANONYMOUS_GROUP,
   hasUserWithinLevel,
@@ -7,26 +7,25 @@ import {
   USER_PLACEHOLDER,
 } from '@lockstep/security';
 
-import { ADMIN_GROUP, isConvertibleName, toGrant } from '../converted-broker.ts';
+import { ADMIN_GROUP, isConvertibleName, toGrant, WATCH_GROUP } from '../converted-broker.ts';
 import type { ConvertedAccess, Grant, User } from '../converted-broker.ts';
 import { isPlaceholder } from '../input-files.ts';
 import { toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
 import type { Verdict } from '../report.ts';
-import { textOf, toQueue } from './definitions.ts';
+import { SUBSCRIPTION_QUEUE, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 import type { ConvertedExchange, Exchanges } from './exchanges.ts';
 import { NameSet } from './name-set.ts';
-
-/** The STOMP plugin makes a queue with such a name for each subscriber of a topic. */
-const SUBSCRIPTION_QUEUE = 'stomp-subscription-Zq3xW0bT7kPe1LmYc9VdAg';
 
 /** Stands for every user's name in expressions and patterns, until it is replaced by `{user}`. */
 const ANY_USER = 'userHd7Kq2vXw9LpZc4N';
 
 /** RabbitMQ gives permissions to users, so each user gets a group of the same name. */
 function groupOf(user: string): string {
-  return ['*', ANONYMOUS_GROUP, ADMIN_GROUP].includes(user) || user.startsWith('user:') ? `user:${user}` : user;
+  return ['*', ANONYMOUS_GROUP, ADMIN_GROUP, WATCH_GROUP].includes(user) || user.startsWith('user:')
+    ? `user:${user}`
+    : user;
 }
 
 /** Returns the password's hash in the format of the configuration. Old exports do not name the algorithm. */
@@ -40,8 +39,21 @@ function hashOf(definition: Definition): string | undefined {
   return hashes.find((hash) => parsePasswordHash(hash) !== undefined);
 }
 
+export interface RabbitMqUser extends User {
+  /** The tag `monitoring` shows all virtual hosts, and `management` those in which the user has permissions. */
+  readonly watches: 'all' | 'own' | 'none';
+}
+
+/** Whether the user has a use in a virtual host without permissions there. */
+export function seesAllHosts({ groups, watches }: RabbitMqUser): boolean {
+  return watches === 'all' || groups.includes(ADMIN_GROUP);
+}
+
 /** Returns the user, or the reason why there is none. */
-export function convertUser(definition: Definition): { readonly user?: User; readonly verdicts: readonly Verdict[] } {
+export function convertUser(definition: Definition): {
+  readonly user?: RabbitMqUser;
+  readonly verdicts: readonly Verdict[];
+} {
   const { name, fields } = definition;
   if (!isConvertibleName(name) || !isConvertibleName(groupOf(name)) || isPlaceholder(name))
     return {
@@ -52,7 +64,9 @@ export function convertUser(definition: Definition): { readonly user?: User; rea
     .flatMap((tag) => textOf(tag).split(','))
     .map((tag) => tag.trim());
   const isAdmin = tags.includes('administrator') || fields['administrator'] === true;
-  const groups = [groupOf(name), ...(isAdmin ? [ADMIN_GROUP] : [])];
+  const manages = tags.includes('management') || tags.includes('policymaker');
+  const watches = tags.includes('monitoring') ? 'all' : manages ? 'own' : 'none';
+  const groups = [groupOf(name), ...(isAdmin ? [ADMIN_GROUP] : watches === 'none' ? [] : [WATCH_GROUP])];
   const password = definition.text('password');
   const plainPassword = password === '' || isPlaceholder(password) ? undefined : password;
   const hash = plainPassword === undefined ? hashOf(definition) : undefined;
@@ -69,7 +83,10 @@ export function convertUser(definition: Definition): { readonly user?: User; rea
   ];
   if (Object.keys(fields['limits'] ?? {}).length > 0)
     verdicts.push(['todo', '`limits.connections` counts the connections of all users together.']);
-  return { user: { name, groups, hash, plainPassword }, verdicts };
+  if (tags.includes('impersonator')) verdicts.push(['todo', 'A client can send only its own name as `user-id`.']);
+  if (!isAdmin && tags.includes('policymaker'))
+    verdicts.push(['todo', `Only the group ${ADMIN_GROUP} can change policies.`]);
+  return { user: { name, groups, hash, plainPassword, watches }, verdicts };
 }
 
 /** What one user may do in the virtual host. */
@@ -90,7 +107,10 @@ interface KeyLimits {
 function limitsOf(definition: Definition, { prefix }: ConvertedExchange, user: string): KeyLimits {
   const fill = (text: string): string =>
     text.replaceAll('{username}', () => user).replaceAll('{vhost}', () => definition.vhost);
-  return { write: namesOf(definition, 'write', prefix, fill), read: namesOf(definition, 'read', prefix, fill) };
+  return {
+    write: namesOf(definition, 'write', prefix, fill),
+    read: namesOf(definition, 'read', prefix, fill).asBindingKeys(),
+  };
 }
 
 function patternsOf({ read, write }: KeyLimits): readonly string[] {
@@ -145,6 +165,19 @@ function describeRights(rights: Rights, exchanges: Exchanges): readonly Verdict[
       'The queues in the definitions have the same rights. Patterns have only whole levels as wildcards, so add entries for other queues that the expressions match.',
     ]);
   }
+  if (!configure.isAll || !write.isAll) {
+    verdicts.push([
+      'todo',
+      'RabbitMQ asks for `configure` whenever a frame declares a queue (/queue/NAME, `x-queue-name`), and for `write` to bind one. Here only a new queue needs more than the permission to read or send. Check that this is acceptable.',
+    ]);
+  }
+  const closed = exchanges.all.filter(({ name }) => !read.has(name)).map(({ name }) => name);
+  if (maySubscribe(rights) && read.has(topicExchange) && closed.length > 0) {
+    verdicts.push([
+      'todo',
+      `Subscriptions that begin with a wildcard, such as /topic/#, are refused if they also match the topics of ${closed.join(', ')}. Let them name the first level.`,
+    ]);
+  }
   if (!write.has('amq.default') && write.patterns.length > 0) {
     verdicts.push([
       'converted',
@@ -158,6 +191,27 @@ function describeRights(rights: Rights, exchanges: Exchanges): readonly Verdict[
     ]);
   }
   return verdicts;
+}
+
+/** RabbitMQ compares the expression with the text of a subscription's key, whatever its wildcards match. */
+function describeLimits({ write, read }: KeyLimits): readonly Verdict[] {
+  const texts: string[] = [];
+  if (!write.isExact || !read.isExact)
+    texts.push(
+      'Patterns have only whole levels as wildcards, so add entries for other keys that the expressions match.',
+    );
+  if (read.roots.length > 0) {
+    texts.push(
+      `The user may also subscribe to ${read.roots.join(', ')} alone, whose messages RabbitMQ delivers only for a key that ends with \`.#\`.`,
+    );
+  }
+  const wider = read.findWiderKeys();
+  if (wider.length > 0) {
+    texts.push(
+      `RabbitMQ accepts subscriptions with wildcards, such as ${wider.join(', ')}, that bring messages whose keys \`read\` does not match. Lockstep refuses them: narrow them, or widen the permission.`,
+    );
+  }
+  return texts.map((text) => ['todo', text]);
 }
 
 function readRights(
@@ -198,14 +252,7 @@ function readRights(
     const { write, read } = limitsOf(definition, exchange, user);
     all.get(user)!.keys.set(exchange.name, { write, read });
     const text = `\`permissions\` below ${exchange.prefix}> for the group ${groupOf(user)}.`;
-    definition.report(
-      write.isExact && read.isExact
-        ? ['converted', text]
-        : [
-            'todo',
-            `${text} Patterns have only whole levels as wildcards, so add entries for other keys that the expressions match.`,
-          ],
-    );
+    definition.report(['converted', text], ...describeLimits({ write, read }));
   }
   return all;
 }
@@ -213,7 +260,7 @@ function readRights(
 /** Converts the permissions of a virtual host. `anonymous`: the user as whom clients without a login act. */
 export function convertRabbitMqAccess(
   definitions: Definitions,
-  users: ReadonlyMap<string, User>,
+  users: ReadonlyMap<string, RabbitMqUser>,
   anonymous: string | null,
   exchanges: Exchanges,
 ): ConvertedAccess {
@@ -255,8 +302,16 @@ export function convertRabbitMqAccess(
     ...exchanges.all.map(({ prefix }) => `${prefix}>`),
     allQueues,
   ];
+  const admitted = [...users.values()].filter((user) => byUser.has(user.name) || seesAllHosts(user));
+  for (const user of definitions.users) {
+    if (!byUser.has(user.name) && admitted.some(({ name }) => name === user.name))
+      user.report([
+        'todo',
+        'Where it has no permissions, it is a user for the admin port. Unlike at RabbitMQ, it can also connect by STOMP, but neither send nor read.',
+      ]);
+  }
   return {
-    users: [...users.values()].filter(({ name }) => byUser.has(name)),
+    users: admitted,
     permissions: toFirstMatch(patterns, (pattern) =>
       isNamedQueue(pattern) ? ofQueue(pattern) : ofTopic(pattern, exchanges.ofTopic(pattern)),
     ).map((entry) => ({ ...entry, match: withPlaceholder(entry.match) })),

@@ -5,8 +5,10 @@ import { freeName, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, User } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
+import { listDifferences } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
-import { convertRabbitMqAccess, convertUser } from './access.ts';
+import { convertRabbitMqAccess, convertUser, seesAllHosts } from './access.ts';
+import type { RabbitMqUser } from './access.ts';
 import { Conf } from './conf-files.ts';
 import { Definition, fieldsOf, ofVhost, readDefinitions, textOf, toQueue } from './definitions.ts';
 import type { Definitions } from './definitions.ts';
@@ -15,10 +17,22 @@ import { NameSet } from './name-set.ts';
 import { convertNodeSettings, explainSetting } from './node-settings.ts';
 import { convertQueues } from './queues.ts';
 
+const DEFINITION_KEYS = /^(?:(?:management\.)?load_definitions|definitions\.local\.path)$/;
+
+const DIFFERENCES = [
+  'Lockstep speaks only STOMP. The definitions do not tell which clients use AMQP.',
+  'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` is disconnected. At RabbitMQ, its queue grows.',
+  'The keys of amq.topic and of all other exchanges are topics alike: /topic/NAME.KEY is /exchange/NAME/KEY, and /topic/# has the messages of all exchanges.',
+  '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue stays apart from the subscription.',
+  'Dead letters go to a queue, and not to the subscribers of the dead letter exchange. Lost connections never make a queue drop a message.',
+  'A frame for /amq/queue/NAME creates a missing queue, and a queue accepts frames that omit its arguments.',
+  'Every user may use temporary queues, and can log in at the admin port, which shows the names of all queues and users.',
+];
+
 /** Returns the given files of definitions, or else those that `rabbitmq.conf` loads. */
 function findDefinitions(given: readonly InputFile[], conf: Conf, files: InputFiles): readonly InputFile[] {
   const found = new Map(given.map((file) => [file.name, file]));
-  for (const setting of conf.find(/^(?:(?:management\.)?load_definitions|definitions\.local\.path)$/)) {
+  for (const setting of conf.find(DEFINITION_KEYS)) {
     const file = given.length > 0 ? undefined : files.find(setting.value, setting.file);
     if (file !== undefined) found.set(file.name, file);
     const missing: Verdict = [
@@ -30,10 +44,12 @@ function findDefinitions(given: readonly InputFile[], conf: Conf, files: InputFi
   return given.length > 0 ? given : [...found.values()];
 }
 
-/** Adds the user that RabbitMQ creates if no definitions have users. Only one that the file names is certain. */
+/** Adds the user that RabbitMQ creates if no definitions have users. Only one that the file names or opens is certain. */
 function withDefaultUser(definitions: Definitions, conf: Conf, report: Report): Definitions {
   const [name, password] = [conf.get('default_user'), conf.get('default_pass')];
-  const first = name ?? password;
+  const opening = conf.find(/^loopback_users(?:\.guest)?$/).find(({ value }) => value === 'none' || value === 'false');
+  const isLoaded = conf.find(DEFINITION_KEYS).length > 0;
+  const first = name ?? password ?? (isLoaded ? undefined : opening);
   if (definitions.users.length > 0 || first === undefined) return definitions;
   const user = name?.value ?? 'guest';
   const place = `${first.file.name}:${first.line}`;
@@ -44,9 +60,13 @@ function withDefaultUser(definitions: Definitions, conf: Conf, report: Report): 
   const permission = { user, vhost: conf.get('default_vhost')?.value ?? '/', ...Object.fromEntries(rights) };
   for (const setting of conf.find(/^default_(?:user|pass|permissions|vhost)/))
     conf.report(setting, ['converted', `It describes the user ${user}.`]);
+  if (password === undefined) {
+    const text = `The user ${user} has RabbitMQ's default password, guest, which everybody knows. Change it, or remove the user if RabbitMQ no longer has it.`;
+    report.add(place, '', ['todo', text]);
+  }
   return {
     ...definitions,
-    users: [new Definition({ name: user, password: password?.value, tags }, place, report)],
+    users: [new Definition({ name: user, password: password?.value ?? 'guest', tags }, place, report)],
     permissions: [new Definition(permission, place, report), ...definitions.permissions],
   };
 }
@@ -66,8 +86,8 @@ function usesInternalUsers(conf: Conf): boolean {
   return backends.length === 0 || alone.length > 0;
 }
 
-function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroker): ReadonlyMap<string, User> {
-  const users = new Map<string, User>();
+function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroker): ReadonlyMap<string, RabbitMqUser> {
+  const users = new Map<string, RabbitMqUser>();
   const isInternal = usesInternalUsers(conf);
   const isReachable = node.listeners.some(({ host }) => !isLoopback(host));
   const permitted = new Set(definitions.permissions.map((permission) => permission.text('user')));
@@ -86,7 +106,7 @@ function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroke
         'todo',
         `It is left out, because \`auth_backends\` names another source of logins or permissions. ${remedy}`,
       ]);
-    else if (!permitted.has(definition.name))
+    else if (!permitted.has(definition.name) && (user === undefined || !seesAllHosts(user)))
       definition.report(['todo', `It is left out, because it has no permissions in any virtual host. ${remedy}`]);
     else if (isLocal && isReachable)
       definition.report([
@@ -105,12 +125,12 @@ function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroke
   return users;
 }
 
-/** Returns the user as whom the STOMP plugin admits clients without a login; null if the files name none that works. */
-async function findAnonymousUser(conf: Conf, users: ReadonlyMap<string, User>): Promise<string | null> {
+/** Returns the user as whom the STOMP plugin admits clients without a login; null if there is none that works. */
+async function findAnonymousUser(conf: Conf, users: ReadonlyMap<string, User>, report: Report): Promise<string | null> {
   const [name, passcode] = [conf.get('stomp.default_user'), conf.get('stomp.default_pass')];
-  const user = users.get(name?.value ?? '');
+  const user = users.get(name?.value ?? conf.get('anonymous_login_user')?.value ?? 'guest');
   const hash = parsePasswordHash(user?.hash ?? '');
-  const password = passcode?.value ?? 'guest';
+  const password = passcode?.value ?? conf.get('anonymous_login_pass')?.value ?? 'guest';
   const works =
     hash === undefined
       ? user?.plainPassword === password
@@ -122,6 +142,10 @@ async function findAnonymousUser(conf: Conf, users: ReadonlyMap<string, User>): 
       ]
     : ['todo', 'No converted user has this name and password, so clients need a login.'];
   for (const setting of [name, passcode]) conf.report(setting, verdict);
+  if (works && name === undefined) {
+    const text = `RabbitMQ admits STOMP clients without a login as ${user!.name}, and so do the listeners here. Remove \`anonymous\` if no client needs it.`;
+    report.add('lockstep.yaml', 'anonymous: true', ['todo', text]);
+  }
   return works ? user!.name : null;
 }
 
@@ -184,18 +208,37 @@ function convertShovelOrUpstream(parameter: Definition, definitions: Definitions
   return from === null ? add({ ...to!, static: [queue] }) : add({ ...from, drain: [queue] });
 }
 
+/** What all virtual hosts share. */
+interface Server {
+  readonly node: ConvertedBroker;
+  readonly users: ReadonlyMap<string, RabbitMqUser>;
+  readonly anonymous: string | null;
+  readonly conf: Conf;
+  readonly version: number | null;
+}
+
+function defaultQueueTypeOf(vhost: string, { vhosts }: Definitions, conf: Conf): string {
+  const fields = vhosts.find(({ name }) => name === vhost)?.fields ?? {};
+  const types = [fields, fieldsOf(fields['metadata'])].map((one) => textOf(one['default_queue_type']));
+  return (
+    types.find((type) => type !== '' && type !== 'undefined') ?? conf.get('default_queue_type')?.value ?? 'classic'
+  );
+}
+
 function convertVhost(
   vhost: string,
   definitions: Definitions,
-  node: ConvertedBroker,
-  users: ReadonlyMap<string, User>,
-  anonymous: string | null,
+  { node, users, anonymous, conf, version }: Server,
 ): ConvertedBroker {
   const broker: ConvertedBroker = { ...node, name: toId(vhost, node.name), collectors: new Map(), laterLinks: [] };
   const exchanges = new Exchanges(definitions);
   broker.access = convertRabbitMqAccess(definitions, users, anonymous, exchanges);
   exchanges.convert(broker);
-  const drain = convertQueues(definitions, exchanges, broker);
+  const drain = convertQueues(
+    definitions,
+    { exchanges, version, defaultType: defaultQueueTypeOf(vhost, definitions, conf) },
+    broker,
+  );
   const old =
     node.listeners.find(({ kind }) => kind === 'stomp') ?? node.listeners.find(({ kind }) => kind === 'stomps');
   const uri = `${old?.kind === 'stomps' ? 'ssl' : 'tcp'}://rabbitmq.example:${old?.port || 61_613}`;
@@ -230,14 +273,15 @@ export async function convertRabbitMq(
   report: Report,
 ): Promise<readonly ConvertedBroker[]> {
   const conf = new Conf(confs, report);
-  const definitions = withDefaultUser(readDefinitions(findDefinitions(json, conf, files), report), conf, report);
+  const { definitions: exported, version } = readDefinitions(findDefinitions(json, conf, files), report);
+  const definitions = withDefaultUser(exported, conf, report);
   const node = newBroker();
   const clusterName = conf.get('cluster_name');
   if (clusterName !== undefined && !isPlaceholder(clusterName.value)) node.name = toId(clusterName.value, node.name);
   conf.report(clusterName, ['converted', `\`broker: ${node.name}\`, for the virtual host /.`]);
   convertNodeSettings(conf, node);
   const users = convertUsers(definitions, conf, node);
-  const anonymous = await findAnonymousUser(conf, users);
+  const anonymous = await findAnonymousUser(conf, users, report);
   const place = files.given[0]!.name;
   if (definitions.users.length === 0)
     report.add(place, '', [
@@ -252,7 +296,7 @@ export async function convertRabbitMq(
 
   const vhosts = findVhosts(definitions);
   const brokers = vhosts.map((vhost) => {
-    const broker = convertVhost(vhost, ofVhost(definitions, vhost), node, users, anonymous);
+    const broker = convertVhost(vhost, ofVhost(definitions, vhost), { node, users, anonymous, conf, version });
     // A client of another virtual host must not end up here.
     return vhosts.length > 1 ? { ...broker, hosts: [vhost] } : broker;
   });
@@ -282,6 +326,7 @@ export async function convertRabbitMq(
         : ['unneeded', 'Its virtual host has no queues, exchanges or permissions.'],
     );
   }
+  report.add(place, '', listDifferences(DIFFERENCES));
   conf.reportRest(explainSetting);
   return brokers;
 }

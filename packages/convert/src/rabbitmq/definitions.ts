@@ -44,6 +44,9 @@ export function toQueue(name: string): string | null {
     : null;
 }
 
+/** The STOMP plugin makes a queue with such a name for each subscriber of a topic. */
+export const SUBSCRIPTION_QUEUE = 'stomp-subscription-Zq3xW0bT7kPe1LmYc9VdAg';
+
 /** Whether RabbitMQ has made the queue for one subscriber. Nobody would consume a copy of it. */
 export function isSubscriberQueue(name: string): boolean {
   return /^(?:amq\.gen-|amq_|(?:stomp|mqtt)-subscription-|spring\.gen-|federation: )/.test(name);
@@ -113,8 +116,12 @@ function parseJson({ path, text }: InputFile): DefinitionFields {
   }
 }
 
-/** Reads the files as if they were one. @throws CommandError */
-export function readDefinitions(files: readonly InputFile[], report: Report): Definitions {
+/** Reads the files as if they were one. `version`: RabbitMQ's major version, if they tell it. @throws CommandError */
+export function readDefinitions(
+  files: readonly InputFile[],
+  report: Report,
+): { readonly definitions: Definitions; readonly version: number | null } {
+  let version: number | null = null;
   const definitions = Object.fromEntries(SECTIONS.map((section) => [section, [] as Definition[]]));
   for (const file of files) {
     const values = parseJson(file);
@@ -124,6 +131,7 @@ export function readDefinitions(files: readonly InputFile[], report: Report): De
         "the file has none of RabbitMQ's definitions, such as `users` or `queues`: run `rabbitmqctl export_definitions FILE`",
       );
     }
+    version ??= Number.parseInt(textOf(values['rabbitmq_version'] ?? values['rabbit_version']), 10) || null;
     for (const [key, value] of Object.entries(values)) {
       const list = Object.hasOwn(definitions, key) ? definitions[key] : undefined;
       if (list === undefined) report.add(file.name, quote({ [key]: value }), ['unneeded', 'It describes the export.']);
@@ -133,7 +141,7 @@ export function readDefinitions(files: readonly InputFile[], report: Report): De
           list.push(new Definition(fieldsOf(item), `${file.name} ${key}[${i}]`, report));
     }
   }
-  return definitions as Record<Section, Definition[]>;
+  return { definitions: definitions as Record<Section, Definition[]>, version };
 }
 
 /** Returns the definitions of one virtual host, with those that belong to none. */

@@ -1,4 +1,5 @@
 import { exchangeKey } from '@lockstep/config';
+import { parseSelector, Selector } from '@lockstep/core';
 import {
   allTopics,
   bareName,
@@ -57,13 +58,19 @@ function toEntry({ name, type, prefix, isInternal }: ConvertedExchange): Exchang
   return exchangeKey.safeParse(entry).success ? (entry as ExchangeEntry) : null;
 }
 
+/** A selector allows quotes only around a name that needs them. */
+function toIdentifier(header: string): string {
+  const quoted = `"${header.replaceAll('"', '""')}"`;
+  return parseSelector(`${quoted} IS NULL`) instanceof Selector ? quoted : header;
+}
+
 function toSelector(binding: Definition): string | null {
   const all = Object.entries(fieldsOf(binding.fields['arguments']));
   const mode = textOf(fieldsOf(binding.fields['arguments'])['x-match']);
   const tests = all
     .filter(([name]) => name !== 'x-match' && (mode.endsWith('-with-x') || !name.startsWith('x-')))
     .map(([name, value]) => {
-      return `"${name.replaceAll('"', '""')}" ${value === null ? 'IS NOT NULL' : `= '${textOf(value).replaceAll("'", "''")}'`}`;
+      return `${toIdentifier(name)} ${value === null ? 'IS NOT NULL' : `= '${textOf(value).replaceAll("'", "''")}'`}`;
     });
   if (mode.startsWith('any')) return tests.join(' OR ') || 'FALSE';
   return tests.join(' AND ') || null;
@@ -123,23 +130,38 @@ export class Exchanges {
     return exchange ?? this.#exchanges.get(topicExchange)!;
   }
 
-  /** Returns the names of the queues that get a message. `key`: null for the keys with which `from` gets messages. */
-  queuesFor(exchange: string, key: string | null, from: string): readonly string[] {
-    if (exchange === '' || exchange === 'amq.default') return [key ?? from];
+  /**
+   * Returns the names of the queues that get a message, and whether each gets all such messages. `key`: null for the
+   * keys with which `from` gets messages.
+   */
+  queuesFor(
+    exchange: string,
+    key: string | null,
+    from: string,
+  ): { readonly queues: readonly string[]; readonly getAll: boolean } {
+    if (exchange === '' || exchange === 'amq.default') return { queues: [key ?? from], getAll: true };
     const boundKeys = this.#definitions.bindings
       .filter((binding) => binding.text('destination') === from)
-      .map((one) => this.#keysOf(one));
-    const keys = key === null ? [literalKey(from), ...boundKeys] : [literalKey(key)];
+      .flatMap((one) => this.#keysOf(one) ?? []);
+    const keys = key !== null ? [literalKey(key)] : from === '*' ? [ANY_KEY] : [literalKey(from), ...boundKeys];
     const routes = (this.#bindings.get(exchange) ?? []).flatMap((binding) => this.#routes(binding, [exchange]));
-    const fitting = routes.filter((route) => keys.some((one) => one !== null && intersect(one, route.keys) !== null));
-    return [...new Set(fitting.map(({ queue }) => queue))];
+    const fitting = routes.filter((route) => keys.some((one) => intersect(one, route.keys) !== null));
+    const getAll = keys.every((one) =>
+      fitting.some((route) => route.selectors.length === 0 && covers(route.keys, one)),
+    );
+    return { queues: [...new Set(fitting.map(({ queue }) => queue))], getAll };
   }
 
   /** Lists the exchanges, lets the queues collect the topics of their bindings, and reports both. */
   convert(broker: ConvertedBroker): void {
     broker.exchanges = this.all.flatMap((exchange) => toEntry(exchange) ?? []);
     for (const definition of this.#definitions.exchanges) definition.report(...this.#describe(definition));
-    for (const binding of this.#definitions.bindings) binding.report(...this.#convertBinding(binding, broker));
+    for (const binding of this.#definitions.bindings) {
+      const target = binding.text('destination');
+      const remedy = `Only the queues that are bound to ${target} get these messages. Let its subscribers also subscribe to ${binding.text('source')}.`;
+      const remarks: Verdict[] = binding.text('destination_type') === 'exchange' ? [['todo', remedy]] : [];
+      binding.report(...this.#convertBinding(binding, broker), ...remarks);
+    }
   }
 
   #describe({ name, fields }: Definition): readonly Verdict[] {
@@ -148,7 +170,7 @@ export class Exchanges {
     const change = `Producers send to ${exchange.prefix}KEY in place of ${exchangeAddress(name, 'KEY')}, and without a key to ${exchange.prefix.slice(0, -1)}.`;
     const verdicts: Verdict[] = [
       exchange.isInternal
-        ? ['converted', 'Its bindings count for the exchanges that lead to it.']
+        ? ['todo', 'Its bindings count for the exchanges that lead to it. Clients cannot subscribe to it.']
         : toEntry(exchange) === null
           ? [
               'todo',

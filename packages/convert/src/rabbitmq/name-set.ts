@@ -1,6 +1,6 @@
 import { hasWildcard } from '@lockstep/core';
 
-import { covers, isPattern } from '../patterns.ts';
+import { covers, intersect, isPattern } from '../patterns.ts';
 
 /** Marks in an expanded expression. No name has these characters. */
 const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
@@ -11,6 +11,15 @@ const ALTERNATIVES_MAX = 500;
 const EXPRESSION_LENGTH_MAX = 8192;
 
 const TOKEN = /\[\^\\?\.\][+*]|\.[*+]|\(\?(?:[:=!]|<[=!]|P?<\w+>)|\[(?:\\.|[^\]])*\]|\{[\d,]+\}|\\?./gs;
+
+const PRINTABLE = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i));
+
+/** Returns the characters of `[a-c]` or `\d`; null if the class is negated, or has more than these. */
+function charactersOf(token: string): readonly string[] | null {
+  const inner = token === '\\d' ? '0-9' : /^\[((?:[\w.:/@=+~-]|\\[d._-])+)\]$/.exec(token)?.[1];
+  const expression = inner === undefined ? null : compile(`[${inner}]`);
+  return expression === null ? null : PRINTABLE.filter((character) => expression.test(character));
+}
 
 /** Expands a regular expression to a list of texts with marks. It leaves out what it cannot expand. */
 class Expansion {
@@ -50,7 +59,7 @@ class Expansion {
     const mark = { '^': START, $: END, '.*': ANY, '.+': SOME, '[.]': '.' }[token];
     if (mark !== undefined) return [mark];
     if (token === '.') return this.#isForGlobs ? [ONE] : this.#only(['.']);
-    if (/^\[|^\\\w/.test(token)) return this.#only([]);
+    if (/^\[|^\\[a-z\d]/i.test(token)) return charactersOf(token) ?? this.#only([]);
     return [token.replace(/^\\/, '')];
   }
 
@@ -59,7 +68,16 @@ class Expansion {
     if (!/^(?:[?*+]|\{[\d,]+\})$/.test(quantifier)) return texts;
     this.#tokens.pop();
     if (quantifier === '?') return texts.length === 1 && texts[0] === SOME ? texts : ['', ...texts];
-    return this.#only(quantifier === '*' ? ['', ...texts] : quantifier === '+' ? texts : []);
+    const [, least, most = least] = /^\{(\d{1,2})(?:,(\d{1,2}))?\}$/.exec(quantifier) ?? [];
+    if (least !== undefined && texts.length ** Number(most) <= ALTERNATIVES_MAX) {
+      const powers: (readonly string[])[] = [['']];
+      while (powers.length <= Number(most))
+        powers.push(powers.at(-1)!.flatMap((text) => texts.map((one) => text + one)));
+      return powers.slice(Number(least)).flat();
+    }
+    // An entry for each character of a class would help nobody.
+    const once = texts.length > 3 ? [] : texts;
+    return this.#only(quantifier === '*' ? ['', ...once] : quantifier === '+' ? once : []);
   }
 
   #only<T>(part: T): T {
@@ -147,12 +165,17 @@ export class NameSet {
   readonly isExact: boolean;
   /** All names of the set, for policies with `glob`; null: globs cannot describe them. */
   readonly globs: readonly string[] | null;
+  /** The destinations that the set has only because of `asBindingKeys`. */
+  readonly roots: readonly string[];
+  readonly #source: string;
   readonly #prefix: string;
   readonly #expression: RegExp | null;
   readonly #included: readonly string[] = [];
   readonly #excluded: readonly string[] = [];
 
-  constructor(expression: string, prefix: string) {
+  constructor(expression: string, prefix: string, roots: readonly string[] = []) {
+    this.roots = roots;
+    this.#source = expression;
     this.#prefix = prefix;
     this.#expression = compile(expression);
     this.isExact = false;
@@ -165,7 +188,37 @@ export class NameSet {
       if (excluded.isExact)
         [this.#included, this.#excluded, this.isExact] = [included.patterns, excluded.patterns, included.isExact];
     }
+    this.#included = [...this.#included, ...roots.map((root) => `${root}.>`)];
     this.patterns = [...this.#included, ...this.#excluded];
+  }
+
+  get isAll(): boolean {
+    return this.#hasAll(`${this.#prefix}>`);
+  }
+
+  /** Returns the set for the keys of subscriptions: if `a.#` is allowed, it has `a`, too, which that key matches. */
+  asBindingKeys(): NameSet {
+    const roots = this.#included.filter((one) => one.endsWith('.*.>')).map((one) => one.slice(0, -'.*.>'.length));
+    const added = roots.filter((root) => this.has(`${root.slice(this.#prefix.length)}.#`) && !this.covers(root));
+    return new NameSet(
+      this.#source,
+      this.#prefix,
+      added.filter((root) => root.length > this.#prefix.length),
+    );
+  }
+
+  /** Returns keys with wildcards whose text the expression matches, but not all keys that they stand for. */
+  findWiderKeys(): readonly string[] {
+    const starts = this.patterns.flatMap((pattern) => {
+      const levels = pattern.slice(this.#prefix.length).split('.');
+      return levels.map((_, i) => levels.slice(0, i));
+    });
+    const keys = [[], ...starts].flatMap((start) => ['#', '*'].map((last) => [...start, last].join('.')));
+    return [...new Set(keys)].filter((key) => this.has(key) && !this.#hasAll(this.#prefix + key.replace(/#$/, '>')));
+  }
+
+  #hasAll(pattern: string): boolean {
+    return this.covers(pattern) && this.#excluded.every((one) => intersect(one, pattern) === null);
   }
 
   has(name: string): boolean {
@@ -174,7 +227,8 @@ export class NameSet {
 
   /** Whether the set has the destination, or the destinations of the pattern that no narrower one of `patterns` matches. */
   covers(pattern: string): boolean {
-    if (!hasWildcard(pattern)) return this.has(pattern.slice(this.#prefix.length));
+    if (!hasWildcard(pattern))
+      return this.has(pattern.slice(this.#prefix.length)) || this.roots.some((root) => covers(root, pattern));
     const isIn = (patterns: readonly string[]): boolean => patterns.some((one) => covers(one, pattern));
     return isIn(this.#included) && !isIn(this.#excluded);
   }

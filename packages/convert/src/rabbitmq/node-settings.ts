@@ -35,7 +35,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
     'List the nodes in `cluster.members`: see docs/start/production-cluster.md.',
   ],
   [
-    /^(?:cluster_|queue_(?:master|leader)_locator|default_queue_type|quorum_|raft\.|mirroring|net_ticktime|distribution\.|kernel\.)/,
+    /^(?:cluster_|queue_(?:master|leader)_locator|quorum_|raft\.|mirroring|net_ticktime|distribution\.|kernel\.)/,
     'unneeded',
     'Every node has every queue, and the majority decides.',
   ],
@@ -49,11 +49,17 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
     'unneeded',
     'Messages are in the journal, and the limits of memory follow from that of the machine: see docs/operate/sizing.md.',
   ],
+  [/^default_queue_type$/, 'converted', 'Queues without a type get the policies and the delivery limit of this one.'],
   [/^heartbeat$/, 'unneeded', 'STOMP clients agree on heart-beats in CONNECT.'],
   [/^consumer_timeout$/, 'todo', 'Consumers set their time limit with `ack-timeout`. Without it, there is none.'],
   [/^log/, 'unneeded', 'The log goes to standard output, as JSON unless `log.pretty` is set.'],
   [/^prometheus\./, 'todo', 'Point Prometheus to /metrics of the admin port: see docs/operate/monitoring.md.'],
   [/^management\.(?:ssl|listener\.ssl)/, 'todo', 'Set `admin.tls: true`, which uses the certificate in `tls`.'],
+  [
+    /^management\.(?:path_prefix|cors)/,
+    'todo',
+    'The admin port has no path prefix, and refuses pages of other origins. Use a proxy.',
+  ],
   [
     /^(?:management|collect_statistics)/,
     'unneeded',
@@ -110,10 +116,12 @@ function convertListeners(conf: Conf, broker: ConvertedBroker): void {
     conf.report(proxy, ['converted', '`proxyProtocol` of the listeners.']);
   };
   const plugins = conf.get('enabled_plugins');
-  const isEnabled = (plugin: string): boolean =>
+  const isNamed = (plugin: string): boolean =>
     plugins === undefined
       ? conf.find(new RegExp(`^${plugin}\\.`)).length > 0
       : plugins.value.includes(`rabbitmq_${plugin}`);
+  // Web STOMP depends on the STOMP plugin, which opens its own listener.
+  const isEnabled = (plugin: string): boolean => isNamed(plugin) || isNamed('web_stomp');
   for (const setting of conf.find(/^stomp\.listeners\.(?:tcp|ssl)/)) {
     if (setting.value === 'none') conf.report(setting, ['converted', 'No such listener.']);
     else add(setting.key.includes('.ssl') ? 'stomps' : 'stomp', setting.value, [setting]);
