@@ -661,6 +661,9 @@ importers:
       '@lockstep/config':
         specifier: workspace:*
         version: link:../packages/config
+      '@lockstep/convert':
+        specifier: workspace:*
+        version: link:../packages/convert
       '@lockstep/core':
         specifier: workspace:*
         version: link:../packages/core
@@ -679,6 +682,9 @@ importers:
       '@lockstep/security':
         specifier: workspace:*
         version: link:../packages/security
+      '@lockstep/server':
+        specifier: workspace:*
+        version: link:../packages/server
       '@lockstep/stomp-server':
         specifier: workspace:*
         version: link:../packages/stomp-server

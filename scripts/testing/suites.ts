@@ -126,7 +126,10 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   processSuite('logins', ['test/build/logins']),
   processSuite('federation', ['test/build/federation'], {
-    slowest: named('federation', 'activemq', 'client-with-peers', 'move', 'rabbitmq', 'rabbitmq-limits'),
+    slowest: [
+      ...named('federation', 'activemq', 'client-with-peers', 'move', 'rabbitmq', 'rabbitmq-limits'),
+      ...named('federation/conversion', 'activemq', 'rabbitmq'),
+    ],
     // ActiveMQ runs too briefly to gain from Java's optimising compiler.
     env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
   }),

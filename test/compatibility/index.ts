@@ -4,7 +4,7 @@ export { behaviours, sections } from './behaviours/index.ts';
 export { rabbitMqPolicies } from './behaviours/policies.ts';
 export { observeAll } from './run.ts';
 export type { Certificate, RestartableServer, RunningServer, Server } from './server.ts';
-export { spawnActiveMq } from './servers/activemq-process.ts';
+export { spawnActiveMq, spawnActiveMqBrokers } from './servers/activemq-process.ts';
 export { startActiveMq } from './servers/activemq.ts';
 export { killChild, stopChild, untilConnects } from './servers/foreign.ts';
 export { startLockstep } from './servers/lockstep.ts';

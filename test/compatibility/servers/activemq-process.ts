@@ -27,6 +27,20 @@ export interface ActiveMqOptions {
 export async function spawnActiveMq(options: ActiveMqOptions): Promise<ChildProcess> {
   const { name, directory, attributes = '', storeAttributes = '', elements, heapMebibytes = 512 } = options;
   const { store = join(directory, 'data/kahadb') } = options;
+  const broker = `<broker xmlns="http://activemq.apache.org/schema/core" brokerName="${name}" useJmx="false" ${attributes}
+    dataDirectory="${directory}/data">
+    <persistenceAdapter><kahaDB directory="${store}" ${storeAttributes}/></persistenceAdapter>
+    ${elements}
+  </broker>`;
+  return spawnActiveMqBrokers(directory, broker, heapMebibytes);
+}
+
+/** Starts one process for these `broker` elements. Resolves before they accept connections. */
+export async function spawnActiveMqBrokers(
+  directory: string,
+  brokers: string,
+  heapMebibytes = 512,
+): Promise<ChildProcess> {
   installDebian('activemq', jar);
   await mkdir(join(directory, 'conf'), { recursive: true });
   await mkdir(join(directory, 'data'), { recursive: true });
@@ -36,11 +50,7 @@ export async function spawnActiveMq(options: ActiveMqOptions): Promise<ChildProc
     `<beans xmlns="http://www.springframework.org/schema/beans" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
   xsi:schemaLocation="http://www.springframework.org/schema/beans http://www.springframework.org/schema/beans/spring-beans-2.0.xsd
   http://activemq.apache.org/schema/core http://activemq.apache.org/schema/core/activemq-core.xsd">
-  <broker xmlns="http://activemq.apache.org/schema/core" brokerName="${name}" useJmx="false" ${attributes}
-    dataDirectory="${directory}/data">
-    <persistenceAdapter><kahaDB directory="${store}" ${storeAttributes}/></persistenceAdapter>
-    ${elements}
-  </broker>
+  ${brokers}
 </beans>
 `,
   );

@@ -1,0 +1,214 @@
+import { SimRandom } from '@lockstep/testkit';
+
+import { passcodeOf } from './scenario.ts';
+import type { Consumer, Difference, Probe, Scenario } from './scenario.ts';
+
+const groups = ['x', 'y', 'anonymous'];
+const queuePatterns = [
+  '>',
+  '>',
+  'orders.>',
+  'orders.*',
+  '*.audit',
+  'billing',
+  'orders.eu.>',
+  'Consumer.*.VirtualTopic.>',
+  'Consumer.A.>',
+];
+const topicPatterns = ['>', 'news.>', 'news.*', 'sales', 'VirtualTopic.>'];
+
+/** ActiveMQ demands at least a second. */
+const redeliveryMs = 1100;
+
+function element(name: string, attributes: Readonly<Record<string, unknown>> = {}, inner = ''): string {
+  const written = Object.entries(attributes).map(([key, value]) => ` ${key}="${String(value)}"`);
+  return `<${name}${written.join('')}>${inner}</${name}>`;
+}
+
+/** `nest('a/b', inner)` is `<a><b>inner</b></a>`. */
+function nest(path: string, ...inner: readonly string[]): string {
+  return path.split('/').reduceRight((text, name) => element(name, {}, text), inner.join('\n'));
+}
+
+/** Spring takes an attribute `name` for that of a bean, which must be unique among all brokers of the process. */
+function named(value: string): string {
+  return element('property', { xmlns: 'http://www.springframework.org/schema/beans', name: 'name', value });
+}
+
+/** ActiveMQ's schema wants the elements of a broker in the order of the alphabet. */
+function toFiles(seed: number, port: number, elements: readonly string[]): Scenario['files'] {
+  const attributes = { xmlns: 'http://activemq.apache.org/schema/core', brokerName: `broker${seed}` };
+  const inMemory = { persistent: false, useJmx: false, schedulerSupport: true };
+  const connector = nest('transportConnectors', element('transportConnector', { uri: `stomp://127.0.0.1:${port}` }));
+  return { 'activemq.xml': element('broker', { ...attributes, ...inMemory }, [...elements, connector].join('\n')) };
+}
+
+function excuseAccess(difference: Difference): readonly RegExp[] {
+  if (!('probe' in difference) || difference.probe.frame === undefined) return [];
+  const { destination } = difference.probe.frame.headers;
+  if (difference.isAcceptedHere) return destination.startsWith('/topic/') ? [/may use topics but not create them/] : [];
+  return destination.endsWith('>') ? [/ActiveMQ accepts some wider ones/] : [];
+}
+
+/** Users with permissions, and single frames of theirs. */
+function generateAccess(seed: number, port: number, random: SimRandom): Scenario {
+  const some = (): string => groups.filter(() => random.chance(0.5)).join(',') || 'nobody';
+  const entry = (kind: string, patterns: readonly string[]): string => {
+    const [read, write] = [some(), some()];
+    return element('authorizationEntry', {
+      [kind]: random.pick(patterns),
+      read,
+      write,
+      admin: random.chance(0.6) ? `${read},${write}` : some(),
+    });
+  };
+  const entries = [
+    ...[1, 2, 3].flatMap(() => [entry('queue', queuePatterns), entry('topic', topicPatterns)]),
+    // Without it, ActiveMQ admits nobody.
+    element('authorizationEntry', { topic: 'ActiveMQ.Advisory.>', read: '*', write: '*', admin: '*' }),
+  ];
+  const users = Object.entries({ ann: 'x', bob: 'y', eve: 'x,y' }).map(([username, own]) =>
+    element('authenticationUser', { username, password: passcodeOf(username), groups: own }),
+  );
+  const plugins = nest(
+    'plugins',
+    element('simpleAuthenticationPlugin', { anonymousAccessAllowed: random.chance(0.5) }, nest('users', ...users)),
+    nest('authorizationPlugin/map/authorizationMap/authorizationEntries', ...entries),
+  );
+  const declared = nest(
+    'destinations',
+    ...['billing', 'orders.new'].map((physicalName) => element('queue', { physicalName })),
+  );
+  const frames = Array.from({ length: 60 }, (_, number): Probe => {
+    const command = random.pick(['SEND', 'SUBSCRIBE'] as const);
+    // Each new destination has its own name, so that one difference causes no others.
+    const queues = [
+      'billing',
+      'orders.new',
+      'orders.N',
+      'orders.eu.N',
+      'N.audit',
+      'N',
+      'Consumer.A.VirtualTopic.N',
+      'Consumer.B.VirtualTopic.N',
+    ];
+    const wildcards =
+      command === 'SUBSCRIBE' ? ['/queue/orders.*', '/queue/orders.>', '/topic/news.*', '/topic/news.>'] : [];
+    const names = [
+      ...queues.map((name) => `/queue/${name}`),
+      ...['news.N', 'news.eu.N', 'sales', 'VirtualTopic.N'].map((name) => `/topic/${name}`),
+      ...wildcards,
+    ];
+    const destination = random.pick(names).replace('N', `n${number}`);
+    return { user: random.pick(['ann', 'bob', 'eve', null]), frame: { command, headers: { destination } } };
+  });
+  const probes = [{ user: null }, { user: 'ann', passcode: 'wrong' }, { user: 'stranger' }, ...frames];
+  return {
+    seed,
+    host: 'localhost',
+    files: toFiles(seed, port, [declared, plugins]),
+    probes,
+    traffic: null,
+    excuses: excuseAccess,
+  };
+}
+
+function generatePolicy(random: SimRandom, queue: string): string {
+  const processNonPersistent = random.chance(0.5);
+  const strategy = random.pick([
+    element('sharedDeadLetterStrategy', { processNonPersistent }),
+    element(
+      'sharedDeadLetterStrategy',
+      { processNonPersistent },
+      nest('deadLetterQueue', element('queue', { physicalName: 'dead' })),
+    ),
+    element('individualDeadLetterStrategy', { processNonPersistent, queuePrefix: 'DLQ.' }),
+    element('discarding'),
+  ]);
+  return element('policyEntry', { queue }, random.chance(0.8) ? nest('deadLetterStrategy', strategy) : '');
+}
+
+function excuseRouting(difference: Difference): readonly RegExp[] {
+  if ('probe' in difference) return [];
+  const { send, place, there, here } = difference;
+  if (here < there || place === null) return [];
+  if (/DLQ|dead/.test(place)) return send['persistent'] === 'true' ? [] : [/without `persistent:true` is stored/];
+  return place === 'sales' ? [/its own subscribers get the messages/] : [];
+}
+
+/** Policies, redelivery and virtual destinations, and messages that pass them. */
+function generateRouting(seed: number, port: number, random: SimRandom): Scenario {
+  const virtualTopic = `VirtualTopic.${seed}.X`;
+  const virtualQueue = `Consumer.A.${virtualTopic}`;
+  const queues = ['work.a', 'work.b', 'other', virtualQueue];
+  const targets = [
+    element('queue', { physicalName: 'work.a' }),
+    element('filteredDestination', { queue: 'other', selector: "colour = 'red'" }),
+  ];
+  const composite = element(
+    'compositeTopic',
+    { forwardOnly: random.chance(0.5) },
+    nest('forwardTo', ...targets) + named('sales'),
+  );
+  const virtual = element('virtualTopic', { name: `VirtualTopic.${seed}.>` });
+  const policies = ['>', 'work.>', 'work.a', '*.b']
+    .filter(() => random.chance(0.5))
+    .map((one) => generatePolicy(random, one));
+  const redelivery = (attributes: object): string =>
+    element('redeliveryPolicy', {
+      ...attributes,
+      maximumRedeliveries: random.below(3),
+      initialRedeliveryDelay: 1000,
+      redeliveryDelay: redeliveryMs,
+    });
+  const map =
+    nest('redeliveryPolicyEntries', redelivery({ queue: 'work.a' })) +
+    (random.chance(0.5) ? nest('defaultEntry', redelivery({})) : '');
+  const elements = [
+    random.chance(0.7)
+      ? nest('destinationInterceptors/virtualDestinationInterceptor/virtualDestinations', composite, virtual)
+      : '',
+    policies.length > 0 ? nest('destinationPolicy/policyMap/policyEntries', ...policies) : '',
+    nest('destinations', element('queue', { physicalName: virtualQueue })),
+    random.chance(0.5) ? nest('plugins/redeliveryPlugin/redeliveryPolicyMap/redeliveryPolicyMap', map) : '',
+  ];
+  const consumer = (prefix: string, place: string, answer: Consumer['answer']): Consumer => {
+    return { place, headers: { destination: prefix + place, 'activemq.prefetchSize': '1' }, answer };
+  };
+  const deadLetterQueues = ['ActiveMQ.DLQ', 'dead', ...queues.map((name) => `DLQ.${name}`)];
+  const subscribers = [
+    ...['sales', virtualTopic].map((name) => consumer('/topic/', name, 'ack')),
+    ...deadLetterQueues.map((name) => consumer('/queue/', name, 'ack')),
+  ];
+  const destinations = [...queues.map((name) => `/queue/${name}`), '/topic/sales', `/topic/${virtualTopic}`];
+  const sends = Array.from({ length: 16 }, () => {
+    return {
+      destination: random.pick(destinations),
+      colour: random.pick(['red', 'blue']),
+      ...(random.chance(0.8) && { persistent: 'true' }),
+    };
+  });
+  const consumers = queues.map((name) => consumer('/queue/', name, random.pick(['ack', 'nack', 'nack'] as const)));
+  const traffic = {
+    user: 'anybody',
+    subscribers,
+    sends,
+    expiryMs: 0,
+    redeliveryMs,
+    consumers,
+    lostQueue: '/queue/lost',
+  };
+  return {
+    seed,
+    host: 'localhost',
+    files: toFiles(seed, port, elements),
+    probes: [{ user: null }],
+    traffic,
+    excuses: excuseRouting,
+  };
+}
+
+/** The file of each scenario is one `broker` element with its own port, so that one process can have many. */
+export function generateActiveMq(seed: number, port: number): Scenario {
+  return (seed % 2 === 1 ? generateAccess : generateRouting)(seed, port, new SimRandom(`activemq ${seed}`));
+}

@@ -1,0 +1,37 @@
+/** Compares generated configurations of RabbitMQ with their conversions: see docs/internals/reliability-tests.md. */
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { startRabbitMq } from '../../compatibility/index.ts';
+import { compareBrokers, seedBatches } from './compare.ts';
+import { generateRabbitMq, rabbitMqSettings } from './rabbitmq-scenarios.ts';
+
+const version = process.env['CONVERSION_RABBITMQ'] === '3' ? 3 : 4;
+const user = { login: 'test', passcode: 'test-secret' };
+const own = {
+  vhosts: [{ name: '/' }],
+  users: [{ name: user.login, password: user.passcode, tags: [] }],
+  permissions: [{ user: user.login, vhost: '/', configure: '', write: '', read: '' }],
+};
+
+for (const seeds of seedBatches(12)) {
+  await t.test(`RabbitMQ ${version}, from seed ${seeds[0]}`, async (t) => {
+    const scenarios = seeds.map((seed) => generateRabbitMq(seed, `${version}.0.0`));
+    const merged: Record<string, readonly object[]> = { ...own };
+    for (const [key, list] of scenarios.flatMap(({ definitions }) => Object.entries(definitions))) {
+      // Several scenarios have the user guest.
+      const texts = new Set([...(merged[key] ?? []), ...list].map((item) => JSON.stringify(item)));
+      merged[key] = [...texts].map((text) => JSON.parse(text) as object);
+    }
+    const file = join(t.testdir({ 'definitions.json': JSON.stringify(merged) }), 'definitions.json');
+    const old = await startRabbitMq(null, {
+      version,
+      user,
+      settings: `${rabbitMqSettings}load_definitions = ${file}\n`,
+    });
+    t.teardown(old.stop);
+    for (const scenario of scenarios)
+      await t.test(`seed ${scenario.seed}`, (t) => compareBrokers(t, scenario, old.port));
+  });
+}

@@ -1,0 +1,62 @@
+export type Headers = Readonly<Record<string, string>>;
+
+/** A login, and perhaps one frame after it. */
+export interface Probe {
+  /** Null: the client sends no login. */
+  readonly user: string | null;
+  readonly passcode?: string;
+  readonly frame?: {
+    readonly command: 'SEND' | 'SUBSCRIBE';
+    readonly headers: Headers & { readonly destination: string };
+  };
+}
+
+export interface Consumer {
+  /** The name of the queue or subscription in the results. */
+  readonly place: string;
+  readonly headers: Headers;
+  /** `nack` returns each message again and again, `reject` sends `requeue:false`. */
+  readonly answer: 'ack' | 'nack' | 'reject';
+}
+
+/** Messages of a user who may do everything. */
+export interface Traffic {
+  readonly user: string;
+  /** They subscribe before the messages are sent, and `consumers` afterwards. */
+  readonly subscribers: readonly Consumer[];
+  readonly sends: readonly Headers[];
+  /** The longest time to live in the configuration. */
+  readonly expiryMs: number;
+  /** The longest delay of a redelivery; absent: none. */
+  readonly redeliveryMs?: number;
+  readonly consumers: readonly Consumer[];
+  /** A queue whose consumers lose their connections. */
+  readonly lostQueue: string;
+}
+
+export type Difference =
+  | { readonly probe: Probe; readonly isAcceptedHere: boolean }
+  /** `place` is null if only one broker accepts the SEND. The numbers are those of the deliveries. */
+  | {
+      readonly send: Headers;
+      readonly isRefused?: boolean;
+      readonly place: string | null;
+      readonly there: number;
+      readonly here: number;
+    };
+
+/** A generated configuration, and what clients do with it. */
+export interface Scenario {
+  readonly seed: number;
+  /** The input of `lockstep convert`, by file name. */
+  readonly files: Readonly<Record<string, string>>;
+  readonly host: string;
+  readonly probes: readonly Probe[];
+  readonly traffic: Traffic | null;
+  /** Returns what an item under "To do" must say to excuse the difference; one of the expressions is enough. */
+  readonly excuses: (difference: Difference) => readonly RegExp[];
+}
+
+export function passcodeOf(user: string): string {
+  return `${user}-secret`;
+}
