@@ -3,7 +3,7 @@ import type { ConnectionView, LinkView, SubscriptionView } from '@lockstep/node'
 
 import { inSlices, streamList } from '../answers.ts';
 import { sees } from '../visible.ts';
-import { columnSelector, nodeName, refuseCall, shortName } from './requests.ts';
+import { columnSelector, nodeName, refuseCall, toRabbitName } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
 /** Adds the calls for connections, consumers and links. A STOMP connection has one channel, as in RabbitMQ. */
@@ -77,7 +77,7 @@ function describeConsumer(
   const channel = { name: `${connection} (1)`, number: 1, connection_name: connection, node: nodeName(node) };
   return {
     consumer_tag: `${connection}.${subscription}`,
-    queue: { name: shortName(destination), vhost },
+    queue: { name: toRabbitName(destination), vhost },
     channel_details: { ...channel, ...describePeer(client) },
   };
 }

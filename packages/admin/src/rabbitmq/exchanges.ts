@@ -18,7 +18,7 @@ import type { Access } from '@lockstep/stomp-server';
 import { streamList } from '../answers.ts';
 import { parseQueueName } from '../queue-names.ts';
 import { sees, visibleQueues } from '../visible.ts';
-import { columnSelector, pathParameter, refuseCall, shortName } from './requests.ts';
+import { columnSelector, pathParameter, refuseCall, toRabbitName } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
 /** The exchanges that work without an entry in the settings. The first one stands for the SENDs to queues. */
@@ -62,7 +62,7 @@ export function addExchangeCalls(get: AddCall, exchanges: () => ExchangeNames, p
     return ({ name, topic }) => {
       const topics = new Set([...(collected.get(name) ?? []), ...(topic === null ? [] : splitComposite(topic))]);
       const ways = [...topics].map((one) => toBindingKey(one, exchanges()));
-      const common = { vhost, destination: shortName(name), destination_type: 'queue', arguments: {} };
+      const common = { vhost, destination: toRabbitName(name), destination_type: 'queue', arguments: {} };
       return [...(isNamedQueue(name) ? [{ source: '', routing_key: bareName(name) }] : []), ...ways].map((way) =>
         select({ ...way, ...common, properties_key: way.routing_key || '~' }),
       );

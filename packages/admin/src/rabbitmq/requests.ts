@@ -22,7 +22,7 @@ export function nodeName(id: string): string {
   return `rabbit@${id}`;
 }
 
-export function shortName(name: string): string {
+export function toRabbitName(name: string): string {
   return isNamedQueue(name) ? bareName(name) : name;
 }
 

@@ -12,7 +12,7 @@ import { sees, visibleQueues } from '../visible.ts';
 import { addClientCalls } from './clients.ts';
 import { addExchangeCalls, visibleExchanges } from './exchanges.ts';
 import { healthChecks, protocolNames } from './health-checks.ts';
-import { columnSelector, nodeName, parameter, pathParameter, refuseCall, shortName } from './requests.ts';
+import { columnSelector, nodeName, parameter, pathParameter, refuseCall, toRabbitName } from './requests.ts';
 import type { AddCall, ProcessLimits, Row } from './requests.ts';
 
 /** The version of RabbitMQ whose calls these are. Tools choose their calls by it. */
@@ -115,7 +115,7 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
   const status = node.status();
   const common = { vhost, node: nodeName(status.master ?? status.node), state: 'running', durable: true };
   return (queue) => ({
-    name: shortName(queue.name),
+    name: toRabbitName(queue.name),
     ...common,
     consumers: queue.consumers,
     message_bytes: queue.bytes,
@@ -179,7 +179,7 @@ function nameFilter(
   const text = parameter(request, 'name');
   if (text.length > patternLengthMax) refuseCall(400, `name must have at most ${patternLengthMax} characters`);
   if (parameter(request, 'use_regex') !== 'true') {
-    return async (queues) => queues.filter(({ name }) => shortName(name).toLowerCase().includes(text.toLowerCase()));
+    return async (queues) => queues.filter(({ name }) => toRabbitName(name).toLowerCase().includes(text.toLowerCase()));
   }
   let pattern: RegExp;
   try {
@@ -188,7 +188,7 @@ function nameFilter(
     refuseCall(400, 'name is not a valid regular expression');
   }
   return async (queues) => {
-    const names = queues.map(({ name }) => shortName(name));
+    const names = queues.map(({ name }) => toRabbitName(name));
     const matches =
       (await matcher.match(pattern, names)) ?? refuseCall(400, 'the regular expression takes too long: simplify it');
     return queues.filter((_queue, i) => matches[i]);

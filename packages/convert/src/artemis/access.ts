@@ -9,7 +9,7 @@ import { isConvertibleName, toGrant } from '../converted-broker.ts';
 import type { ConvertedAccess, Grant } from '../converted-broker.ts';
 import { toFirstMatch } from '../patterns.ts';
 import type { Verdict } from '../report.ts';
-import type { Addresses, Setting } from './addresses.ts';
+import type { Addresses, MatchedSetting } from './addresses.ts';
 
 const CLOSED = 'Until then, nobody may read or write.';
 
@@ -36,7 +36,10 @@ function convertLogins(core: Bean, bootstrap: Bean | null, sources: Sources): Lo
 }
 
 /** Returns a function that lists the groups with a permission of Artemis. */
-function groupLister(core: Bean, logins: Logins): (setting: Setting | undefined, type: string) => readonly string[] {
+function groupLister(
+  core: Bean,
+  logins: Logins,
+): (setting: MatchedSetting | undefined, type: string) => readonly string[] {
   const mappings = core.find('role-mapping');
   for (const bean of mappings) bean.report(['converted', 'The group `from` gets the permissions of the groups `to`.']);
   const withMapped = (role: string): readonly string[] => [
@@ -53,7 +56,7 @@ function groupLister(core: Bean, logins: Logins): (setting: Setting | undefined,
       .filter(isConvertibleName);
 }
 
-function describeSetting({ patterns }: Setting, groups: (type: string) => readonly string[]): Verdict {
+function describeSetting({ patterns }: MatchedSetting, groups: (type: string) => readonly string[]): Verdict {
   const differences: string[] = [];
   const note = (type: string, needed: string, text: string): void => {
     const lacking = groups(type).filter((group) => !groups(needed).includes(group));

@@ -7,7 +7,7 @@ import { isPolicy } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
 import { toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
-import type { Addresses, Setting } from './addresses.ts';
+import type { Addresses, MatchedSetting } from './addresses.ts';
 
 /** The elements that `translate` reads. */
 const CONVERTED = [
@@ -102,7 +102,7 @@ export function convertAddressSettings(
   };
   const createsQueues = (pattern: string): boolean =>
     ['auto-create-queues', 'auto-create-addresses'].every((name) => valuesOf(pattern)(name) !== 'false');
-  const report = ({ bean, patterns }: Setting): void => {
+  const report = ({ bean, patterns }: MatchedSetting): void => {
     const topic = patterns.at(-1);
     if (topic === undefined)
       return bean.reportAll(['todo', 'No pattern has the meaning of this match. Add entries to `destinations`.']);

@@ -15,7 +15,7 @@ import { covers, isPattern } from '../patterns.ts';
 import type { Verdict } from '../report.ts';
 
 /** A `security-setting` or an `address-setting`. */
-export interface Setting {
+export interface MatchedSetting {
   readonly bean: Bean;
   readonly match: string;
   /** Empty if Lockstep's patterns cannot express the match. */
@@ -41,7 +41,7 @@ function queueOf(name: string): string {
 }
 
 /** Artemis' order: names, then matches with `*`, then those with `#`, the longest first. */
-function compareMatches({ match: one }: Setting, { match: other }: Setting): number {
+function compareMatches({ match: one }: MatchedSetting, { match: other }: MatchedSetting): number {
   const rank = (match: string): number => (match.includes('#') ? 2 : match.includes('*') ? 1 : 0);
   if (rank(one) !== rank(other) || rank(one) === 2) return rank(one) - rank(other) || other.length - one.length;
   const [ours, theirs] = [one.split('.'), other.split('.')];
@@ -90,7 +90,7 @@ export class Addresses {
   }
 
   /** Returns the elements of that name, the most specific first. */
-  settings(core: Bean, name: string): readonly Setting[] {
+  settings(core: Bean, name: string): readonly MatchedSetting[] {
     const settings = core.find(name).map((bean) => {
       const match = bean.get('match') ?? '';
       // `a#` means the same as `a.#`.
@@ -104,7 +104,7 @@ export class Addresses {
   }
 
   /** Returns the settings that apply to a destination. Those of a declared queue are the ones of its address. */
-  matching(settings: readonly Setting[], pattern: string): readonly Setting[] {
+  matching(settings: readonly MatchedSetting[], pattern: string): readonly MatchedSetting[] {
     const address = this.#addressByQueue.get(pattern) ?? splitQualifiedName(pattern)?.address;
     const qualified = address === undefined ? [] : [pattern, queueNamed(`${address}::${bareName(pattern)}`)];
     const subject = address === undefined ? pattern : destinationsOf(address)[0]!;
