@@ -164,6 +164,8 @@ function generateAccess(seed: number, version: string, random: SimRandom): Rabbi
 }
 
 const workQueues = ['work.a', 'work.b', 'work-c'];
+/** A quorum queue whose consumer returns every message, so that each scenario reaches a limit of deliveries. */
+const countingQueue = 'work.b';
 const routingKeys = ['a', 'a.b', 'a.b.c', 'b'];
 
 /**
@@ -185,7 +187,7 @@ function generateLimits(random: SimRandom, limit: Limit, mayCount: boolean): Ite
   return {
     ...(random.chance(0.5) && limits[limit]),
     ...(random.chance(0.6) && deadLetters),
-    ...(mayCount && random.chance(0.4) && { 'delivery-limit': 1 + random.below(3) }),
+    ...(mayCount && random.chance(0.6) && { 'delivery-limit': 1 + random.below(3) }),
   };
 }
 
@@ -234,7 +236,7 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
   const user = `ann${seed}`;
   const limit = random.pick<Limit>(['time', 'size', 'refusal']);
   const queues = workQueues.map((name) => {
-    const isQuorum = random.chance(0.3);
+    const isQuorum = name === countingQueue || random.chance(0.3);
     const refusal = limit === 'refusal' && name === workQueues[0] && { 'max-length': 2, overflow: 'reject-publish' };
     const limits = Object.entries({ ...(random.chance(0.7) && generateLimits(random, limit, isQuorum)), ...refusal });
     return queue(name, {
@@ -280,7 +282,7 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
   const consumers = addresses.map((destination) => ({
     place: destination.split('/').at(-1)!,
     headers: { destination },
-    answer: answer(),
+    answer: destination.endsWith(countingQueue) ? 'nack' : answer(),
   }));
   const sends = Array.from({ length: 30 }, () => generateSend(random, addresses));
   const traffic = {
