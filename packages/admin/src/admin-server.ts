@@ -34,6 +34,8 @@ import { addSettingsRoutes } from './routes/settings.ts';
 import { addTimeRoutes } from './routes/time.ts';
 import { requireNode, stillStarting } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
+import { visibleStatus } from './hosts/host-view.ts';
+import { addHostRoutes } from './routes/hosts.ts';
 
 export interface AdminOptions {
   /** Null until the node has started; until then only `/healthz` reports success. */
@@ -157,7 +159,10 @@ export function adminServer(options: AdminOptions): TypedServer {
   server.get(
     '/api/v1/status',
     { schema: status },
-    (_request, reply) => subject()?.status() ?? reply.code(503).send(STARTING),
+    ({ hostScope }, reply) => {
+      const node = subject();
+      return node === null ? reply.code(503).send(STARTING) : visibleStatus(node, hostScope);
+    },
   );
 
   void server.register((nodeServer, _options, done) => {
@@ -166,6 +171,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addMemberRoutes(nodeServer);
     addQueueRoutes(nodeServer, options.policies ?? new DestinationPolicies([]));
     addQueueAdminRoutes(nodeServer);
+    addHostRoutes(nodeServer);
     addClientRoutes(nodeServer);
     addBackupRoutes(nodeServer);
     addTimeRoutes(nodeServer);

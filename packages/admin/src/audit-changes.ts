@@ -75,6 +75,7 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
       user: action === 'login' ? (user ?? null) : (request.access?.user ?? null),
       address: addressOf(request),
       subject: (action === 'test-login' ? user : null) ?? subjectOf(request),
+      ...(request.namedHost !== undefined && { host: request.namedHost.slice(0, 255) }),
       result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',
       reason,
       messages,

@@ -1,23 +1,14 @@
+import { hasHostMark, hostOf, plainName } from '@lockstep/kernel';
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
 import { leaveReasons } from '@lockstep/core';
-import type { QueueStatus } from '@lockstep/core';
+import type { QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
-import type {
-  ConnectionView,
-  ListQuery,
-  NodeStatus,
-  Page,
-  RunningNode,
-  TopicView,
-  TrafficCounts,
-  DurationCounts,
-  TrafficTimes,
-} from '@lockstep/node';
+import type { ConnectionView, DurationCounts, HostView, ListQuery, NodeStatus, Page, RunningNode, TopicView, TrafficCounts, TrafficTimes } from '@lockstep/node';
 
 import { createProcessRegistry } from './process-metrics.ts';
 import type { DelayHistogram } from './process-metrics.ts';
-import type { TypedServer } from './typed-server.ts';
+import type { AdminNode, TypedServer } from './typed-server.ts';
 
 export interface MeasuredProcess {
   /** Total since the process started. */
@@ -47,6 +38,11 @@ const schema = {
   answers: { 200: z.string().meta({ contentMediaType: 'text/plain' }) },
 };
 
+/** A destination has its plain name, and the label `host` unless it is in the default one. */
+function labelsOf(label: string, name: string): Record<string, string> {
+  return hasHostMark(name) ? { [label]: plainName(name), host: hostOf(name) } : { [label]: name };
+}
+
 /** The metrics of one request. Their names get the prefix `lockstep_`. */
 class Metrics {
   readonly registry = new Registry();
@@ -66,10 +62,10 @@ class Metrics {
     labelOf: (row: Row) => string,
   ): (name: string, help: string, valueOf: (row: Row) => number | boolean | null) => void {
     return (name, help, valueOf) => {
-      const gauge = this.gauge(`${label}_${name}`, help, label);
+      const gauge = this.gauge(`${label}_${name}`, help, ...new Set([label, 'host']));
       for (const row of rows) {
         const value = valueOf(row);
-        if (value !== null) gauge.set({ [label]: labelOf(row) }, Number(value));
+        if (value !== null) gauge.set(label === 'host' ? { host: labelOf(row) } : labelsOf(label, labelOf(row)), Number(value));
       }
     };
   }
@@ -81,8 +77,14 @@ class Metrics {
  */
 export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess): void {
   const processRegistry = createProcessRegistry(measured.times?.eventLoop.recent ?? null);
-  server.get('/metrics', { schema }, async ({ node }, reply) => {
+  server.get('/metrics', { schema }, async ({ node, hostScope }, reply) => {
     const metrics = new Metrics();
+    if (hostScope !== null) {
+      await addMetricsOfHosts(metrics, node);
+      return reply.type(metrics.registry.contentType).send(await metrics.registry.metrics());
+    }
+    const hosts = node.services.hosts.list();
+    if (hosts.length > 1) addHosts(metrics, hosts);
     addStatus(metrics, node.status());
     // A new node does not know yet who may see the queues that it has received.
     const queues = await node.services.queueAdmin.listLocal(largestFirst('depth'));
@@ -111,6 +113,24 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const texts = [await registry.metrics(), formatHistograms(times, measured.times), await processRegistry.metrics()];
     return reply.type(registry.contentType).send(texts.join('\n'));
   });
+}
+
+/** Only the series that belong to the virtual hosts of the request. Totals would include other hosts. */
+async function addMetricsOfHosts(metrics: Metrics, { services, appliedSettings }: AdminNode): Promise<void> {
+  addHosts(metrics, services.hosts.list());
+  addQueues(metrics, await services.queueAdmin.listLocal(largestFirst('depth')));
+  const accounts = appliedSettings.isCaughtUp ? await services.queueAdmin.localAccounts(seriesMax) : null;
+  if (accounts !== null) addQueueAccounts(metrics, accounts.queues);
+  addTopics(metrics, (await services.clients.local(largestFirst('waitingMessages'))).topics);
+}
+
+function addHosts(metrics: Metrics, hosts: readonly HostView[]): void {
+  const add = metrics.gaugesOf('host', hosts, (host) => host.name);
+  add('messages', 'Messages and jobs of the virtual host.', (host) => host.messages);
+  add('bytes', 'Size of the headers and bodies of these messages.', (host) => host.bytes);
+  add('max_bytes', 'Its `maxBytes`; omitted without a limit.', (host) => host.maxBytes || null);
+  add('connections', 'Its client connections at this node.', (host) => host.connections);
+  add('max_connections', 'Its `maxConnections`; omitted without a limit.', (host) => host.maxConnections || null);
 }
 
 function addStatus(metrics: Metrics, status: NodeStatus): void {
@@ -224,17 +244,23 @@ function addAccounts(
     .inc(total.entered);
   const left = metrics.counter('messages_left', `Messages that left them, by reason; ${same}.`, 'reason');
   for (const reason of leaveReasons) left.inc({ reason }, total.left[reason]);
+  addQueueAccounts(metrics, queues);
+}
+
+function addQueueAccounts(metrics: Metrics, queues: readonly (QueueAccount & { readonly name: string })[]): void {
+  const same = 'the same on all nodes';
   const help = `Messages that entered the queue; ${same}, for the ${seriesMax} queues that destroyed or received the most.`;
-  const enteredQueue = metrics.counter('queue_entered', help, 'queue');
+  const enteredQueue = metrics.counter('queue_entered', help, 'queue', 'host');
   const leftQueue = metrics.counter(
     'queue_left',
     `Messages that left the queue, by reason; ${same}.`,
     'queue',
+    'host',
     'reason',
   );
   for (const { name: queue, entered, left: counts } of queues) {
-    enteredQueue.inc({ queue }, entered);
-    for (const reason of leaveReasons) if (counts[reason] > 0) leftQueue.inc({ queue, reason }, counts[reason]);
+    enteredQueue.inc(labelsOf('queue', queue), entered);
+    for (const reason of leaveReasons) if (counts[reason] > 0) leftQueue.inc({ ...labelsOf('queue', queue), reason }, counts[reason]);
   }
 }
 
@@ -268,8 +294,8 @@ function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDr
   const help = 'Topic messages that this node dropped, once for each subscriber that missed them';
   const all = metrics.counter('messages_missed', `${help}.`, 'reason');
   for (const [reason, messages] of Object.entries(drops.totals)) all.inc({ reason }, messages);
-  const byTopic = metrics.counter('topic_missed', `${help}; for the latest topics.`, 'topic', 'reason', 'cause');
-  for (const { topic, reason, cause, messages } of drops.list()) byTopic.inc({ topic, reason, cause }, messages);
+  const byTopic = metrics.counter('topic_missed', `${help}; for the latest topics.`, 'topic', 'host', 'reason', 'cause');
+  for (const { topic, reason, cause, messages } of drops.list()) byTopic.inc({ ...labelsOf('topic', topic), reason, cause }, messages);
 }
 
 /** Times measured since the process started. */

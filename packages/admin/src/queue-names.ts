@@ -1,15 +1,6 @@
 import { hasWildcard, isComposite } from '@lockstep/core';
 
-import {
-  bareName,
-  bareNameBytesMax,
-  isNamedQueue,
-  isVirtualTopicQueue,
-  topicNamed,
-  virtualTopicPrefix,
-  virtualTopicQueueName,
-  withDefaultKind,
-} from '@lockstep/kernel';
+import { bareName, bareNameBytesMax, hasHostMark, isNamedQueue, isVirtualTopicQueue, topicNamed, virtualTopicPrefix, virtualTopicQueueName, withDefaultKind } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 
 /**
@@ -24,7 +15,7 @@ const patternQueues = virtualTopicQueueName('*', topicNamed(virtualTopicPrefix))
  */
 export function parseQueueName(text: string): string | null {
   const found = parseDestination(text);
-  if (found?.kind !== 'queue') return null;
+  if (found?.kind !== 'queue' || hasHostMark(found.name)) return null;
   const namesOneQueue =
     !hasWildcard(found.name) || isVirtualTopicQueue(found.name) || found.name.startsWith(patternQueues);
   return namesOneQueue ? found.name : null;
@@ -43,5 +34,5 @@ export function parseTargetQueue(text: string): string | null {
 /** Returns the canonical name of a topic, with or without `/topic/`, or null. */
 export function parseTopicName(text: string): string | null {
   const found = parseDestination(withDefaultKind('topic', text));
-  return found?.kind === 'topic' && !hasWildcard(found.name) ? found.name : null;
+  return found?.kind === 'topic' && !hasWildcard(found.name) && !hasHostMark(found.name) ? found.name : null;
 }

@@ -7,7 +7,8 @@ import type {
   RawServerDefault,
 } from 'fastify';
 import type { z } from 'zod';
-import type { RunningNode } from '@lockstep/node';
+import { viewOfNode } from './hosts/host-view.ts';
+import type { AdminNode } from './hosts/host-view.ts';
 
 declare module 'fastify' {
   /**
@@ -37,12 +38,11 @@ export type TypedServer = FastifyInstance<
   ZodTypes
 >;
 
-/** The parts of a node that the admin port uses. */
-export type AdminNode = Omit<RunningNode, 'onFailure' | 'onRoleChange' | 'publishAdvisory' | 'stop'>;
+export type { AdminNode };
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The running node. Only for routes under `requireNode`. */
+    /** The running node, as the scope of the route sees it (`scopeOf`). Only for routes under `requireNode`. */
     node: AdminNode;
   }
 }
@@ -58,7 +58,8 @@ export function requireNode(server: TypedServer, subject: () => AdminNode | null
       const isApi = request.url.startsWith('/api/');
       return reply.code(503).send(isApi ? { reason: stillStarting } : `${stillStarting}\n`);
     }
-    request.node = node;
+    const { hostScope } = request;
+    request.node = hostScope === null ? node : viewOfNode(node, hostScope);
     return undefined;
   });
 }

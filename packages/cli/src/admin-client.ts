@@ -20,6 +20,7 @@ const CHANGE_LIMITS: SilenceLimits = { pauseMs: 1000, silenceMs: 10_000 };
 
 export interface AdminFlags extends LoginFlags {
   readonly admin?: string;
+  readonly host?: string;
   readonly json?: boolean;
 }
 
@@ -27,6 +28,8 @@ export interface AdminFlags extends LoginFlags {
 export class AdminUrl extends URL {
   /** PEM certificates of the trusted authorities; null selects those of Node.js. */
   readonly ca: Buffer | null;
+  /** The virtual host that each request names. */
+  virtualHost: string | undefined;
 
   constructor(text: string, ca: Buffer | null) {
     super(text);
@@ -47,6 +50,7 @@ export function adminUrlOf(flags: AdminFlags): AdminUrl {
   }
   try {
     const url = new AdminUrl(text.includes('://') ? text : `http://${text}`, ca);
+    url.virtualHost = flags.host;
     if (url.username === '') {
       url.username = encodeURIComponent(login);
       url.password = encodeURIComponent(passcode);
@@ -151,8 +155,10 @@ async function sendRequest(
     if (isSilent) silence.abort(new CommandError(exitCodes.unreachable, text));
   });
   const timeout = answerMs === null ? [] : [AbortSignal.timeout(answerMs)];
+  const target = new URL(path, url.origin);
+  if (url.virtualHost !== undefined) target.searchParams.set('host', url.virtualHost);
   try {
-    return await request(new URL(path, url.origin), {
+    return await request(target, {
       method,
       signal: AbortSignal.any([silence.signal, ...timeout]),
       headers: {

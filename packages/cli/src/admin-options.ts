@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 export function withAdmin(command: Command): Command {
   return command
     .option('--admin <url>', 'admin port of any node (LOCKSTEP_ADMIN_URL; default: http://127.0.0.1:8161)')
+    .option('--host <name>', 'virtual host (default: /)')
     .option('--login <name>', 'user, if the broker has users and the URL names none (LOCKSTEP_LOGIN)')
     .option('--passcode-file <file>', 'file with the passcode (LOCKSTEP_PASSCODE contains the passcode itself)')
     .option('--ca <file>', 'PEM file with the trusted authorities of an admin port with HTTPS');

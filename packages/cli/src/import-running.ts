@@ -1,3 +1,4 @@
+import { defaultHost, plainName } from '@lockstep/kernel';
 import { randomUUID } from 'node:crypto';
 
 import { ExportRewriter } from '@lockstep/node';
@@ -41,9 +42,9 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   await blocks.send('', false);
   const importing = new ProgressBar('importing', quiet);
   // The master may run an earlier version, which expects the lines of an intact export.
-  const isWhole = queue === null && flags.only === undefined && damages.length === 0;
+  const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
   const rewritten = isWhole ? null : new ExportRewriter(queue);
-  let text = rewritten?.begin() ?? '';
+  let text = rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '';
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
     text += rewritten?.rewrite(isWanted(one) ? one : null) ?? `${line}\n`;
     if (text.length < blockCharacters) return null;
@@ -54,7 +55,7 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
   const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   importing.end();
-  if (!quiet) printText(`${formatCount(messages, 'message')} imported into ${queue ?? 'the broker'}`);
+  if (!quiet) printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
   if (quiet) printText(jsonText({ file, messages, damages, settings: change }));
   else if (change !== undefined) printChange(change, flags);

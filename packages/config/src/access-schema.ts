@@ -16,6 +16,7 @@ import {
   listKey,
   sectionKey,
 } from './leaves.ts';
+import { entryHostKey } from './host-schema.ts';
 
 export const listenerKinds = ['stomp', 'stomps', 'ws', 'wss'] as const;
 export type ConfiguredListenerKind = (typeof listenerKinds)[number];
@@ -43,6 +44,7 @@ export interface UserValues {
 }
 
 export interface PermissionValues {
+  readonly host?: string | undefined;
   readonly match: string;
   readonly read: readonly string[];
   readonly write: readonly string[];
@@ -116,6 +118,7 @@ export const user: z.ZodObject = sectionKey('', {
 const groups = (what: string): z.ZodType => listKey(name(''), '[ops, shop]', what);
 
 export const permission: z.ZodObject = sectionKey('', {
+  host: entryHostKey,
   match: patternKey(
     "The destinations to which this entry applies. The level `{user}` stands for the client's name, as in `/topic/user.{user}.>`: see docs/operate/security.md.",
   ),
@@ -125,6 +128,6 @@ export const permission: z.ZodObject = sectionKey('', {
     'Groups whose SEND or SUBSCRIBE can create a queue. They need `write` or `read` as well. Default: all groups with that permission.',
   ).optional(),
   admin: groups(
-    "Groups that can purge, move, pause and delete through the admin port. With `match: '>'`, they can also manage the members, links and connections of the broker.",
+    "Groups that can purge, move, pause and delete through the admin port. With `match: '>'`, they can also manage the members, links and connections of the broker, or if the entry names one `host`, the jobs and connections of that host.",
   ).prefault([]),
 });

@@ -22,6 +22,7 @@ import {
   listKey,
   sectionKey,
 } from './leaves.ts';
+import { entryHostKey } from './host-schema.ts';
 
 export const patternAllowed =
   "'>' for all destinations, or a pattern such as /queue/orders.> or /topic/*.prices; * matches one level, > all further levels";
@@ -93,6 +94,7 @@ const selector = textKey(selectorAllowed)
   });
 
 export const destinationKey: z.ZodObject = sectionKey('', {
+  host: entryHostKey,
   match: patternKey('The destinations to which this entry applies.'),
   glob: flagKey(
     'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
@@ -184,7 +186,7 @@ export const duplicatesKey: z.ZodObject = sectionKey(
   {
     ids: wholeNumber(
       'no detection',
-      'How many ids the broker remembers, for all queues together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
+      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
     ).prefault(defaultBrokerOptions.duplicateIdsMax),
     age: durationKey('1s', 'How long the broker remembers an id. The time of an outage does not count.').prefault(
       defaultBrokerOptions.duplicateAgeMs,

@@ -1,21 +1,5 @@
 import { DestinationPattern } from '@lockstep/core';
-import {
-  bareName,
-  bareNameBytesMax,
-  builtInExchanges,
-  coversExchange,
-  ExchangeNames,
-  exchangeTypes,
-  isExchangePattern,
-  isNamedTopic,
-  parseExchangeAddress,
-  patternOfKey,
-  reservedTopicPrefixes,
-  rootOfEntry,
-  topicExchange,
-  topicWithParents,
-  withDefaultKind,
-} from '@lockstep/kernel';
+import { bareName, bareNameBytesMax, builtInExchanges, coversExchange, defaultHost, ExchangeNames, exchangesByHost, exchangeTypes, isExchangePattern, isNamedTopic, parseExchangeAddress, patternOfKey, reservedTopicPrefixes, rootOfEntry, topicExchange, topicWithParents, withDefaultKind } from '@lockstep/kernel';
 import type { ExchangeEntry } from '@lockstep/kernel';
 import type { LinkedExchange } from '@lockstep/node';
 import type { z } from 'zod';
@@ -23,6 +7,7 @@ import type { z } from 'zod';
 import { quoteValue } from './config-error.ts';
 import type { ConfigPath } from './config-error.ts';
 import { choiceKey, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
+import { entryHostKey, forEachHost } from './host-schema.ts';
 
 const nameAllowed = 'a name without commas, such as chat; a * at its end stands for any text';
 const topicAllowed = 'a topic without wildcards, such as /topic/chat';
@@ -34,6 +19,7 @@ function isPlainTopic(name: string): boolean {
 }
 
 export const exchangeKey: z.ZodObject = sectionKey('', {
+  host: entryHostKey,
   name: valueKey(
     textOrNumberKey(nameAllowed),
     nameAllowed,
@@ -60,7 +46,7 @@ interface Finding {
 
 interface Values {
   readonly exchanges?: readonly ExchangeEntry[] | undefined;
-  readonly links?: readonly { readonly peer: string; readonly include: readonly string[] }[] | undefined;
+  readonly links?: readonly { readonly peer: string; readonly localHost?: string | undefined; readonly include: readonly string[] }[] | undefined;
 }
 
 const reservedTopics = reservedTopicPrefixes.map((prefix) => prefix.slice(0, -1));
@@ -82,8 +68,12 @@ function explainEntry(entry: ExchangeEntry): string | null {
   return reserved === undefined ? null : `would use topics below ${reserved}, which are reserved: ${remedy}`;
 }
 
-/** No two exchanges may share a topic, because the subscribers of one would get the messages of the other. */
+/** No two exchanges of a host may share a topic, because the subscribers of one would get the messages of the other. */
 export function checkExchanges({ exchanges = [] }: Values): Finding[] {
+  return [...new Map(forEachHost(exchanges, checkExchangesOfHost).map((one) => [one.path[1], one])).values()];
+}
+
+function checkExchangesOfHost(exchanges: readonly ExchangeEntry[], placeOf: (index: number) => number): Finding[] {
   const names = new ExchangeNames(exchanges);
   const patterns: ExchangeEntry[] = [];
   const earlierNames = new Set<string>();
@@ -108,7 +98,7 @@ export function checkExchanges({ exchanges = [] }: Values): Finding[] {
     const allowed = explainHidden(entry) ?? explainEntry(entry) ?? explainOverlap(entry);
     earlierNames.add(entry.name);
     if (isExchangePattern(entry.name)) patterns.push(entry);
-    return allowed === null ? [] : [{ path: ['exchanges', index, 'name'], given: quoteValue(entry.name), allowed }];
+    return allowed === null ? [] : [{ path: ['exchanges', placeOf(index), 'name'], given: quoteValue(entry.name), allowed }];
   });
 }
 
@@ -123,8 +113,8 @@ export function toLinkedExchange(address: string, names: ExchangeNames): LinkedE
 
 /** Checks the exchanges in `include` of the links with `peer: stomp`. */
 export function checkLinkedExchanges({ exchanges = [], links = [] }: Values): Finding[] {
-  const names = new ExchangeNames(exchanges);
-  const explain = (address: string, include: readonly string[]): string | null => {
+  const byHost = exchangesByHost(exchanges);
+  const explain = (address: string, include: readonly string[], names: ExchangeNames): string | null => {
     const name = parseExchangeAddress(address)?.name;
     if (name === undefined) return null;
     if (name === topicExchange) return 'must be written as /topic/KEY';
@@ -138,9 +128,9 @@ export function checkLinkedExchanges({ exchanges = [], links = [] }: Values): Fi
     );
     return other === undefined ? null : `overlaps ${other}, so messages would arrive twice: keep one of them`;
   };
-  return links.flatMap(({ peer, include }, index) =>
+  return links.flatMap(({ peer, include, localHost = defaultHost }, index) =>
     include.flatMap((address, i) => {
-      const allowed = peer === 'stomp' ? explain(address, include) : null;
+      const allowed = peer === 'stomp' ? explain(address, include, byHost.of(localHost)) : null;
       return allowed === null ? [] : [{ path: ['links', index, 'include', i], given: quoteValue(address), allowed }];
     }),
   );

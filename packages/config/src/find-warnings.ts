@@ -1,18 +1,7 @@
 import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
-import {
-  allVirtualTopics,
-  consumerPrefix,
-  isConsumerQueue,
-  isNamedQueue,
-  parseExchangeAddress,
-  queueNamed,
-  topicNamed,
-  virtualTopicOf,
-  virtualTopicPrefix,
-  virtualTopicQueueName,
-} from '@lockstep/kernel';
-import { isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
+import { allVirtualTopics, consumerPrefix, defaultHost, isConsumerQueue, isNamedQueue, parseExchangeAddress, queueNamed, topicNamed, virtualTopicOf, virtualTopicPrefix, virtualTopicQueueName } from '@lockstep/kernel';
+import { hasLogins, isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { formatProblem } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
@@ -22,6 +11,7 @@ import type { ConfigValues } from './schema.ts';
 import { getIn } from './sources.ts';
 import type { MergedSources } from './sources.ts';
 import type { YamlFile } from './yaml-file.ts';
+import { forEachHost } from './host-schema.ts';
 
 /** Returns warnings about valid settings that are probably mistakes, one line each. */
 export function findWarnings(file: YamlFile | null, values: ConfigValues, merged: MergedSources): readonly string[] {
@@ -42,7 +32,7 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
       // `topics` counts in every entry.
       const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
-      if (written.includes('topics') && written.every((one) => /^(?:match|topics|selector)$/.test(one))) continue;
+      if (written.includes('topics') && written.every((one) => /^(?:host|match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
       warnings.push({ where: merged.origin(path), key: path.join('.'), given: `'${match}'`, allowed: reason });
     }
@@ -58,6 +48,10 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   for (const key of (['ldap', 'oidc'] as const).filter((one) => values[one] !== undefined)) {
     const allowed = 'without `permissions`, each of its users can do everything, also administer the broker';
     if (values.permissions === undefined) warnings.push({ where: merged.origin([key]), key, given: null, allowed });
+  }
+  if (values.virtualHosts !== undefined && values.permissions === undefined && hasLogins(values)) {
+    const allowed = 'without `permissions`, each user administers the broker, and can give itself access to every host';
+    warnings.push({ where: merged.origin(['virtualHosts']), key: 'virtualHosts', given: null, allowed });
   }
   // `/dev/null` is the usual way to name no file.
   if (file !== null && Object.keys(file.values).length === 0 && file.name !== '/dev/null') {
@@ -112,9 +106,21 @@ interface CoveredEntry {
 }
 
 /** Finds the entries that never apply, because an earlier entry matches all of their destinations. */
-export function findCoveredEntries(
-  entries: readonly { readonly match: string; readonly glob?: boolean }[],
-): readonly CoveredEntry[] {
+export function findCoveredEntries(entries: readonly PatternEntry[]): readonly CoveredEntry[] {
+  return forEachHost(entries, (ofHost, placeOf, host) =>
+    findCoveredInHost(ofHost)
+      .filter(({ index }) => (ofHost[index]!.host ?? defaultHost) === host)
+      .map((covered) => ({ ...covered, index: placeOf(covered.index) })),
+  );
+}
+
+interface PatternEntry {
+  readonly host?: string | undefined;
+  readonly match: string;
+  readonly glob?: boolean;
+}
+
+function findCoveredInHost(entries: readonly PatternEntry[]): readonly CoveredEntry[] {
   const earlier = new DestinationIndex<string>();
   const covered: CoveredEntry[] = [];
   const globs: string[] = [];

@@ -1,3 +1,4 @@
+import { defaultHost } from '@lockstep/kernel';
 import { parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 import type { ExchangeNames } from '@lockstep/kernel';
 import type { z } from 'zod';
@@ -19,6 +20,7 @@ import {
 } from './leaves.ts';
 import { linkPeers } from '@lockstep/node';
 import type { LinkPeer, LinkSettings } from '@lockstep/node';
+import { hostKey } from './host-schema.ts';
 
 export interface LinkTlsValues {
   readonly ca?: string | undefined;
@@ -40,6 +42,7 @@ export interface LinkValues {
   readonly login?: string | undefined;
   readonly passcode?: string | undefined;
   readonly host?: string | undefined;
+  readonly localHost?: string | undefined;
   readonly tls?: LinkTlsValues | undefined;
   readonly prefetch?: number | undefined;
   readonly replayDelay: number;
@@ -119,8 +122,9 @@ export const link: z.ZodObject = sectionKey('', {
     String,
   ).optional(),
   host: anyText(
-    'Virtual host, sent as `host` in CONNECT. RabbitMQ uses it. Default: the host in `uri`, or `/` with `peer: stomp`.',
+    'Virtual host of the other broker, sent as `host` in CONNECT. Default: the host in `uri`, or `/` with `peer: stomp`.',
   ).optional(),
+  localHost: hostKey('The virtual host of this broker that the link serves. Default: the default host.', [defaultHost]).optional(),
   tls: linkTls
     .meta({ description: 'Certificates for `ssl://` and `wss://`.', allowed: 'a map with the keys ca, cert, key' })
     .optional(),
@@ -150,7 +154,7 @@ export function linkSettings(
   exchanges: ExchangeNames,
   absolute: (key: readonly string[], path: string) => string,
 ): LinkSettings {
-  const { name, peer, uri, duplex, include, exclude, preferLocal, tls } = values;
+  const { name, peer, uri, duplex, include, exclude, preferLocal, tls, localHost = defaultHost } = values;
   const file = (key: 'ca' | 'cert' | 'key'): string | null => {
     const path = tls?.[key];
     return path === undefined ? null : absolute(['tls', key], path);
@@ -171,6 +175,7 @@ export function linkSettings(
     login: values.login ?? null,
     passcode: values.passcode ?? null,
     host: values.host ?? (peer === 'stomp' ? defaultVirtualHost : null),
+    ...(localHost !== defaultHost && { localHost }),
     tls: { ca: file('ca'), cert: file('cert'), key: file('key') },
     inFlightMax: values.prefetch ?? (peer === 'lockstep' ? 4000 : 1000),
     replayDelayMs: values.replayDelay,

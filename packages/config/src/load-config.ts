@@ -1,4 +1,4 @@
-import { assert, ExchangeNames, suggestName } from '@lockstep/kernel';
+import { assert, defaultHost, exchangesByHost, suggestName } from '@lockstep/kernel';
 import type { Address, BrokerId, ExchangeEntry, NodeId } from '@lockstep/kernel';
 import type {
   ClusterOptions,
@@ -247,7 +247,7 @@ function settle(
   memoryBytes: number,
 ): SettledValues {
   const { cluster, journal, log, limits, listeners, exchanges = [] } = values;
-  const exchangeNames = new ExchangeNames(exchanges);
+  const exchangeNames = exchangesByHost(exchanges);
   const { sendWait, transactionAge, ...otherLimits } = limits;
   const node = values.node as NodeId;
   const named = listeners !== undefined;
@@ -285,7 +285,7 @@ function settle(
     destinations: values.destinations ?? [],
     exchanges,
     links: (values.links ?? []).map((link, i) =>
-      linkSettings(link, exchangeNames, (key, file) => absolute(['links', i, ...key], file)),
+      linkSettings(link, exchangeNames.of(link.localHost ?? defaultHost), (key, file) => absolute(['links', i, ...key], file)),
     ),
     duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
     secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),
@@ -318,6 +318,7 @@ function settleSecurity(
     users: (values.users ?? []).map((user) => ({ ...user, password: user.password ?? null })),
     permissions: values.permissions?.map((rule) => ({ ...rule, create: rule.create ?? null })) ?? null,
     hosts: values.hosts ?? null,
+    ...(values.virtualHosts && { virtualHosts: values.virtualHosts }),
     ...loginSettings(values, (key, text) => {
       const path = absolute(key, text);
       loginFiles.push({ key: key.join('.'), path });

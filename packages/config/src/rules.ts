@@ -16,6 +16,7 @@ import type { LinkValues } from './link-schema.ts';
 import { checkFilters, checkLdap } from './login-schema.ts';
 import { checkOidc } from './oidc-schema.ts';
 import type { ConfigValues } from './schema.ts';
+import { checkHostNames, checkHostReferences } from './host-schema.ts';
 
 /** An error whose source (file, variable or flag) is not determined yet. */
 interface Finding {
@@ -336,6 +337,7 @@ export function checkRules(
     checkOidc,
     collectedTopics,
     policyCombinations,
+    checkHostNames,
     checkExchanges,
     links,
     checkLinkedExchanges,
@@ -346,7 +348,7 @@ export function checkRules(
     carried,
     diskLimits,
     // Version 0.3.0 has stored settings that break these rules. Refusing them would close the broker after an upgrade.
-    ...(isStored ? [] : [checkFilters, userLevels]),
+    ...(isStored ? [] : [checkFilters, userLevels, checkHostReferences]),
   ];
   return placeFindings(
     rules.flatMap((rule) => rule(values)),

@@ -1,3 +1,4 @@
+import type { VirtualHostSettings } from '@lockstep/security';
 import { z } from 'zod';
 
 import type { Address, ExchangeEntry } from '@lockstep/kernel';
@@ -32,6 +33,7 @@ import type { LinkValues } from './link-schema.ts';
 import { ldap } from './login-schema.ts';
 import type { LoginValues } from './login-schema.ts';
 import { oidc } from './oidc-schema.ts';
+import { virtualHostKey } from './host-schema.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -51,6 +53,7 @@ export interface ConfigValues extends LoginValues {
   readonly hosts?: readonly string[] | undefined;
   readonly destinations?: readonly DestinationRule[] | undefined;
   readonly exchanges?: readonly ExchangeEntry[] | undefined;
+  readonly virtualHosts?: readonly VirtualHostSettings[] | undefined;
   readonly duplicates: DuplicateValues;
   readonly links?: readonly LinkValues[] | undefined;
   readonly secrets?: Readonly<Record<string, string>> | undefined;
@@ -333,7 +336,12 @@ const top = sectionKey('', {
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',
-    'Virtual hosts that clients can request with the header `host` of CONNECT. A CONNECT without this header is accepted. Default: any.',
+    'Names of the default host: values of the header `host` of CONNECT that lead to it. A CONNECT without this header is accepted. Default: any, or with `virtualHosts` only `/`.',
+  ).optional(),
+  virtualHosts: listKey(
+    virtualHostKey,
+    '[{ name: shop, groups: [shop, ops] }]',
+    'Virtual hosts, each with its own destinations: see docs/operate/virtual-hosts.md. Keep them in the settings of the broker: see docs/operate/settings.md.',
   ).optional(),
   destinations: listKey(
     destinationKey,
@@ -396,6 +404,7 @@ export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   permissions: Object.keys(permission.shape),
   destinations: Object.keys(destinationKey.shape),
   exchanges: Object.keys(exchangeKey.shape),
+  virtualHosts: Object.keys(virtualHostKey.shape),
   duplicates: Object.keys(duplicatesKey.shape),
   links: Object.keys(link.shape),
   'links.tls': Object.keys(linkTls.shape),

@@ -18,6 +18,7 @@ export const documentKeys: readonly string[] = [
   'exchanges',
   'links',
   'hosts',
+  'virtualHosts',
   'ldap',
   'oidc',
 ];

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import { kindOf } from '@lockstep/kernel';
 
-import { refreshSession } from './console-session.ts';
+import { refreshHosts, refreshSession, seesBroker } from './console-session.ts';
 import { DocumentationLink } from './documentation.tsx';
 import { Navigation } from './navigation.tsx';
 import { ApiPage } from './pages/api/api-page.tsx';
@@ -46,7 +46,7 @@ function Page({ page, name }: Route): JSX.Element {
   const kind = name === '' ? null : kindOf(destination);
   if (kind?.endsWith('topic') === true) return <TopicPage key={destination} topic={destination} />;
   if (kind !== null) return <QueuePage key={destination} queue={destination} />;
-  const Listed = pages[page] ?? Nowhere;
+  const Listed = !seesBroker() && ['', 'nodes', 'links'].includes(page) ? Queues : (pages[page] ?? Nowhere);
   return <Listed />;
 }
 
@@ -60,6 +60,7 @@ export function App(): JSX.Element {
     if (isFirst.current) isFirst.current = false;
     else {
       void refreshSession();
+      void refreshHosts();
       scrollTo(0, 0);
       main.current?.focus({ preventScroll: true });
     }

@@ -1,8 +1,11 @@
+import type { ListedHost } from '@lockstep/admin';
+import { defaultHost } from '@lockstep/kernel';
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
 
 import { ask, whenLoggedOut } from './api/ask.ts';
 import { useResource } from './api/polled-resource.ts';
+import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
 
 /** The response to `GET /api/v1/session`. */
 export interface ConsoleSession {
@@ -44,6 +47,27 @@ export async function refreshSession(): Promise<void> {
 /** Whether the user may change the broker as a whole. */
 export function administers(): boolean {
   return known.value?.administers === true;
+}
+
+/** Asks for the user's virtual hosts. Returns false if it leaves the page for one that the user may use. */
+export async function refreshHosts(): Promise<boolean> {
+  const answer = await ask<readonly ListedHost[]>('GET', 'api/v1/hosts').catch(() => null);
+  if (answer === null) return true;
+  knownHosts.value = answer.value;
+  const [first] = answer.value;
+  if (first === undefined || answer.value.some(({ name }) => name === currentHost)) return true;
+  location.replace(hostHref(first.name, '#/'));
+  return false;
+}
+
+/** Whether the user may close connections of the current virtual host. */
+export function administersHost(): boolean {
+  return administers() || knownHosts.value.some((host) => host.name === currentHost && host.administers);
+}
+
+/** Whether the pages about the whole broker are open to the user. With virtual hosts, they are for its administrators. */
+export function seesBroker(): boolean {
+  return administers() || knownHosts.value.every(({ name }) => name === defaultHost);
 }
 
 export type DestinationAction = 'read' | 'write' | 'manage' | 'end';

@@ -3,7 +3,7 @@ import { render } from 'preact';
 import { App } from './app.tsx';
 import { Login } from './pages/login.tsx';
 import { followAddress } from './route.ts';
-import { openSession } from './console-session.ts';
+import { openSession, refreshHosts } from './console-session.ts';
 import { escapeAllText } from './shown-text.ts';
 import { watchBroker } from './standing.ts';
 import { restoreTheme } from './theme.ts';
@@ -13,5 +13,7 @@ restoreTheme();
 followAddress();
 const { needed, user } = await openSession();
 const isLetIn = !needed || user !== null;
-if (isLetIn) watchBroker();
-render(isLetIn ? <App /> : <Login />, document.getElementById('console')!);
+if (!isLetIn || (await refreshHosts())) {
+  if (isLetIn) watchBroker();
+  render(isLetIn ? <App /> : <Login />, document.getElementById('console')!);
+}

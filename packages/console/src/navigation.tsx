@@ -1,14 +1,16 @@
+import { defaultHost } from '@lockstep/kernel';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 
 import { Icon } from './parts/icons.tsx';
 import type { IconName } from './parts/icons.tsx';
 import { route } from './route.ts';
-import { administers, logOut, session } from './console-session.ts';
+import { administers, logOut, seesBroker, session } from './console-session.ts';
 import { brokerStatus, connectionProblem } from './standing.ts';
 import type { ConnectionProblem } from './standing.ts';
 import { setTheme, theme } from './theme.ts';
 import type { Theme } from './theme.ts';
+import { currentHost, hostHref, knownHosts } from './virtual-host.ts';
 
 interface ShownEntry {
   readonly page: string;
@@ -17,16 +19,17 @@ interface ShownEntry {
   /** The page of a single item. */
   readonly single?: string;
   readonly isForAdministrators?: boolean;
+  readonly isOfBroker?: boolean;
 }
 
 const entries: readonly ShownEntry[] = [
-  { page: '', title: 'Overview', icon: 'overview' },
-  { page: 'nodes', title: 'Nodes', icon: 'nodes' },
+  { page: '', title: 'Overview', icon: 'overview', isOfBroker: true },
+  { page: 'nodes', title: 'Nodes', icon: 'nodes', isOfBroker: true },
   { page: 'queues', title: 'Queues', icon: 'queues', single: 'queue' },
   { page: 'topics', title: 'Topics', icon: 'topics', single: 'topic' },
   { page: 'subscriptions', title: 'Durable subscriptions', icon: 'subscriptions', single: 'dsub' },
   { page: 'connections', title: 'Connections', icon: 'connections' },
-  { page: 'links', title: 'Network', icon: 'links' },
+  { page: 'links', title: 'Network', icon: 'links', isOfBroker: true },
   { page: 'users', title: 'Users', icon: 'users', isForAdministrators: true },
   { page: 'permissions', title: 'Permissions', icon: 'permissions', isForAdministrators: true },
   { page: 'policies', title: 'Policies', icon: 'policies', isForAdministrators: true },
@@ -38,7 +41,7 @@ const entries: readonly ShownEntry[] = [
 export function Navigation(): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const { page: now } = route.value;
-  const permitted = entries.filter(({ isForAdministrators }) => isForAdministrators !== true || administers());
+  const permitted = entries.filter(({ isForAdministrators, isOfBroker }) => (isForAdministrators !== true || administers()) && (isOfBroker !== true || seesBroker()));
   return (
     <header class={isOpen ? 'side open' : 'side'}>
       <div class="brand">
@@ -54,6 +57,7 @@ export function Navigation(): JSX.Element {
           <Icon name={isOpen ? 'close' : 'menu'} />
         </button>
       </div>
+      <HostSwitch />
       <nav aria-label="Pages">
         {permitted.map(({ page, title, icon, single }) => (
           <a
@@ -109,6 +113,25 @@ function User(): JSX.Element | null {
         Log out
       </button>
     </div>
+  );
+}
+
+/** Shows nothing if there is only the default host. */
+function HostSwitch(): JSX.Element | null {
+  const hosts = knownHosts.value;
+  if (hosts.every(({ name }) => name === defaultHost)) return null;
+  const { page, name: item } = route.value;
+  // The other host need not have the queue or topic that is open.
+  const hash = item === '' ? `#/${page}` : '#/queues';
+  return (
+    <label class="theme host">
+      Virtual host
+      <select value={currentHost} onChange={(event) => location.assign(hostHref(event.currentTarget.value, hash))}>
+        {hosts.map(({ name }) => (
+          <option key={name} value={name}>{name}</option>
+        ))}
+      </select>
+    </label>
   );
 }
 

@@ -75,7 +75,7 @@ export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy } from './model/destination-policy.ts';
+export { defaultPolicy, defaultPolicyOf } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,

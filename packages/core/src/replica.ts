@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { hasHostMark, hostOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
@@ -16,6 +16,7 @@ import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
 import type { StreamListener } from './stream/stream-listener.ts';
+import type { MessageTotals } from './model/status.ts';
 
 /** A message that is sent again whenever it is due. */
 export interface ScheduledJob {
@@ -224,15 +225,25 @@ export class Replica {
     return streams.flatMap(({ node, marks, owners }) => (marks.size + owners.size > 0 ? [node] : []));
   }
 
-  /** Scheduled jobs (`AMQ_SCHEDULED_…`), in the order in which they were sent. `QueueAdmin.removeJobs` deletes them. */
-  scheduledJobs(): readonly ScheduledJob[] {
+  /** Scheduled jobs (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */
+  scheduledJobs(host?: string): readonly ScheduledJob[] {
     const jobs: ScheduledJob[] = [];
-    const list = this.#state.queues.get(jobQueue)?.list;
-    for (let from = 0; list?.findFrom(from) === true; from = list.position + 1) {
-      const { position, size, notBeforeMs } = list;
-      jobs.push({ position, size, nextMs: notBeforeMs });
+    for (const { name, list } of this.#state.messages.directory.jobQueues) {
+      if (host !== undefined && hostOf(name) !== host) continue;
+      for (let from = 0; list.findFrom(from); from = list.position + 1)
+        jobs.push({ position: list.position, size: list.size, nextMs: list.notBeforeMs });
     }
     return jobs;
+  }
+
+  /** Whether a virtual host other than the default one has messages, jobs or bindings. */
+  get usesVirtualHosts(): boolean {
+    return this.#state.messages.directory.hasHostedMessages || this.bindings().some(({ queue }) => hasHostMark(queue));
+  }
+
+  /** The messages and jobs that a virtual host stores. A message in several queues counts once for each. */
+  usageOf(host: string): MessageTotals {
+    return this.#state.messages.directory.usageOf(host);
   }
 
   /** True if the broker has ever had links to other logical brokers. */

@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { isJobQueue } from '@lockstep/kernel';
 import type { Mastership } from './master/mastership.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
 import { definesQueue } from './model/declarations.ts';
@@ -258,5 +258,5 @@ export class StatusReader {
 }
 
 function isInternal(queue: string): boolean {
-  return isClientDestination(queue) || isAuxiliaryKey(queue) || queue === jobQueue;
+  return isClientDestination(queue) || isAuxiliaryKey(queue) || isJobQueue(queue);
 }

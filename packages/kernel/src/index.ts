@@ -84,6 +84,7 @@ export {
   escapeWildcards,
   exchangeAddress,
   ExchangeNames,
+  exchangesByHost,
   exchangeTypes,
   isExchangePattern,
   mentionsExchange,
@@ -108,6 +109,8 @@ export {
   isAdvisoryTopic,
   isConsumerQueue,
   isDefaultDeadLetterQueue,
+  isJobCommandTopic,
+  isJobQueue,
   isReadableLength,
   isVirtualTopicQueue,
   jobCommandTopic,
@@ -122,6 +125,7 @@ export {
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from './names/reserved-names.ts';
+export { appliesToHost, ByHost, defaultHost, everyHost, hasHostMark, hostOf, inHost, inHostOf, isHostName, plainName, withPlainNames } from './names/virtual-hosts.ts';
 export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from './names/broker-requests.ts';
 export type { StatisticsName } from './names/broker-requests.ts';
 export { mayBeQualified, qualifiedTopicOf, splitQualifiedName, unqualifiedQueueOf } from './names/qualified-names.ts';

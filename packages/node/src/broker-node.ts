@@ -25,6 +25,7 @@ import type { BrokerNodeOptions } from './node-options.ts';
 import type { BoundListener, RunningNode } from './running-node.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';
 import { TopicDrops } from './watch/topic-drops.ts';
+import { HostLimits } from './host-limits.ts';
 
 /**
  * Replaces `NodeLimits.windowBytes` while disk space is short. Producers then send no faster than the slowest disk of a
@@ -42,6 +43,7 @@ export class BrokerNode implements RunningNode {
   readonly #broker: Broker;
   readonly #host: SessionHost;
   readonly #topicDrops: TopicDrops;
+  readonly #hostLimits: HostLimits;
   readonly #clients: ClientServer;
   readonly appliedSettings: AppliedSettings;
   readonly publishAdvisory = (event: AdvisoryEvent): void => this.#host.publishAdvisory(event);
@@ -87,7 +89,14 @@ export class BrokerNode implements RunningNode {
       checksInvariants: options.checksInvariants ?? false,
     });
     access?.useDirectory(createDestinationDirectory(this.#broker.replica));
+    this.#hostLimits = new HostLimits({
+      clock: options.clock,
+      access,
+      usageOf: (name) => this.#broker.replica.usageOf(name),
+      level: () => this.log.level,
+    });
     this.#clients = new ClientServer(options, {
+      hostLimits: this.#hostLimits,
       host: this.#host,
       turns,
       sessionIds,
@@ -292,6 +301,7 @@ export class BrokerNode implements RunningNode {
       broker: this.#broker,
       host: this.#host,
       clientLimits: this.#clients,
+      hostLimits: this.#hostLimits,
       topicDrops: this.#topicDrops,
       appliedSettings: this.appliedSettings,
       status: () => this.status(),
@@ -315,6 +325,7 @@ export class BrokerNode implements RunningNode {
     this.#log.onRemoved(() => this.#updateListeners());
     this.#log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.nodeLinks.accept(connection);
+      else if (kind === 'host-link') this.#services?.nodeLinks.accept(connection, null);
       else this.#host.masterService.accept(connection, from);
     });
     this.#log.dead.onDeath((member) => this.#host.masterService.handleNodeDeath(member));

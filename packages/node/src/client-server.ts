@@ -16,6 +16,7 @@ import { unfitFor } from './node-status.ts';
 import type { SessionHost } from './session-host.ts';
 import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from './node-options.ts';
 import type { BoundListener } from './running-node.ts';
+import type { HostLimits } from './host-limits.ts';
 
 /** How long a stop waits for a consumer that sends nothing. The operating system delivers the rest after the exit. */
 const quietReadersWaitMs = 5000;
@@ -29,6 +30,7 @@ const excessWaitMs = 1500;
 export interface ClientServerParts {
   readonly host: SessionHost;
   readonly turns: InputScheduler;
+  readonly hostLimits: HostLimits;
   readonly sessionIds: SessionIds;
   /** The `listenerUris` of the other members; null for those that have not been heard. */
   readonly otherListeners: () => readonly (string | null)[];
@@ -71,7 +73,15 @@ export class ClientServer {
       excessWaitMs,
       count: this.connections,
       budget: this.budget,
-      accept: (connection, release, by) => this.serve(connection, release, by.kind, this.#accessControls.get(by)),
+      accept: (connection, release, by) => {
+        const control = this.#accessControls.get(by);
+        const guarded = control && parts.hostLimits.guard(control);
+        const onClosed = (): void => {
+          guarded?.release();
+          release();
+        };
+        this.serve(connection, onClosed, by.kind, guarded);
+      },
     });
     if (access === undefined) return;
     for (const listener of listeners) {
@@ -176,6 +186,7 @@ export class ClientServer {
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
+      hostBytesLeft: this.#parts.hostLimits.bytesLeft,
       statistics,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,

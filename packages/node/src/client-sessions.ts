@@ -1,3 +1,4 @@
+import { defaultHost } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import type { InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
@@ -70,8 +71,8 @@ export class ClientSessions {
   /** Connections of this node's clients, in no particular order. */
   *connections(): Generator<LocalConnection, void> {
     for (const { session, endpoint } of this.#outboxes.values()) {
-      const { client, user, groups = [], unsentBytes } = endpoint;
-      yield { session, client, user, groups, unsentBytes };
+      const { client, user, groups = [], unsentBytes, host = defaultHost } = endpoint;
+      yield { session, host, client, user, groups, unsentBytes };
     }
   }
 
@@ -86,8 +87,8 @@ export class ClientSessions {
     return this.#outboxes.get(session)?.endpoint.mayRead(queue) ?? false;
   }
 
-  #adviseConnection(session: SessionId, { client, user }: SessionEndpoint, event: 'started' | 'stopped'): void {
+  #adviseConnection(session: SessionId, { client, user, host = defaultHost }: SessionEndpoint, event: 'started' | 'stopped'): void {
     const details = { event, session, client, user };
-    this.#options.publishAdvisory({ kind: 'Connection', destination: null, details });
+    this.#options.publishAdvisory({ kind: 'Connection', destination: null, ...(host !== defaultHost && { host }), details });
   }
 }

@@ -1,4 +1,4 @@
-import { Broker, defaultBrokerOptions, defaultPolicy } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, defaultPolicyOf } from '@lockstep/core';
 import type { TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
@@ -48,7 +48,8 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     mayRead: (session, queue) => host().sessions.mayRead(session, queue),
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
     deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
-    policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicy,
+    policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
+    hostBytesMax: (name) => options.access?.virtualHosts?.get(name)?.maxBytes || Infinity,
     collectors: () => destinations?.collectors ?? [],
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
     ...limits.broker,

@@ -1,9 +1,11 @@
-import { defaultPolicy, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
-import { individualDeadLetterQueue, virtualTopicOf } from '@lockstep/kernel';
+import { ByHost, defaultHost, hostOf, individualDeadLetterQueue, inHost, inHostOf, plainName, virtualTopicOf } from '@lockstep/kernel';
 
 /** The configured policy for all destinations that match a pattern. Older nodes send none of the optional flags. */
 export interface DestinationRule {
+  /** A virtual host, or `*` for all; absent: the default one. The names in the rule are plain. */
+  readonly host?: string | undefined;
   readonly match: string;
   readonly glob?: boolean;
   /** 0 means no limit, here and below. */
@@ -36,12 +38,20 @@ export interface DestinationRule {
 
 type Pattern = Pick<DestinationPattern, 'covers'>;
 
+interface CompiledRule {
+  readonly host: string | undefined;
+  readonly pattern: Pattern;
+  readonly rule: DestinationRule;
+}
+
 /** Number of destinations whose policy is cached. */
 const cachedMax = 10_000;
 
 /** Finds the policy of each destination: that of the first matching rule. */
 export class DestinationPolicies {
-  #rules: readonly (readonly [Pattern, DestinationRule])[] = [];
+  #rules: readonly CompiledRule[] = [];
+  #byHost = new ByHost<CompiledRule, readonly CompiledRule[]>([], (rules) => rules);
+  #virtualHosts: readonly string[] = [];
   #limitsQueues = false;
   #deletesIdleQueues = false;
   /** Called after each `reload`. */
@@ -49,13 +59,15 @@ export class DestinationPolicies {
   readonly #cache = new Map<string, DestinationPolicy>();
 
   /** @throws Error for an invalid pattern; the configuration has been validated before. */
-  constructor(rules: readonly DestinationRule[]) {
-    this.reload(rules);
+  constructor(rules: readonly DestinationRule[], virtualHosts: readonly { readonly name: string }[] = []) {
+    this.reload(rules, virtualHosts);
   }
 
   /** Replaces the rules. @throws Error as above. */
-  reload(rules: readonly DestinationRule[]): void {
-    this.#rules = rules.map((rule) => [parsePattern(rule), rule]);
+  reload(rules: readonly DestinationRule[], virtualHosts: readonly { readonly name: string }[] = []): void {
+    this.#rules = rules.map((rule) => ({ host: rule.host, pattern: parsePattern(rule), rule }));
+    this.#byHost = new ByHost(this.#rules, (ofHost) => ofHost);
+    this.#virtualHosts = virtualHosts.map(({ name }) => name);
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
     this.#cache.clear();
@@ -64,10 +76,15 @@ export class DestinationPolicies {
 
   /** The queues that collect topics. Here every rule counts, not only the first one that matches. */
   get collectors(): readonly Collector[] {
-    return this.#rules.flatMap(([, { match: queue, glob, topics = [], selector = '' }]) => {
+    return [defaultHost, ...this.#virtualHosts].flatMap((host) => this.#collectorsOf(host));
+  }
+
+  #collectorsOf(host: string): readonly Collector[] {
+    return this.#byHost.of(host).flatMap(({ rule: { match, glob, topics = [], selector = '' } }) => {
+      const queue = inHost(host, match);
       const virtual = topics.length > 0 || glob === true || hasWildcard(queue) ? null : virtualTopicOf(queue);
       const isDeclared = virtual !== null && this.ruleOf(queue)?.collectVirtualTopic === true;
-      return (isDeclared ? [virtual] : topics).map((topic) => ({ queue, topic, selector }));
+      return (isDeclared ? [virtual] : topics).map((topic) => ({ queue, topic: inHost(host, topic), selector }));
     });
   }
 
@@ -83,25 +100,33 @@ export class DestinationPolicies {
 
   /** Whether a rule names this queue as its dead letter queue. */
   isForDeadLetters(queue: string): boolean {
-    return this.#rules.some(([, rule]) => rule.deadLetter === 'shared' && rule.deadLetterQueue === queue);
+    const plain = plainName(queue);
+    return this.#byHost.of(hostOf(queue)).some(({ rule }) => rule.deadLetter === 'shared' && rule.deadLetterQueue === plain);
   }
 
   get rules(): readonly DestinationRule[] {
-    return this.#rules.map(([, rule]) => rule);
+    return this.#rules.map(({ rule }) => rule);
+  }
+
+  /** The rules of the destination's virtual host whose `match` is exactly its name. */
+  rulesNaming(destination: string): readonly DestinationRule[] {
+    const plain = plainName(destination);
+    return this.#byHost.of(hostOf(destination)).flatMap(({ rule }) => (rule.match === plain ? [rule] : []));
   }
 
   /** The first rule that matches. */
   ruleOf(destination: string): DestinationRule | undefined {
-    return this.#rules.find(([pattern]) => pattern.covers(destination))?.[1];
+    const plain = plainName(destination);
+    return this.#byHost.of(hostOf(destination)).find(({ pattern }) => pattern.covers(plain))?.rule;
   }
 
   policyOf(destination: string): DestinationPolicy {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;
     const rule = this.ruleOf(destination);
-    const named = rule?.subscribeByName === true ? this.rules.filter(({ match }) => match === destination) : [];
-    const topics = named.flatMap((one) => one.topics ?? []);
-    const policy = rule === undefined ? defaultPolicy : createPolicy(rule, destination, topics);
+    const named = rule?.subscribeByName === true ? this.rulesNaming(destination) : [];
+    const topics = named.flatMap((one) => one.topics ?? []).map((topic) => inHostOf(destination, topic));
+    const policy = rule === undefined ? defaultPolicyOf(destination) : createPolicy(rule, destination, topics);
     if (this.#cache.size >= cachedMax) this.#cache.clear();
     this.#cache.set(destination, policy);
     return policy;
@@ -120,7 +145,7 @@ function createPolicy(
   subscribedTopics: readonly string[],
 ): DestinationPolicy {
   const deadLetterQueues = {
-    shared: rule.deadLetterQueue,
+    shared: inHostOf(destination, rule.deadLetterQueue),
     individual: individualDeadLetterQueue(destination),
     none: null,
   };

@@ -85,3 +85,4 @@ export type { WatchedSend } from './watch/traffic.ts';
 export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 export type { TopicDropView } from './watch/topic-drops.ts';
+export type { HostView } from './host-limits.ts';

@@ -52,7 +52,7 @@ export interface BrokerNodeOptions {
     'policyOf' | 'limitsQueues' | 'deletesIdleQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
   >;
   /** Returns the exchanges of the settings in force. Absent: there are none. */
-  readonly exchangeNames?: () => ExchangeNames;
+  readonly exchangeNames?: (host: string) => ExchangeNames;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
   /** Absent: core's defaults. */
@@ -102,6 +102,8 @@ export interface NodeAccess {
   }): AccessControl;
   /** Passes the node's knowledge of destinations. Called before the first client connects. */
   useDirectory(directory: DestinationDirectory): void;
+  /** The virtual hosts besides the default one, by name. A limit of 0 is none. Absent: there are none. */
+  readonly virtualHosts?: ReadonlyMap<string, { readonly maxConnections: number; readonly maxBytes: number }>;
   /** Caches the logins of a directory's users. With null, it forgets those of all users. */
   readonly external?: { forgetLogins(user: string | null): void };
   /** Calls `listener` whenever permissions change. */

@@ -10,6 +10,7 @@ import type { NodeRequests } from './requests/node-requests.ts';
 import type { SessionHost } from './session-host.ts';
 import type { NodeStatus, Readiness } from './status-types.ts';
 import type { TopicDrops } from './watch/topic-drops.ts';
+import type { HostLimits } from './host-limits.ts';
 
 /** The parts of a node from which its services are made. */
 export interface NodeParts {
@@ -19,6 +20,7 @@ export interface NodeParts {
   readonly requests: NodeRequests;
   readonly host: SessionHost;
   readonly appliedSettings: AppliedSettings;
+  readonly hostLimits: HostLimits;
   readonly topicDrops: TopicDrops;
   readonly clientLimits: ClientLimitCounters;
   readonly status: () => NodeStatus;

@@ -17,6 +17,7 @@ import type { Monitoring } from './watch/create-monitoring.ts';
 
 /** The node's services for operators, and its links, which belong to the master. */
 export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
+  readonly hosts: NodeParts['hostLimits'];
   readonly explainer: Explainer;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
@@ -52,6 +53,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     ...linking,
     ...watch,
     ...createAdminServices(parts),
+    hosts: node.hostLimits,
     handover,
     explainer: createExplainer(parts, linking.nodeLinks),
     stop() {

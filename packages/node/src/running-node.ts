@@ -24,6 +24,7 @@ import type { EventFeed } from './watch/event-feed.ts';
 import type { BrokerHistory } from './history/broker-history.ts';
 import type { TopicDrops, TopicDropView } from './watch/topic-drops.ts';
 import type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
+import type { HostLimits } from './host-limits.ts';
 
 /** One node of a logical broker, as the program uses it. */
 export interface RunningNode {
@@ -70,6 +71,8 @@ export interface RunningNode {
 export interface OperatorServices {
   /** Shows and changes queues. */
   readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'listLocal' | 'localAccounts' | 'queue' | 'page'>;
+  /** The virtual hosts. */
+  readonly hosts: Pick<HostLimits, 'list'>;
   /** The clients of all nodes. */
   readonly clients: Pick<ClientService, 'all' | 'list' | 'local' | 'close' | 'forgetLogins'>;
   /** Topic messages that subscribers have missed. */

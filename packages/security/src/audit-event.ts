@@ -11,6 +11,8 @@ export interface AuditEvent {
    * node.
    */
   readonly subject: string | null;
+  /** The virtual host that the request has named. */
+  readonly host?: string | undefined;
   /** `failed`: the action may have taken effect, completely or in part. */
   readonly result: 'done' | 'refused' | 'failed';
   /** Reason why the action was refused or failed. */

@@ -13,7 +13,8 @@ interface CurrentSecurity {
   groupsOf(user: string | null): readonly string[];
   findRefusal(entrance: Entrance): EntranceRefusal | null;
   denies(who: Requester, action: Action, destination: string | null): Denial | null;
-  grantedPrefixes(who: Grantee): readonly string[] | null;
+  grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
+  roleIn(who: Grantee | null, host: string): 'none' | 'user' | 'administrator';
 }
 
 /** How a client was admitted. */
@@ -82,7 +83,11 @@ export class ClientAccess implements Access {
     return this.#security.denies(who, action, destination);
   }
 
-  grantedPrefixes(): readonly string[] | null {
-    return this.#entry.by === 'default' ? null : this.#security.grantedPrefixes(this);
+  roleIn(host: string): 'none' | 'user' | 'administrator' {
+    return this.#security.roleIn(this.#entry.by === 'default' ? null : this, host);
+  }
+
+  grantedPrefixes(host?: string): readonly string[] | null {
+    return this.#entry.by === 'default' ? null : this.#security.grantedPrefixes(this, host);
   }
 }

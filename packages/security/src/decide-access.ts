@@ -1,22 +1,11 @@
 import { splitComposite } from '@lockstep/core';
-import {
-  allTopics,
-  endsWithConsumers,
-  hasPrefix,
-  isDurableQueue,
-  isNamedDestination,
-  isSharedSubscription,
-  isTemporary,
-  qualifiedTopicOf,
-  temporaryOwnerOf,
-  topicOfRetained,
-  virtualTopicOf,
-} from '@lockstep/kernel';
+import { allTopics, defaultHost, endsWithConsumers, hasPrefix, hostOf, inHost, isDurableQueue, isNamedDestination, isSharedSubscription, isTemporary, plainName, qualifiedTopicOf, temporaryOwnerOf, topicOfRetained, virtualTopicOf } from '@lockstep/kernel';
 import type { Action, Denial } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
 import type { Grantee, PermissionRules } from './permission-rules.ts';
 import { levelOfUser } from './user-level.ts';
+import type { HostPermissions } from './host-permissions.ts';
 
 /** The user or client that requests access. */
 export interface Requester extends Grantee {
@@ -33,6 +22,31 @@ export interface AccessBasis {
 type Rules = Pick<PermissionRules, 'missingPermission' | 'isAdmin' | 'canWriteSomewhere'>;
 
 const noRules: Rules = { missingPermission: () => null, isAdmin: () => true, canWriteSomewhere: () => true };
+
+/** Like `decideAccess`, for a canonical name of any virtual host. Administrators of the broker see all hosts. */
+export function decideHostAccess(
+  requester: Requester,
+  action: Action,
+  destination: string | null,
+  { hosts, directory }: { readonly hosts: HostPermissions; readonly directory: DestinationDirectory },
+): Denial | null {
+  if (destination === null) return hosts.administersBroker(requester) ? null : { permission: 'admin', destination };
+  if (action === 'see' && hosts.administersBroker(requester)) return null;
+  const host = hostOf(destination);
+  const rules = hosts.rulesOf(host);
+  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, directory });
+  if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
+  return decideAccess(requester, action, plainName(destination), { rules, directory: directoryOfHost(directory, host) });
+}
+
+function directoryOfHost(all: DestinationDirectory, host: string): DestinationDirectory {
+  return {
+    exists: (queue) => all.exists(inHost(host, queue)),
+    topicOf: (queue) => plainName(all.topicOf(inHost(host, queue)) ?? '') || null,
+    ownerOf: (queue) => all.ownerOf(inHost(host, queue)),
+    exclusiveTo: (queue) => all.exclusiveTo(inHost(host, queue)),
+  };
+}
 
 /**
  * Decides whether a user may access a destination, for all protocols; null if so. The source of the data counts too: a

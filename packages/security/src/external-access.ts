@@ -16,7 +16,8 @@ export interface ExternalIdentity {
 export interface GroupPermissions {
   readonly generation: number;
   denies(who: Requester, action: Action, destination: string | null): Denial | null;
-  grantedPrefixes(who: Grantee): readonly string[] | null;
+  grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
+  roleIn(who: Grantee, host: string): 'none' | 'user' | 'administrator';
   /** Has all sessions check their permissions again. */
   recheckSessions(): void;
 }
@@ -96,8 +97,12 @@ export class ExternalAccess implements Access {
     return this.#parts.permissions.denies(who, action, destination);
   }
 
-  grantedPrefixes(): readonly string[] | null {
-    return this.#parts.permissions.grantedPrefixes(this);
+  roleIn(host: string): 'none' | 'user' | 'administrator' {
+    return this.#parts.permissions.roleIn(this, host);
+  }
+
+  grantedPrefixes(host?: string): readonly string[] | null {
+    return this.#parts.permissions.grantedPrefixes(this, host);
   }
 
   get #leftMs(): number {

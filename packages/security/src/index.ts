@@ -6,6 +6,7 @@ export type { AdminPort, Admitted, EntranceRefusal, NodeSituation, RequestKind }
 export type { ExternalIdentity } from './external-access.ts';
 export { foldName } from './external-logins.ts';
 export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';
+export { HostPermissions, isRuleOfBroker } from './host-permissions.ts';
 export { encodeFilter, escapeFilterValue } from './ldap-filter.ts';
 export type { BerElement } from './ldap-filter.ts';
 export { forgetOldest } from './login-cache.ts';
@@ -18,7 +19,7 @@ export type { PermissionRule, UserView } from './permission-rules.ts';
 export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';
 export { hashPassword, hashUnlessSame, ScryptHasher } from './scrypt-hasher.ts';
 export { ANONYMOUS_GROUP, hasLogins, isUserName } from './security-settings.ts';
-export type { LdapSettings, OidcSettings, SecuritySettings, UserSettings } from './security-settings.ts';
+export type { LdapSettings, OidcSettings, SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 export { tryLogin } from './try-login.ts';
 export type { LoginTest, TriedSecurity } from './try-login.ts';
 export { hasUserWithinLevel, levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';

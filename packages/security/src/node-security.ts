@@ -1,4 +1,5 @@
-import { isLoopback } from '@lockstep/kernel';
+import { HostAccess } from '@lockstep/stomp-server';
+import { defaultHost, isLoopback } from '@lockstep/kernel';
 import type { Address, Clock } from '@lockstep/kernel';
 import type {
   AccessControl,
@@ -11,7 +12,7 @@ import type {
 
 import { ClientAccess } from './client-access.ts';
 import type { AdmissionBasis } from './client-access.ts';
-import { decideAccess } from './decide-access.ts';
+import { decideHostAccess } from './decide-access.ts';
 import type { Requester } from './decide-access.ts';
 import { decideAdmission } from './decide-admission.ts';
 import type { Admitted, Entrance, NodeSituation, EntranceRefusal } from './decide-admission.ts';
@@ -29,8 +30,9 @@ import { allPermissions, PermissionRules } from './permission-rules.ts';
 import type { Grantee, UserView } from './permission-rules.ts';
 import { isToken, refused, shorten, tooManyLogins, withoutToken, wrongLogin } from './refusals.ts';
 import { ANONYMOUS_GROUP, hasLogins } from './security-settings.ts';
-import type { SecuritySettings, UserSettings } from './security-settings.ts';
+import type { SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 import { levelOfUser } from './user-level.ts';
+import { HostPermissions } from './host-permissions.ts';
 
 /** Hash for unknown users, so that their check takes as long as that of existing ones. */
 const UNKNOWN_USER_HASH: PasswordHash = { ...PASSWORD_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
@@ -66,6 +68,9 @@ const caughtUp: NodeProgress = { isWitness: false, contact: 'caught-up', knowsSe
 /** A node reads no CONNECT before it has caught up, so a login only waits for the last steps of its start. */
 const readyPollMs = 10;
 
+/** For the log only. Many clients send the name of the server as `host`. */
+const hostsAdvice = '; if it is a name of this broker, add it to `hosts` in the settings';
+
 /** Users and permissions of a node. They can change while it runs. */
 export class NodeSecurity implements NodeAccess {
   /** Users of the directory, and tokens. */
@@ -77,7 +82,9 @@ export class NodeSecurity implements NodeAccess {
   readonly #listeners: (() => void)[] = [];
   readonly #refusalListeners: ((refused: RefusedLogin) => void)[] = [];
   #users: ReadonlyMap<string, UserSettings> = new Map();
+  /** Those of all virtual hosts in one list, for display. */
   #rules: PermissionRules | null = null;
+  #hosts = new HostPermissions({ permissions: null });
   #settings: SecuritySettings;
   #usersDigest: string | null = null;
   #generation = 0;
@@ -112,6 +119,7 @@ export class NodeSecurity implements NodeAccess {
     this.external.configure(settings);
     this.#users = new Map(users.map((user) => [user.name, user]));
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
+    this.#hosts = new HostPermissions(settings);
     this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
     this.#memory.passwordsChanged();
     this.recheckSessions();
@@ -227,15 +235,25 @@ export class NodeSecurity implements NodeAccess {
 
   /** Checks a permission of an admitted client. `user` is null if it did not have to log in. See `Access.denies`. */
   denies(who: Requester, action: Action, destination: string | null): Denial | null {
-    return decideAccess(who, action, destination, { rules: this.#rules, directory: this.#directory });
+    return decideHostAccess(who, action, destination, { hosts: this.#hosts, directory: this.#directory });
   }
 
   /** See `Access.grantedPrefixes`. */
-  grantedPrefixes(who: Grantee): readonly string[] | null {
-    return this.#rules?.grantedPrefixes(who) ?? null;
+  grantedPrefixes(who: Grantee, host: string = defaultHost): readonly string[] | null {
+    return this.#hosts.administersBroker(who) ? null : (this.#hosts.rulesOf(host)?.grantedPrefixes(who) ?? null);
   }
 
-  /** The accepted virtual hosts; null: any. */
+  /** See `Access.roleIn`. `who` is null if the broker has no users. */
+  roleIn(who: Grantee | null, host: string): 'none' | 'user' | 'administrator' {
+    if (who !== null) return this.#hosts.roleIn(who, host);
+    return host === defaultHost || this.virtualHosts.has(host) ? 'administrator' : 'none';
+  }
+
+  get virtualHosts(): ReadonlyMap<string, VirtualHostSettings> {
+    return this.#hosts.virtualHosts;
+  }
+
+  /** Further names of the default host; null: none are configured. */
   get hosts(): readonly string[] | null {
     return this.#settings.hosts;
   }
@@ -244,12 +262,14 @@ export class NodeSecurity implements NodeAccess {
   #admit(policy: AccessPolicy, claim: ConnectCredentials, from: ConnectionOrigin, answer: Answer): () => void {
     let isPending = true;
     let withdraw: (() => void) | null = null;
-    const answerOnce: Answer = (admission) => {
+    const answerOnce: Answer = (ofLogin) => {
       if (!isPending) return;
       isPending = false;
+      const admission = this.#enterHost(ofLogin, claim.host);
       if (admission.outcome === 'refused') {
         const login = claim.login === undefined ? null : withoutToken(claim.login);
-        const reason = admission.message.replace(/^CONNECT: /, '');
+        const advice = admission === ofLogin || this.virtualHosts.has(claim.host!) ? '' : hostsAdvice;
+        const reason = admission.message.replace(/^CONNECT: /, '') + advice;
         const refusal = { login, remote: from.remote, listener: policy.listener ?? null, reason };
         for (const tell of this.#refusalListeners) tell(refusal);
       }
@@ -272,6 +292,15 @@ export class NodeSecurity implements NodeAccess {
       isPending = false;
       withdraw?.();
     };
+  }
+
+  /** It follows the login, and has one refusal, so that nobody can find out which virtual hosts exist. */
+  #enterHost(admission: Admission, host: string = defaultHost): Admission {
+    if (admission.outcome !== 'admitted' || this.virtualHosts.size === 0 || host === defaultHost) return admission;
+    if (this.hosts?.includes(host) === true) return admission;
+    const access = new HostAccess(admission.access, host);
+    if (access.roleIn(host) !== 'none') return { outcome: 'admitted', access };
+    return { outcome: 'refused', message: `CONNECT: no access to virtual host ${shorten(host)}` };
   }
 
   /** Returns a function that removes the login from its queue, if it waits in one. */
@@ -308,7 +337,7 @@ export class NodeSecurity implements NodeAccess {
     admitted: Admitted,
   ): Admission | null {
     const { login, passcode, host } = claim;
-    if (this.hosts !== null && host !== undefined && !this.hosts.includes(host)) {
+    if (this.virtualHosts.size === 0 && this.hosts !== null && host !== undefined && !this.hosts.includes(host)) {
       return refused(`this broker does not serve host ${shorten(host)}`);
     }
     const certified = commonNames(from);

@@ -7,6 +7,8 @@ import { levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';
 
 /** An entry of `permissions`: the groups that have each permission. `*` is every admitted client. */
 export interface PermissionRule {
+  /** A virtual host, or `*` for all; absent: the default one. */
+  readonly host?: string | undefined;
   readonly match: string;
   readonly read: readonly string[];
   readonly write: readonly string[];
@@ -37,6 +39,8 @@ export interface UserView {
 
 /** Permissions for matching destinations, unless an earlier entry matches too. */
 export interface GrantedPermission {
+  /** Absent: the default host. */
+  readonly host?: string;
   readonly match: string;
   readonly may: readonly Permission[];
 }
@@ -69,7 +73,7 @@ export class PermissionRules {
   /** Groups with write permission for some destination, for clients with and without a login. */
   readonly #writers: Readonly<Record<'named' | 'anonymous', ReadonlySet<string>>>;
 
-  /** The patterns must be valid. */
+  /** The patterns must be valid. The rules are those of one virtual host, and all names are plain. */
   constructor(rules: readonly PermissionRule[]) {
     this.#rules = rules.flatMap((rule) => {
       const pattern = DestinationPattern.parse(withUserLevel(rule.match, '*'));
@@ -127,7 +131,8 @@ export class PermissionRules {
     return this.#rules.map((rule) => {
       const may = (['read', 'write', 'admin'] as const).filter((action) => allows(rule[action], groups));
       const creates = rule.create === null ? may.some((action) => action !== 'admin') : allows(rule.create, groups);
-      return { match: withUserLevel(rule.match, levelOfUser(user)), may: creates ? [...may, 'create'] : may };
+      const match = withUserLevel(rule.match, levelOfUser(user));
+      return { ...(rule.host !== undefined && { host: rule.host }), match, may: creates ? [...may, 'create'] : may };
     });
   }
 
@@ -173,6 +178,6 @@ function patternFor({ match, pattern, isPerUser }: CompiledRule, user: string | 
   return user === null ? undefined : DestinationPattern.parse(withUserLevel(match, levelOfUser(user)));
 }
 
-function allows(allowed: readonly string[], groups: readonly string[]): boolean {
+export function allows(allowed: readonly string[], groups: readonly string[]): boolean {
   return allowed.some((group) => group === EVERY_GROUP || groups.includes(group));
 }

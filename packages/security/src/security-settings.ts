@@ -13,6 +13,15 @@ export interface UserSettings {
   readonly link: boolean;
 }
 
+/** An entry of `virtualHosts`. A limit of 0 is none. */
+export interface VirtualHostSettings {
+  readonly name: string;
+  /** The groups whose users may use it; `*`: every client. */
+  readonly groups: readonly string[];
+  readonly maxConnections: number;
+  readonly maxBytes: number;
+}
+
 /** The section `ldap` of the configuration. Times are in milliseconds. */
 export interface LdapSettings {
   readonly servers: readonly string[];
@@ -53,6 +62,8 @@ export interface SecuritySettings {
   readonly permissions: readonly PermissionRule[] | null;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
   readonly hosts: readonly string[] | null;
+  /** Absent: there is only the default host. */
+  readonly virtualHosts?: readonly VirtualHostSettings[] | undefined;
   /** Whether a node without users refuses clients: it listens beyond loopback, or has permissions. */
   readonly needsUsers?: boolean;
   /** Whether the node cannot use the broker's settings, so that these are only its local users. */

@@ -45,6 +45,8 @@ export interface ConnectionOrigin {
 export interface Access {
   /** Name of the user; null: a client without a login. */
   readonly user: string | null;
+  /** The virtual host to which a STOMP client is admitted. Absent: the default one. */
+  readonly host?: string;
   /** The groups of the client, for display. Absent: none. */
   readonly groups?: readonly string[];
   /**
@@ -66,8 +68,10 @@ export interface Access {
    * destinations (`temporaryName`); absent: it has none.
    */
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null;
-  /** Each queue in `/queue/` that the client may see starts with one of these texts. Absent or null: not known. */
-  grantedPrefixes?(): readonly string[] | null;
+  /** The plain name of each queue of the host that the client may see starts with one of these texts. Absent or null: not known. */
+  grantedPrefixes?(host?: string): readonly string[] | null;
+  /** Whether the user may use the virtual host, and administers it. Absent: both hold for all hosts. */
+  roleIn?(host: string): 'none' | 'user' | 'administrator';
   /** Present if the client has logged in with a token. */
   readonly token?: RenewableToken;
 }

@@ -11,6 +11,8 @@ export interface SessionEndpoint {
   readonly client: string;
   /** The login name; null for an anonymous client. */
   readonly user: string | null;
+  /** See `Access.host`. */
+  readonly host?: string;
   /** See `Access.groups`. */
   readonly groups?: readonly string[];
   /** Output that the client has not accepted yet. */

@@ -41,3 +41,4 @@ export { jobsDeletedBy } from './session/job-command.ts';
 export { messageFilter, MessageProperties } from './session/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';
+export { HostAccess } from './host-access.ts';

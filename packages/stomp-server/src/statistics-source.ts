@@ -20,8 +20,8 @@ export interface NamedFigures extends DestinationFigures {
 export interface StatisticsSource {
   /** For a name, always one result. For a pattern, the destinations that it matches and that are `isVisible`. */
   destinations(destination: string, isVisible: (name: string) => boolean): Promise<readonly NamedFigures[]>;
-  /** The sums over the queues that are `isVisible`. */
-  total(isVisible: (name: string) => boolean): Promise<DestinationFigures>;
+  /** The sums over the queues of the virtual host that are `isVisible`. */
+  total(isVisible: (name: string) => boolean, host: string): Promise<DestinationFigures>;
   /** The size of this node's files, and the most that it can be; 0 and 0 if they are not known. */
   store(): { readonly bytes: number; readonly bytesMax: number };
 }

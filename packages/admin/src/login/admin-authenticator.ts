@@ -27,7 +27,7 @@ const noDestinations: Access = {
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'situation' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens' | 'hosts'
+    'forListener' | 'situation' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens' | 'hosts' | 'virtualHosts' | 'permissions'
   >;
   readonly port: AdminPort;
   /**
@@ -138,6 +138,8 @@ export class AdminAuthenticator {
   /** Returns the reason why the user lacks the right, or null. `destination` is the one in the path, or null. */
   explainMissingRight(access: Access, right: Right, destination: string | null): string | null {
     if (right === 'open' || right === 'look') return null;
+    // Only a route of one virtual host has an access with a host.
+    if (right === 'administer' && access.host !== undefined && access.roleIn?.(access.host) === 'administrator') return null;
     if (right === 'administer') return explainRefusal(access, 'manage', null);
     // The route itself refuses an invalid destination.
     return destination === null ? null : explainRefusal(access, right, destination);

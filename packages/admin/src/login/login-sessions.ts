@@ -96,7 +96,11 @@ export class SessionAccess implements Access {
     return this.#access.denies(...request);
   }
 
-  grantedPrefixes(): readonly string[] | null {
-    return this.#access.grantedPrefixes?.() ?? null;
+  grantedPrefixes(host?: string): readonly string[] | null {
+    return this.#access.grantedPrefixes?.(host) ?? null;
+  }
+
+  roleIn(host: string): 'none' | 'user' | 'administrator' {
+    return this.#access.roleIn?.(host) ?? 'administrator';
   }
 }

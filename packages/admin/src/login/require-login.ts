@@ -1,4 +1,4 @@
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import type { Address } from '@lockstep/kernel';
 import { remoteOf as socketRemote } from '@lockstep/platform';
@@ -13,6 +13,7 @@ import { parseQueueName, parseTopicName } from '../queue-names.ts';
 import type { TypedServer } from '../typed-server.ts';
 import type { AdminAuthenticator, Credentials, AdminClient } from './admin-authenticator.ts';
 import { isRabbitMqRoute, kindOfRequest, readsPrivateData, rightFor } from './rights.ts';
+import { enterScope } from '../hosts/scopes.ts';
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -77,6 +78,8 @@ const logOutSchema = { summary: 'Log out', answers: { 200: done } };
 export function requireLogin(server: TypedServer, gate: AdminAuthenticator | null): void {
   server.decorateRequest('access', null as unknown as Access);
   server.decorateRequest('isGuarded', false);
+  server.decorateRequest('hostScope', null);
+  server.decorateRequest('namedHost', undefined);
   server.addHook('onRequest', async (request, reply) => {
     request.access = fullAccess;
     const { url } = request.routeOptions;
@@ -84,7 +87,12 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const kind = right === 'open' ? null : kindOfRequest(request.method, url!);
     const closed = gate === null || kind === null ? null : await gate.findRefusal(kind);
     request.isGuarded = gate !== null && !gate.isOpen;
-    if (gate === null || right === 'open') return undefined;
+    if (right === 'open') return undefined;
+    const confine = (): FastifyReply | undefined => {
+      const outside = enterScope(request, gate?.security ?? null);
+      return outside === null ? undefined : reply.code(outside.code).send({ reason: outside.reason });
+    };
+    if (gate === null) return confine();
     // Not 401, because no login would succeed.
     if (closed !== null && closed.cause !== 'not-ready') return reply.code(403).send({ reason: closed.reason });
     const outcome = kind === 'change' ? { done: false, why: 'no-leader' } : {};
@@ -101,7 +109,8 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
       if (access.revoked !== null) return challenge(access.revoked);
     }
     request.access = access;
-    const refusal = gate.explainMissingRight(access, right, destinationIn(request));
+    if (confine() !== undefined) return reply;
+    const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });
   // The target queue is in the body, which is parsed only here.

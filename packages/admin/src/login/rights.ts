@@ -3,7 +3,7 @@ import type { Action } from '@lockstep/stomp-server';
 
 /**
  * The right that a request requires. `open`: none, not even a login. `look`: a login; the answer omits what the user
- * may not see. `administer`: `admin` for the whole broker. Others: permission for that action on the destination in the
+ * may not see. `administer`: `admin` for the whole broker, or for the virtual host if the route has one (`scopeOf`). Others: permission for that action on the destination in the
  * path.
  */
 export type Right = 'open' | 'look' | 'administer' | Exclude<Action, 'share' | 'moveTo'>;
@@ -25,6 +25,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'GET /api/v1/status': 'look',
   'GET /api/v1/members': 'look',
   'GET /api/v1/clocks': 'look',
+  'GET /api/v1/hosts': 'look',
   'GET /api/v1/queues': 'look',
   'GET /api/v1/queues/:name': 'see',
   'GET /api/v1/queues/:name/history': 'see',

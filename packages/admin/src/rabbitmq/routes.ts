@@ -1,6 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import { bareName, isNamedQueue } from '@lockstep/kernel';
+import { bareName, hasHostMark, hostOf, isNamedQueue, plainName } from '@lockstep/kernel';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
 
@@ -18,7 +18,7 @@ const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond
 type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond'>;
 
 /**
- * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
+ * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. Without `virtualHosts`, all virtual hosts are names of
  * this broker. `hosts` returns the accepted ones; null: any.
  */
 export function addRabbitMqRoutes(
@@ -31,9 +31,9 @@ export function addRabbitMqRoutes(
   const get = (path: string, answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown): void =>
     void server.get(`/api/${path}`, async (request, reply) => {
       const vhost = pathParameter(request, 'vhost');
-      if (vhost && hosts()?.includes(vhost) === false)
+      if (request.hostScope === null && vhost && hosts()?.includes(vhost) === false)
         refuseCall(404, 'this virtual host is not in the setting `hosts`');
-      return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
+      return answer(request, reply, vhost || (request.hostScope === null ? (listedHosts()[0] ?? '/') : '/'));
     });
 
   for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) {
@@ -42,6 +42,7 @@ export function addRabbitMqRoutes(
   get('queues/:vhost/:queue', showQueue);
   get('overview', async (request) => selectColumns(request, await describeBroker(request)));
   get('vhosts', async (request) => {
+    if (request.hostScope !== null) return (await describeVirtualHosts(request)).map(columnSelector(request));
     const totals = messageFields(await sumQueues(request));
     return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
   });
@@ -84,7 +85,7 @@ function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
 }
 
 function shortName(name: string): string {
-  return isNamedQueue(name) ? bareName(name) : name;
+  return isNamedQueue(name) ? bareName(name) : plainName(name);
 }
 
 function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
@@ -93,6 +94,7 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
   return (queue) => ({
     name: shortName(queue.name),
     ...common,
+    ...(hasHostMark(queue.name) && { vhost: hostOf(queue.name) }),
     consumers: queue.consumers,
     message_bytes: queue.bytes,
     ...messageFields(queue),
@@ -182,6 +184,18 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & { read
     }
   }
   return sum;
+}
+
+async function describeVirtualHosts(request: FastifyRequest): Promise<Row[]> {
+  const sums = new Map(request.node.services.hosts.list().map(({ name }) => [name, { ...emptyQueue }]));
+  const keys = Object.keys(emptyQueue) as (keyof typeof emptyQueue)[];
+  for await (const queues of queueSlices(request)) {
+    for (const queue of queues) {
+      const sum = sums.get(hostOf(queue.name));
+      if (sum !== undefined) for (const key of keys) sum[key] += queue[key];
+    }
+  }
+  return [...sums].map(([name, sum]) => ({ name, ...messageFields(sum) }));
 }
 
 async function describeBroker(request: FastifyRequest): Promise<Row> {

@@ -29,6 +29,7 @@ const connectionView: z.ZodType<ConnectionView> = z
     node: nodeIdSchema('Node that serves the connection'),
     client: z.string().meta({ description: 'Address of the client', example: '127.0.0.1:50412' }),
     user: z.string().nullable(),
+    host: z.string().exactOptional().meta({ description: 'Its virtual host; absent: the default one' }),
     groups: z
       .array(z.string())
       .exactOptional()

@@ -1,8 +1,9 @@
+import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { describePolicy, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
 import type { QueueStatus } from '@lockstep/core';
-import { isTopicBacklog, queueNamed } from '@lockstep/kernel';
+import { inHost, isTopicBacklog, queueNamed } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
 
@@ -12,6 +13,7 @@ import { refuseCrossOriginRequests } from '../guards.ts';
 import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
+import { hostOfRequest } from '../hosts/scopes.ts';
 
 const status = {
   name: z.string().meta({ example: queueNamed('orders') }),
@@ -113,22 +115,28 @@ const messages = {
 
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
 export function addQueueRoutes(server: TypedServer, policies: DestinationPolicies): void {
+  const describeIn = (request: FastifyRequest, name: string, topic: string | null): PolicyInForce => {
+    const host = hostOfRequest(request);
+    return describePolicy(policies, inHost(host, name), topic && inHost(host, topic));
+  };
   server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
     if (listRequest !== null) return reply.send(await visibleQueuesPage(node.services.queueAdmin, access, listRequest));
     return reply.type('application/json').send(streamList(visibleQueues(node.services.queueAdmin, access)));
   });
 
-  server.get('/api/v1/queues/:name', { schema: queueSchema }, async ({ params: { name }, node }, reply) => {
+  server.get('/api/v1/queues/:name', { schema: queueSchema }, async (request, reply) => {
+    const { params: { name }, node } = request;
     const view = await node.services.queueAdmin.queue(name);
     if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
-    return reply.send({ ...view, policy: describePolicy(policies, name, view.topic) });
+    return reply.send({ ...view, policy: describeIn(request, name, view.topic) });
   });
 
-  server.get('/api/v1/policy', { schema: policy }, async ({ query, access, node }, reply) => {
+  server.get('/api/v1/policy', { schema: policy }, async (request, reply) => {
+    const { query, access, node } = request;
     const { name } = parseDestination(query.destination)!;
     if (!sees(access, name)) return reply.code(403).send({ reason: `${name}: the user has no permission for it` });
     const topic = isTopicBacklog(name) ? ((await node.services.queueAdmin.queue(name))?.topic ?? null) : null;
-    return reply.send(describePolicy(policies, name, topic));
+    return reply.send(describeIn(request, name, topic));
   });
 
   const options = { preValidation: refuseCrossOriginRequests, schema: messages };

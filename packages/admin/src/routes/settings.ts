@@ -39,7 +39,7 @@ const wholeNumber = z.int({ error: 'must be a whole number' }).min(0, { error: '
 const map = z.record(z.string(), z.unknown(), { error: 'must be an object' });
 const document = map.meta({
   description:
-    'The keys `users`, `permissions`, `destinations`, `exchanges`, `links` and `hosts` of the configuration file',
+    'The keys `users`, `permissions`, `destinations`, `exchanges`, `links`, `hosts` and `virtualHosts` of the configuration file',
 });
 
 const historyItem = z.object({
@@ -85,6 +85,7 @@ const changeOptions = {
     .optional()
     .meta({ description: 'Refuse the change (409, with `differences`) unless this is the latest revision' }),
   dryRun: flag('Check the change, and return its differences and effect, but do not make it'),
+  force: flag('Allow a change that removes a virtual host with its messages'),
   allowOpen: flag('Allow a change that removes the last user, all permissions or all settings'),
 };
 
@@ -119,12 +120,13 @@ const replace = {
 };
 
 const edit = {
-  summary: 'Change one user, permission, policy, exchange or link',
+  summary: 'Change one user, permission, policy, exchange, link or virtual host',
   body: inputOf({
-    section: z.enum(['users', 'permissions', 'destinations', 'exchanges', 'links'], {
-      error: 'must be users, permissions, destinations, exchanges or links',
+    section: z.enum(['users', 'permissions', 'destinations', 'exchanges', 'links', 'virtualHosts'], {
+      error: 'must be users, permissions, destinations, exchanges, links or virtualHosts',
     }),
     name: z.string({ error: 'must be a string' }).meta({ description: '`name` or `match` of the entry' }),
+    host: z.string({ error: 'must be a string' }).optional().meta({ description: '`host` of a permission, policy or exchange' }),
     action: z
       .enum(['add', 'change', 'set', 'remove'], { error: 'must be add, change, set or remove' })
       .meta({ description: '`add` needs a new entry, `change` and `remove` an existing one; `set` takes either' }),
@@ -211,7 +213,7 @@ export function addSettingsRoutes(server: TypedServer, host: SettingsHost): void
   );
 
   server.post('/api/v1/settings/entries', { ...options, schema: edit }, (request, reply) => {
-    const { body } = request;
+    const body = { ...request.body, host: request.body.host ?? request.namedHost };
     const editOne = async (old: SettingsDocument): Promise<SettingsDocument> => {
       if (body.password === undefined) return editEntry(old, body);
       const password = await hashUnlessSame(body.password, passwordOf(old, body.name));

@@ -27,6 +27,7 @@ const allowOpen = [
   '--allow-open',
   'allow a change that removes the last user, all permissions or all settings',
 ] as const;
+const force = ['--force', 'allow a change that removes a virtual host with its messages'] as const;
 const yes = ['--yes', 'do not ask'] as const;
 
 function addDocumentCommands(program: Command): void {
@@ -44,6 +45,7 @@ function addDocumentCommands(program: Command): void {
     addChange(settings, 'apply [file]', 'replace the settings with those in a file, on all nodes at once')
       .option('--revision <n>', 'apply this earlier revision instead of a file')
       .option(...yes)
+      .option(...force)
       .option(...allowOpen),
     (commands, flags, [file]) => commands.applySettings(file, flags),
   );
@@ -109,6 +111,31 @@ function addUserCommands(program: Command): void {
   );
 }
 
+function addHostCommands(program: Command): void {
+  const hosts = addJsonCommand(program, 'hosts', 'list, add or remove virtual hosts');
+  const group = ['--group <name>', 'a group whose users can use it, may be repeated', (value: string, before: string[] = []) => [...before, value]] as const;
+  const withGroups = (pairs: readonly string[], { group: groups }: SettingsFlags): readonly string[] =>
+    groups === undefined ? pairs : [...pairs, `groups=${groups.join(',')}`];
+  act(hosts, (commands, flags) => commands.listHosts(flags));
+  act(hosts.command('list').description('list the virtual hosts'), (commands, flags) => commands.listHosts(flags));
+  act(
+    addChange(hosts, 'add <name> [key=value...]', 'add a virtual host')
+      .option(...group)
+      .addHelpText('after', '\nExample: lockstep hosts add shop groups=shop,ops maxConnections=500 maxBytes=10GiB'),
+    (commands, flags, [name, ...pairs]) => commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'add'),
+  );
+  act(
+    addChange(hosts, 'set <name> [key=value...]', 'change the groups or limits of a virtual host').option(...group),
+    (commands, flags, [name, ...pairs]) => commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'change'),
+  );
+  act(
+    addChange(hosts, 'remove <name>', 'remove a virtual host with its permissions, policies, exchanges and links, and close its connections')
+      .option(...force)
+      .option(...allowOpen),
+    (commands, flags, [name]) => commands.removeEntry('virtualHosts', name!, flags),
+  );
+}
+
 /** `noun`: an entry, with its article. `example`: the arguments of `set`. */
 function addPatternCommands(
   program: Command,
@@ -151,6 +178,7 @@ function addPatternCommands(
 export function addSettingsCommands(program: Command): void {
   addDocumentCommands(program);
   addUserCommands(program);
+  addHostCommands(program);
   addPatternCommands(program, 'permissions', 'a permission', "'/queue/orders.>' read=shop,ops write=shop admin=ops");
   addPatternCommands(program, 'policies', 'a policy', "'/queue/orders.>' maxMessages=100000 whenFull=reject");
   addPatternCommands(program, 'exchanges', 'an exchange', 'chat type=topic');

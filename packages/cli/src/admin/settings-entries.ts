@@ -1,3 +1,5 @@
+import type { ListedHost } from '@lockstep/admin';
+import { appliesToHost, defaultHost } from '@lockstep/kernel';
 import { configJsonSchema, entriesOf, entryKeys, formatValue, getIn, passwordOf } from '@lockstep/config';
 import type { EntryEdit, EntrySection } from '@lockstep/config';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
@@ -60,13 +62,16 @@ export async function changeUser(command: 'add' | 'passwd' | 'set', name: string
 
 export async function listEntries(section: EntrySection, flags: SettingsFlags): Promise<void> {
   const { document, localKeys } = await readSettings(flags);
-  const entries = entriesOf(document, section);
+  const { host } = flags;
+  const all = entriesOf(document, section);
+  const entries = all.filter((entry) => host === undefined || appliesToHost({ host: formatValue(entry['host'] ?? defaultHost) }, host));
   if (flags.json === true) return printText(jsonText(entries));
-  const rows = entries.map(({ [entryKeys[section]]: name, ...values }, index) => {
+  const rows = entries.map((entry) => {
+    const { [entryKeys[section]]: name, ...values } = entry;
     const pairs = Object.entries(values).map(([key, value]) => {
       return `${key}=${Array.isArray(value) ? value.join(',') : formatValue(value)}`;
     });
-    return [String(index + 1), String(name), pairs.join(' ')];
+    return [String(all.indexOf(entry) + 1), String(name), pairs.join(' ')];
   });
   if (rows.length > 0) return printText(textTable(['position', entryKeys[section], 'values'], rows));
   const isLocal = localKeys.includes(section) && !Object.hasOwn(document, section);
@@ -74,11 +79,22 @@ export async function listEntries(section: EntrySection, flags: SettingsFlags): 
   printText(`the settings of the broker have no ${section === 'destinations' ? 'policies' : section}${hint}`);
 }
 
+export async function listHosts(flags: SettingsFlags): Promise<void> {
+  const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts')) as readonly ListedHost[];
+  if (flags.json === true) return printText(jsonText(hosts));
+  const withLimit = (used: number, max: number): string => (max === 0 ? String(used) : `${used} of ${max}`);
+  const rows = hosts.map(({ name, messages, bytes, maxBytes, connections, maxConnections }) => {
+    return [name, String(messages), withLimit(bytes, maxBytes), withLimit(connections, maxConnections)];
+  });
+  printText(textTable(['host', 'messages', 'bytes', 'connections at this node'], rows));
+}
+
 export async function setEntry(
   section: EntrySection,
   name: string,
   pairs: readonly string[],
   flags: SettingsFlags,
+  action: 'add' | 'change' | 'set' = 'set',
 ): Promise<void> {
   const keys = getIn(configJsonSchema(), ['properties', section, 'items', 'properties']);
   const values = pairs.map((pair): [string, unknown] => {
@@ -88,7 +104,7 @@ export async function setEntry(
     return [key, parseValue(text, getIn(keys, [key, 'type']))];
   });
   const position = flags.position === undefined ? undefined : readNumberFlag('--position', flags.position, 1) - 1;
-  await edit({ section, name, action: 'set', values: Object.fromEntries(values), position }, flags);
+  await edit({ section, name, action, values: Object.fromEntries(values), position }, flags);
 }
 
 /** Returns the value that a file would have for the text. `type`: that of the key in the JSON Schema. */

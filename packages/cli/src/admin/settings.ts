@@ -22,6 +22,7 @@ export interface SettingsFlags extends AdminFlags {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly allowOpen?: boolean;
+  readonly force?: boolean;
   readonly position?: string;
   readonly group?: readonly string[];
   readonly password?: string | false;
@@ -107,7 +108,7 @@ export async function requestChange(
 ): Promise<ChangeResult> {
   const { dryRun = false, allowOpen = false, baseRevision } = flags;
   const base = baseRevision === undefined ? {} : { baseRevision: readNumberFlag('--base-revision', baseRevision) };
-  const request = { ...body, dryRun, allowOpen, ...base, ...overrides };
+  const request = { ...body, dryRun, allowOpen, ...(flags.force === true && { force: true }), ...base, ...overrides };
   return (await askAdmin(adminUrlOf(flags), 'POST', path, request, changeMs)) as ChangeResult;
 }
 

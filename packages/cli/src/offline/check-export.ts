@@ -19,6 +19,8 @@ export interface CheckExportFlags {
   readonly queue?: string;
   /** Imports only the messages of this queue. */
   readonly only?: string;
+  /** Imports only the messages of this virtual host. */
+  readonly host?: string;
   /** Imports the settings of the broker, too. */
   readonly settings?: boolean;
   /** Allows settings that open the broker. */
@@ -37,6 +39,8 @@ const printedMax = 20;
  * @throws CommandError if it is damaged and `--partial` is not given, or if it contains nothing readable
  */
 export async function checkExport(file: string, flags: CheckExportFlags): Promise<readonly ExportDamage[]> {
+  if (flags.host !== undefined && flags.settings === true)
+    throw new CommandError(exitCodes.usage, '--settings replaces the settings of all virtual hosts: omit it or --host');
   const quiet = flags.json === true;
   const isWanted = readItemFilter(flags);
   const bar = new ProgressBar('checking the file', quiet);
@@ -58,11 +62,13 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
   if (items === 0 && flags.only !== undefined) {
     throw new CommandError(exitCodes.failed, `${file} has no message of ${flags.only}: nothing was imported`);
   }
+  if (items === 0 && flags.host !== undefined)
+    throw new CommandError(exitCodes.failed, `${file} has no message of virtual host ${flags.host}: nothing was imported`);
   if (!quiet && count > 0) {
     for (const { message } of damages.slice(0, printedMax)) printText(`${file}, ${message}`);
     if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);
   }
-  const takesAll = flags.only === undefined && flags.queue === undefined && count === 0;
+  const takesAll = flags.only === undefined && flags.queue === undefined && flags.host === undefined && count === 0;
   if (takesAll && flags.settings !== true && (await findSettings(file)) !== null)
     printError(`${file} also has users, policies or other settings; only --settings imports them`);
   return damages.map(({ line, detail }) => ({ line, detail }));

@@ -1,3 +1,4 @@
+import { defaultHost, hostOf, inHost } from '@lockstep/kernel';
 import { createReadStream, statSync } from 'node:fs';
 
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
@@ -8,11 +9,17 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 import type { ProgressBar } from './progress-bar.ts';
 
+interface ItemFlags {
+  readonly queue?: string;
+  readonly only?: string;
+  readonly host?: string;
+}
+
 /** Returns the queue that `--queue` names, or null without this option. @throws CommandError */
-export function readTargetQueue({ queue }: { readonly queue?: string }): string | null {
+export function readTargetQueue({ queue, host = defaultHost }: ItemFlags): string | null {
   if (queue === undefined) return null;
   const name = parseTargetQueue(queue);
-  if (name !== null) return name;
+  if (name !== null) return inHost(host, name);
   throw new CommandError(
     exitCodes.usage,
     `--queue: '${queue}': must be one queue, such as orders or /queue/orders, with a name of at most 255 bytes`,
@@ -22,12 +29,14 @@ export function readTargetQueue({ queue }: { readonly queue?: string }): string 
 /** An item of an export; null: the line has none. */
 export type ExportedItem = ImportedMessage | ExportedBinding | null;
 
-/** Returns a filter for the queue that `--only` names; without this option, all items pass. @throws CommandError */
-export function readItemFilter({ only }: { readonly only?: string }): (item: ExportedItem) => boolean {
-  if (only === undefined) return () => true;
+/** Returns a filter for the queue that `--only` names, and for the virtual host of `--host`. `--only` and `--queue` imply the default host. Without these options, all items pass. @throws CommandError */
+export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolean {
+  const { only, host = defaultHost } = flags;
+  if ((only ?? flags.queue ?? flags.host) === undefined) return () => true;
+  if (only === undefined) return (item) => item !== null && hostOf(item.queue) === host;
   const name = parseQueueName(only);
   if (name === null) throw new CommandError(exitCodes.usage, `--only: '${only}': must be one queue, such as orders`);
-  return (item) => item?.queue === name;
+  return (item) => item?.queue === inHost(host, name);
 }
 
 /**

@@ -1,8 +1,8 @@
 import type { SettingsRevision } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import { formatList } from '@lockstep/node';
+import { formatList, formatQuantity } from '@lockstep/node';
 import type { RunningNode, SettingsCheck } from '@lockstep/node';
-import { hasLogins, PermissionRules } from '@lockstep/security';
+import { hasLogins, HostPermissions, isRuleOfBroker } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
 
 import { ConfigError } from '../config-error.ts';
@@ -16,6 +16,7 @@ import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
 import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
+import { countMessages, deleteContents, findRemovedHosts } from './host-removal.ts';
 
 export interface SettingsHost {
   readonly clock: Clock;
@@ -33,6 +34,8 @@ export interface ChangeRequest {
   readonly dryRun: boolean;
   /** Whether the change may open the broker, or delete all its settings. */
   readonly allowOpen: boolean;
+  /** Whether the change may remove a virtual host that has messages. */
+  readonly force?: boolean;
   /** In an `adoption`, the files of the members may still set the changed keys. */
   readonly kind: 'document' | 'entry' | 'adoption';
 }
@@ -59,7 +62,7 @@ export async function changeSettings(
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
-    const { document, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(refuseInvalid);
+    const { document, removedHosts, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(refuseInvalid);
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
@@ -70,7 +73,10 @@ export async function changeSettings(
       changes: summarizeDifferences(plan.differences),
       document,
     });
-    if (outcome.done) return { done: true, revision, changed: true, ...plan, pending: outcome.pending };
+    if (outcome.done) {
+      const warnings = [...plan.warnings, ...(await deleteHosts(node, removedHosts))];
+      return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
+    }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
   }
 }
@@ -94,7 +100,7 @@ async function planChange(
   host: SettingsHost,
   request: ChangeRequest,
   old: SettingsDocument,
-): Promise<Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & { readonly document: string }> {
+): Promise<Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & { readonly document: string; readonly removedHosts: readonly string[] }> {
   const document = await request.edit(old);
   const text = JSON.stringify(document);
   if (text.length > documentCharactersMax)
@@ -111,8 +117,11 @@ async function planChange(
   if (differences.length > 0) warnings.push(...checkAdministrators(before.security, after.security, request));
   if (review.problems.length > 0) throw new SettingsRefusal('refused', review.problems.join('\n'));
   warnings.push(...(await describeExchangeChanges(node, host.clock, before.exchanges, after.exchanges)));
+  const removedHosts = findRemovedHosts(before.security, after.security);
+  warnings.push(...(await checkRemovedHosts(node, removedHosts, request)));
   return {
     document: text,
+    removedHosts,
     differences,
     effect: await findEffect(node, host.clock, before, after),
     warnings: [...review.openings, ...warnings, ...review.warnings],
@@ -121,18 +130,41 @@ async function planChange(
   };
 }
 
+/** Returns warnings. @throws SettingsRefusal if messages would be deleted without `force` */
+async function checkRemovedHosts(node: SettingsNode, hosts: readonly string[], { force, dryRun }: ChangeRequest): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const host of hosts) {
+    const messages = await countMessages(node.services, host);
+    if (messages === 0) continue;
+    const has = `virtual host ${host} has ${formatQuantity(messages, 'message')}`;
+    if (force !== true && !dryRun) throw new SettingsRefusal('busy', `${has}: consume them first, or delete them with --force`);
+    warnings.push(`${has}, which its removal deletes`);
+  }
+  return warnings;
+}
+
+/** Returns warnings. */
+async function deleteHosts(node: SettingsNode, hosts: readonly string[]): Promise<string[]> {
+  const warnings: string[] = [];
+  for (const host of hosts) {
+    if (await deleteContents(node.services, host)) continue;
+    warnings.push(`some queues of virtual host ${host} could not be deleted: add the host, and remove it again`);
+  }
+  return warnings;
+}
+
 /** Returns warnings. @throws SettingsRefusal if the broker would be closed to all administrators */
 function checkAdministrators(before: SecuritySettings, after: SecuritySettings, request: ChangeRequest): string[] {
   const { users, permissions } = after;
   if (!hasLogins(after)) return [];
-  const rules = permissions === null ? null : new PermissionRules(permissions);
+  const rules = new HostPermissions(after);
   const administrators = users.filter(
-    ({ name, password, groups }) => password !== null && rules?.isAdmin({ user: name, groups }, null) !== false,
+    ({ name, password, groups }) => password !== null && rules.administersBroker({ user: name, groups }),
   );
   if (administrators.length === 0) {
     // Only the directory or the issuer knows the members of its groups.
     const hasAdminGroup =
-      (permissions?.find(({ match }) => match === '>')?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
+      (permissions?.find(isRuleOfBroker)?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
     if (hasAdminGroup && hasLogins({ ...after, users: [] }))
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy = "a user with a password needs a group that has `admin` in the permission with match: '>'";

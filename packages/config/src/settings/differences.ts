@@ -5,6 +5,7 @@ import { escapeControls } from '@lockstep/kernel';
 import { documentKeys } from '../settings-document.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import type { Difference } from './answers.ts';
+import { hostedSections } from '../host-schema.ts';
 
 /** The sections that are lists of entries, with the key that identifies an entry. */
 export const entryKeys = {
@@ -13,15 +14,21 @@ export const entryKeys = {
   destinations: 'match',
   exchanges: 'name',
   links: 'name',
+  virtualHosts: 'name',
 } as const;
 export type EntrySection = keyof typeof entryKeys;
 export type SettingsEntry = Readonly<Record<string, unknown>>;
+
+/** Whether entries of the section can have `host`. These are also the sections whose order matters. */
+export function isHosted(section: EntrySection): boolean {
+  return hostedSections.some((one) => one === section);
+}
 
 export function entriesOf(document: SettingsDocument, section: EntrySection): readonly SettingsEntry[] {
   return (document[section] ?? []) as readonly SettingsEntry[];
 }
 
-/** Lists the differences between two valid documents. The order of users and of links is none. */
+/** Lists the differences between two valid documents. The order of users, links and virtual hosts is none. */
 export function findDifferences(before: SettingsDocument, after: SettingsDocument): readonly Difference[] {
   return documentKeys.flatMap((section): readonly Difference[] => {
     const [old, fresh] = [before[section], after[section]];
@@ -49,7 +56,7 @@ function compareEntries(section: EntrySection, before: SettingsDocument, after: 
   }
   const oldOrder = [...old.keys()].filter((id) => fresh.has(id));
   const freshOrder = [...fresh.keys()].filter((id) => old.has(id));
-  if (section !== 'users' && section !== 'links' && !isDeepStrictEqual(oldOrder, freshOrder)) {
+  if (isHosted(section) && !isDeepStrictEqual(oldOrder, freshOrder)) {
     const details = `new order: ${[...fresh.values()].map(({ name }) => name).join(', ')}`;
     differences.push({ change: 'changed', section, name: null, details });
   }
@@ -64,7 +71,7 @@ function indexEntries(
   const index = new Map<string, { name: string; values: SettingsEntry }>();
   const counts = new Map<string, number>();
   for (const { [entryKeys[section]]: key, ...values } of entriesOf(document, section)) {
-    const name = String(key);
+    const name = isHosted(section) && values['host'] !== undefined ? `${String(key)} (host ${formatValue(values['host'])})` : String(key);
     counts.set(name, (counts.get(name) ?? 0) + 1);
     index.set(`${counts.get(name)} ${name}`, { name, values });
   }

@@ -1,12 +1,13 @@
 import { DestinationPattern, parsePolicyPattern } from '@lockstep/core';
-import { coversExchange } from '@lockstep/kernel';
+import { appliesToHost, coversExchange, defaultHost, everyHost } from '@lockstep/kernel';
 import { withUserLevel } from '@lockstep/security';
 
 import { quoteValue } from '../config-error.ts';
 import { knownKeys } from '../schema.ts';
 import type { SettingsDocument } from '../settings-document.ts';
-import { entriesOf, entryKeys } from './differences.ts';
+import { entriesOf, entryKeys, formatValue, isHosted } from './differences.ts';
 import type { SettingsEntry, EntrySection } from './differences.ts';
+import { hostedSections } from '../host-schema.ts';
 
 /** The broker does not make the change. */
 export class SettingsRefusal extends Error {
@@ -27,6 +28,8 @@ export interface EntryEdit {
   readonly section: EntrySection;
   /** The `name` or `match` of the entry. */
   readonly name: string;
+  /** For a permission, a policy or an exchange: its `host`. Absent: the one in `values`, or else none. */
+  readonly host?: string | undefined;
   /** `add` needs a new entry, `change` and `remove` an existing one. `set` adds or changes. */
   readonly action: 'add' | 'change' | 'set' | 'remove';
   /** The keys to set. Null removes a key. */
@@ -41,6 +44,7 @@ const nouns = {
   destinations: 'policy',
   exchanges: 'exchange',
   links: 'link',
+  virtualHosts: 'virtual host',
 } as const;
 
 /** Returns the changed document, which is not validated. @throws SettingsRefusal */
@@ -48,8 +52,9 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
   const { section, name, action, values, position } = edit;
   const key = entryKeys[section];
   const entries = [...entriesOf(document, section)];
-  const index = entries.findIndex((entry) => String(entry[key]) === name);
-  const subject = `${nouns[section]} ${quoteValue(name)}`;
+  const host = isHosted(section) ? (edit.host ?? hostIn(values)) : undefined;
+  const index = entries.findIndex((entry) => String(entry[key]) === name && (!isHosted(section) || hostIn(entry) === host));
+  const subject = `${nouns[section]} ${quoteValue(name)}${host === undefined ? '' : ` with host ${quoteValue(host)}`}`;
   if (index === -1 && (action === 'change' || action === 'remove'))
     throw new SettingsRefusal('not-found', `the settings of the broker have no ${subject}`);
   if (index !== -1 && action === 'add')
@@ -58,11 +63,31 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
   if (action !== 'remove') {
     // A misspelt key stays, so that the validation reports it.
     const isSet = ([one, value]: [string, unknown]): boolean => value !== null || !knownKeys[section]!.includes(one);
-    const entry = Object.fromEntries(Object.entries({ [key]: name, ...old, ...values }).filter(isSet));
-    entries.splice(position ?? (index === -1 ? findPlace(section, entries, name) : index), 0, entry);
+    const entry = Object.fromEntries(Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet));
+    entries.splice(position ?? (index === -1 ? findPlace(section, entries, name, host) : index), 0, entry);
   }
+  const isHostRemoved = section === 'virtualHosts' && action === 'remove';
+  return withEntries(isHostRemoved ? withoutEntriesOf(name, document) : document, section, entries);
+}
+
+function hostIn(entry: SettingsEntry, key: string = 'host'): string | undefined {
+  return (entry[key] ?? null) === null ? undefined : formatValue(entry[key]);
+}
+
+function withEntries(document: SettingsDocument, section: EntrySection, entries: readonly SettingsEntry[]): SettingsDocument {
   if (entries.length > 0) return { ...document, [section]: entries };
   return Object.fromEntries(Object.entries(document).filter(([one]) => one !== section));
+}
+
+/** A later host of the same name must not inherit the permissions, policies, exchanges and links of a removed one. */
+function withoutEntriesOf(host: string, document: SettingsDocument): SettingsDocument {
+  let rest = document;
+  for (const section of [...hostedSections, 'links'] as const) {
+    const entries = entriesOf(document, section);
+    const kept = entries.filter((entry) => hostIn(entry, section === 'links' ? 'localHost' : 'host') !== host);
+    if (kept.length < entries.length) rest = withEntries(rest, section, kept);
+  }
+  return rest;
 }
 
 /** Returns the password hash of a user of the document; undefined if there is none. */
@@ -71,8 +96,11 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 }
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
-function findPlace(section: EntrySection, entries: readonly SettingsEntry[], pattern: string): number {
-  const index = entries.findIndex(({ name, match, glob }) => {
+function findPlace(section: EntrySection, entries: readonly SettingsEntry[], pattern: string, host: string = defaultHost): number {
+  const index = entries.findIndex((entry) => {
+    const { name, match, glob } = entry;
+    if (!appliesToHost({ host: hostIn(entry) }, host)) return false;
+    if (match === '>' && hostIn(entry) === everyHost) return true;
     if (section === 'exchanges') return coversExchange(String(name), pattern);
     if (typeof match !== 'string') return false;
     return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) : hides(match, pattern);

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { splitComposite } from '@lockstep/core';
-import { builtInExchanges, escapeControls, ExchangeNames, isDurableQueue, runInTurns } from '@lockstep/kernel';
+import { builtInExchanges, escapeControls, ExchangeNames, exchangesByHost, hostOf, isDurableQueue, plainName, runInTurns } from '@lockstep/kernel';
 import type { Clock, ExchangeEntry, Steps } from '@lockstep/kernel';
 import { formatList, formatQuantity } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
@@ -67,10 +67,12 @@ function* findAffected(
   before: Entries,
   after: Entries,
 ): Steps<ReadonlyMap<string, readonly string[]>> {
-  const [old, fresh, builtIn] = [new ExchangeNames(before), new ExchangeNames(after), new ExchangeNames(unlisted)];
+  const [oldByHost, freshByHost, builtIn] = [exchangesByHost(before), exchangesByHost(after), new ExchangeNames(unlisted)];
   const affected = new Map<string, string[]>();
   for (const subscriber of subscribers) {
-    for (const topic of splitComposite(subscriber.topics)) {
+    const host = hostOf(subscriber.topics);
+    const [old, fresh] = [oldByHost.of(host), freshByHost.of(host)];
+    for (const topic of splitComposite(plainName(subscriber.topics))) {
       const name = (old.ofTopic(topic) ?? builtIn.ofTopic(topic))?.name;
       if (name === undefined || isDeepStrictEqual(old.find(name), fresh.find(name))) continue;
       if (affected.get(name)?.push(subscriber.name) === undefined) affected.set(name, [subscriber.name]);

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from 'node:util';
 
 import { DestinationPattern } from '@lockstep/core';
 import type { LossForecast, QueueStatus } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
+import { appliesToHost, defaultHost, hostOf, plainName, runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 import type { ConnectionView, RunningNode, SubscriptionView } from '@lockstep/node';
-import { ANONYMOUS_GROUP, hasLogins, PermissionRules, USER_PLACEHOLDER, withUserLevel } from '@lockstep/security';
+import { ANONYMOUS_GROUP, hasLogins, HostPermissions, USER_PLACEHOLDER, withUserLevel } from '@lockstep/security';
 import type { SecuritySettings, UserSettings } from '@lockstep/security';
 
 import { queuePages } from './queue-pages.ts';
@@ -74,26 +74,28 @@ async function listQueues({ services }: EffectNode): Promise<readonly Pick<Queue
   return queues;
 }
 
-type Rules = readonly { readonly match: string }[] | null;
+type Rules = readonly { readonly host?: string | undefined; readonly match: string }[] | null;
 
 /** Returns the queues whose first matching entry has other values afterwards. */
 function* findChanged(queues: readonly string[], before: Rules, after: Rules): Steps<readonly string[]> {
   if (isDeepStrictEqual(before, after)) return [];
   if (before === null || after === null) return queues;
   const [old, fresh] = [before, after].map((rules) =>
-    rules.map(({ match, ...values }) => {
+    rules.map(({ host, match, ...values }) => {
       const isPerUser = match.includes(USER_PLACEHOLDER);
       const text = JSON.stringify(isPerUser ? [match, values] : values);
-      return { pattern: DestinationPattern.parse(withUserLevel(match, '*')), text, isPerUser };
+      return { host, pattern: DestinationPattern.parse(withUserLevel(match, '*')), text, isPerUser };
     }),
   );
   const changed: string[] = [];
   for (const queue of queues) {
+    const [host, plain] = [hostOf(queue), plainName(queue)];
     const [one, other] = [old!, fresh!].map((rules) => {
       // An entry with `{user}` leaves the other users to the next entry.
       let texts = '';
-      for (const { pattern, text, isPerUser } of rules) {
-        if (pattern?.covers(queue) !== true) continue;
+      for (const rule of rules) {
+        const { pattern, text, isPerUser } = rule;
+        if (!appliesToHost(rule, host) || pattern?.covers(plain) !== true) continue;
         texts += text;
         if (!isPerUser) break;
       }
@@ -110,12 +112,12 @@ class Side {
   readonly users: ReadonlyMap<string, UserSettings>;
   /** Whether users with the same groups can have different permissions. */
   readonly isPerUser: boolean;
-  readonly #rules: PermissionRules | null;
+  readonly #hosts: HostPermissions;
 
-  constructor({ users, permissions }: SecuritySettings) {
+  constructor({ users, permissions, virtualHosts }: SecuritySettings) {
     this.users = new Map(users.map((user) => [user.name, user]));
     this.isPerUser = permissions?.some(({ match }) => match.includes(USER_PLACEHOLDER)) === true;
-    this.#rules = permissions === null ? null : new PermissionRules(permissions);
+    this.#hosts = new HostPermissions({ permissions, virtualHosts });
   }
 
   groupsOf(user: string | null): readonly string[] {
@@ -123,10 +125,13 @@ class Side {
   }
 
   may(user: string | null, action: 'read' | 'write', destination: string): boolean {
-    return (
-      (this.#rules?.missingPermission({ user, groups: this.groupsOf(user) }, action, destination, () => true) ??
-        null) === null
-    );
+    const [who, host] = [{ user, groups: this.groupsOf(user) }, hostOf(destination)];
+    const missing = this.#hosts.rulesOf(host)?.missingPermission(who, action, plainName(destination), () => true) ?? null;
+    return missing === null && this.admits(user, host);
+  }
+
+  admits(user: string | null, host: string): boolean {
+    return this.#hosts.admits({ user, groups: this.groupsOf(user) }, host);
   }
 }
 
@@ -155,7 +160,8 @@ class AccessLoss {
       yield 10;
     }
     const byGroups = new Map<string, boolean>();
-    for (const { id, user } of known) {
+    for (const { id, user, host = defaultHost } of known) {
+      if (this.#before.admits(user, host) && !this.#after.admits(user, host)) losing.add(id);
       const [old, fresh] = [this.#before.groupsOf(user), this.#after.groupsOf(user)];
       const groups = JSON.stringify([old, fresh, this.#before.isPerUser || this.#after.isPerUser ? user : null]);
       if (!byGroups.has(groups))

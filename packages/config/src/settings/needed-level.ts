@@ -5,6 +5,7 @@ import { isTrustedUrl } from '../oidc-schema.ts';
 import type { SettingsDocument } from '../settings-document.ts';
 import { getIn } from '../sources.ts';
 import { entriesOf } from './differences.ts';
+import { hostedSections } from '../host-schema.ts';
 
 type Feature = keyof typeof featureLevels;
 
@@ -31,6 +32,9 @@ const newerValues: readonly NewerValue[] = [
     (document) => entriesOf(document, 'destinations').some(({ whenFull }) => whenFull === 'reject-publish'),
   ],
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
+  ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
+  ['virtualHosts', '`host` in an entry', (document) => hostedSections.some((key) => entriesOf(document, key).some((entry) => 'host' in entry))],
+  ['virtualHosts', '`localHost`', (document) => entriesOf(document, 'links').some((entry) => 'localHost' in entry)],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [
     'issuerKeys',

@@ -1,3 +1,4 @@
+import { allQueues, defaultHost, everyHost, inHost } from '@lockstep/kernel';
 import { isDeepStrictEqual } from 'node:util';
 
 import { policyDestinationOf } from '@lockstep/core';
@@ -42,9 +43,9 @@ export class PolicyChanges {
       ...fresh.filter((rule) => !oldTexts!.has(JSON.stringify(rule))),
       ...old.filter((rule) => !freshTexts!.has(JSON.stringify(rule))),
     ];
-    const collectors = new Set(edited.flatMap(({ match, topics = [] }) => (topics.length > 0 ? [match] : [])));
-    for (const { match } of edited) {
-      this.#groupOf(match);
+    const collectors = new Set(edited.flatMap((rule) => ((rule.topics ?? []).length > 0 ? [nameOf(rule)] : [])));
+    for (const rule of edited) {
+      this.#groupOf(nameOf(rule));
       yield cost;
     }
     for (const { name, topic } of queues) {
@@ -74,6 +75,10 @@ export class PolicyChanges {
     byEntry.set(fresh, group);
     return group;
   }
+}
+
+function nameOf({ host = defaultHost, match }: DestinationRule): string {
+  return host === everyHost ? match : inHost(host, match === '>' && host !== defaultHost ? allQueues : match);
 }
 
 function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {

@@ -45,7 +45,7 @@ export const policySchema: z.ZodType<PolicyInForce> = z
   })
   .meta({ id: 'Policy', description: 'The policy in force on this node' });
 
-type Key = Exclude<keyof DestinationRule, 'match' | 'topics' | 'selector'>;
+type Key = Exclude<keyof DestinationRule, 'host' | 'match' | 'topics' | 'selector'>;
 
 export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as Required<DestinationRule>;
 export const policyKeys = Object.keys(defaultRule).filter((key) => key !== 'match') as readonly Key[];
@@ -103,9 +103,9 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
       const value = rule?.[key] ?? defaultRule[key];
       return { key, value, text: formatValue(key, value), entry: value === defaultRule[key] ? null : entry };
     });
-  const collected = rules.flatMap((one) => {
-    const { match, topics = [], selector = '' } = one;
-    if (match !== destination || topics.length === 0) return [];
+  const collected = policies.rulesNaming(destination).flatMap((one) => {
+    const { topics = [], selector = '' } = one;
+    if (topics.length === 0) return [];
     const rows = [{ key: 'topics', value: topics, text: topics.join(', '), entry: entryOf(one) }];
     return selector === ''
       ? rows

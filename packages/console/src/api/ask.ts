@@ -1,3 +1,5 @@
+import { withHost } from '../virtual-host.ts';
+
 /** The node refused a request or failed to answer it. The message is the node's own. */
 export class ApiError extends Error {
   /** HTTP status; 0: the node did not answer. */
@@ -60,7 +62,7 @@ async function send(
 ): Promise<{ readonly response: Response; readonly text: string }> {
   const json = method === 'POST' ? { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) } : {};
   try {
-    const response = await fetch(path, { method, signal: AbortSignal.timeout(withinMs), ...json });
+    const response = await fetch(withHost(path), { method, signal: AbortSignal.timeout(withinMs), ...json });
     return { response, text: await response.text() };
   } catch {
     throw new ApiError(silent, 0);

@@ -5,6 +5,7 @@ import type { FiguresEvent } from '@lockstep/admin/types';
 
 import { lateMs, nothing } from './polled-resource.ts';
 import type { ResourceState } from './polled-resource.ts';
+import { withHost } from '../virtual-host.ts';
 
 const toldFigures = signal<ResourceState<FiguresEvent>>(nothing);
 let lateTimer: number | undefined;
@@ -54,7 +55,7 @@ export function subscribeToEvents(onChange: () => void): void {
 
 /** The browser reconnects by itself, except after an HTTP error: then `onFailed` is called. */
 function openStream(onChange: () => void, onFailed: (source: EventSource) => void): EventSource {
-  const source = new EventSource('api/v1/events');
+  const source = new EventSource(withHost('api/v1/events'));
   source.addEventListener('error', () => {
     // For example, the node is still starting.
     if (source.readyState === EventSource.CLOSED) setTimeout(() => onFailed(source), againMs);

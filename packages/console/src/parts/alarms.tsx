@@ -1,13 +1,14 @@
 import type { JSX } from 'preact';
 
 import type { Alarm } from '@lockstep/admin/types';
-import { hasPrefix } from '@lockstep/kernel';
+import { hasHostMark, hasPrefix, hostOf, plainName } from '@lockstep/kernel';
 
 import { timeText } from '../format.ts';
 import { destinationHref } from '../route.ts';
 import { alarmsFeed } from '../standing.ts';
 import { Loaded } from './loaded.tsx';
 import { Sentence } from './sentence.tsx';
+import { hostHref } from '../virtual-host.ts';
 
 /** Shows the alarms of all nodes with their remedies, the most severe first. */
 export function Alarms(): JSX.Element {
@@ -45,7 +46,7 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
         {about !== null && hasPrefix(about) && (
           <>
             {' · '}
-            <a href={destinationHref(about)}>{about}</a>
+            <a href={hasHostMark(about) ? hostHref(hostOf(about), destinationHref(plainName(about))) : destinationHref(about)}>{about}</a>
           </>
         )}
       </small>

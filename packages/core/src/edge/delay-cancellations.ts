@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { isJobQueue } from '@lockstep/kernel';
 import type { BrokerEffect } from '../model/effects.ts';
 import { hasFeature } from '../model/features.ts';
 import { predecessorRefused } from '../model/refusals.ts';
@@ -101,7 +101,7 @@ export class DelayCancellations {
     for (const destination of this.#context.state.queues.keys()) {
       // The queue may be replaced between two steps.
       const messages = (): QueueMessages | undefined => this.#context.state.queues.get(destination)?.list;
-      for (const priority of destination === jobQueue ? [] : (messages()?.priorities ?? [])) {
+      for (const priority of isJobQueue(destination) ? [] : (messages()?.priorities ?? [])) {
         for (let from = 0; from <= through;) {
           const found: number[] = [];
           from = messages()?.list(priority)?.findDelayed(options.wallMs(), from, found) ?? Infinity;

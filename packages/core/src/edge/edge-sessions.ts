@@ -366,7 +366,7 @@ export class EdgeSessions {
         }
         return;
       case 'endDurable':
-        return this.#subscriptions.endDurable(session, step.durableName, token);
+        return this.#subscriptions.endDurable(session, step);
       case 'unsubscribe':
         session.reply(this.#subscriptions.unsubscribe(session, step.subscription, token), null, effects);
     }

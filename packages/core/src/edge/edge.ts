@@ -1,5 +1,5 @@
 import type { DestinationPolicy } from '../model/destination-policy.ts';
-import { bareName, isDurableQueue, queueNamed } from '@lockstep/kernel';
+import { bareName, inHostOf, isDurableQueue, queueNamed } from '@lockstep/kernel';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
@@ -291,7 +291,7 @@ export class Edge {
   needsLiteralName(destination: string): boolean {
     const { options, state } = this.#parts;
     if (!hasFeature(options, 'qualifiedNames')) return true;
-    if (state.declarations.bindingOf(queueNamed(bareName(destination))) === undefined) return true;
+    if (state.declarations.bindingOf(inHostOf(destination, queueNamed(bareName(destination)))) === undefined) return true;
     for (const { queue, topic } of state.declarations.matching(destination))
       if (isDurableQueue(queue) && splitComposite(topic).includes(destination)) return true;
     return false;

@@ -1,4 +1,4 @@
-import { isTopic, jobCommandTopic } from '@lockstep/kernel';
+import { isJobCommandTopic, isTopic } from '@lockstep/kernel';
 import type { NewMessage } from '../model/requests.ts';
 import { isJob } from '../schedule/job.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
@@ -23,7 +23,7 @@ export function isStoredTopic({ declarations, links }: ReplicatedState, topic: s
   const isStored =
     declarations.matching(topic).size > 0 || links.needsStored(topic, message.attributes?.persistence !== 'no');
   // The master must see such a message first, because it may be a command.
-  return isStored && topic !== jobCommandTopic;
+  return isStored && !isJobCommandTopic(topic);
 }
 
 /** Changes whenever `isStoredTopic` may have become true for a message. Never 0. */
@@ -62,7 +62,7 @@ export function splitSends(
         continue;
       }
       const stored =
-        isStoredTopic(state, destination, message) || (i < lastForwardable && destination !== jobCommandTopic);
+        isStoredTopic(state, destination, message) || (i < lastForwardable && !isJobCommandTopic(destination));
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

@@ -1,4 +1,4 @@
-import { durableQueueName, isTopic } from '@lockstep/kernel';
+import { defaultHost, durableQueueName, inHost, isTopic } from '@lockstep/kernel';
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { consumerDeclaration } from '../model/declarations.ts';
@@ -46,9 +46,9 @@ export class SessionSubscriptions {
    * Requests a client-id, which is answered by the master. The rest of the node handles it as a subscription that never
    * receives a message.
    */
-  claim(session: EdgeSession, { token, clientId, login, isGuest }: Extract<Request, { type: 'claim' }>): void {
+  claim(session: EdgeSession, { token, clientId, login, isGuest, host = defaultHost }: Extract<Request, { type: 'claim' }>): void {
     const consumerRequest = {
-      destination: clientDestination(clientId, isGuest),
+      destination: inHost(host, clientDestination(clientId, isGuest)),
       prefetchMessages: 1,
       prefetchBytes: 1,
       attributes: ownerAttributes(login),
@@ -181,8 +181,8 @@ export class SessionSubscriptions {
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */
-  endDurable(session: EdgeSession, name: string, token: number): void {
-    const queue = durableQueueName(name);
+  endDurable(session: EdgeSession, { token, durableName, host = defaultHost }: Extract<Request, { type: 'endDurable' }>): void {
+    const queue = inHost(host, durableQueueName(durableName));
     this.#parts.unbindings.request(queue, this.#parts.state.declarations.get(queue), { session, token });
   }
 

@@ -62,21 +62,21 @@ export class JobCorrection {
   }
 
   /** Adds the jobs that are running to `held`. */
-  *steps(step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+  *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
     for (let from = 0; ;) {
-      const jobs = this.#find(from, step);
+      const jobs = this.#find(queue, from, step);
       if (jobs.length === 0) return;
       this.#records.request(jobs);
       for (const job of jobs) {
-        while (!this.correct(job, step, held)) yield 'later';
+        while (!this.correct(queue, job, step, held)) yield 'later';
         yield 'on';
       }
       from = jobs.at(-1)! + 1;
     }
   }
 
-  #find(from: number, step: TimeStep): readonly LogPosition[] {
-    const list = this.#context.state.queues.get(jobQueue)?.list;
+  #find(queue: string, from: number, step: TimeStep): readonly LogPosition[] {
+    const list = this.#context.state.queues.get(queue)?.list;
     const jobs: LogPosition[] = [];
     for (let next = from; jobs.length < jobsPerRead && list?.findFrom(next) === true; next = list.position + 1) {
       if (list.position > step.through) break;
@@ -86,13 +86,13 @@ export class JobCorrection {
   }
 
   /** False: its record must be read first, or the log does not accept commands at present. */
-  correct(job: LogPosition, step: TimeStep, held: HeldMessage[]): boolean {
+  correct(queue: string, job: LogPosition, step: TimeStep, held: HeldMessage[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
-    const list = state.queues.get(jobQueue)?.list;
+    const list = state.queues.get(queue)?.list;
     if (list?.find(job) !== true) return true;
     const dueMs = list.notBeforeMs;
     if (list.holder !== 0) {
-      held.push({ queue: jobQueue, position: job, notBeforeMs: dueMs });
+      held.push({ queue, position: job, notBeforeMs: dueMs });
       return true;
     }
     const record = this.#records.take(job);
@@ -101,9 +101,9 @@ export class JobCorrection {
       return false;
     }
     const command = record === undefined ? postponed(job, dueMs + step.byMs) : this.#command(job, record, dueMs, step);
-    if (!dispatcher.startSettlement(null, jobQueue, job)) return true;
+    if (!dispatcher.startSettlement(null, queue, job)) return true;
     if (proposer.propose([command]) === null) {
-      dispatcher.cancelSettlement(jobQueue, job);
+      dispatcher.cancelSettlement(queue, job);
       return false;
     }
     return true;

@@ -1,3 +1,4 @@
+import { defaultHost } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { writeForgetQueue, writeMoveMessages, writePauseQueue } from '../model/commands/queue-admin.ts';
 import type { HolderDetails } from '../model/status.ts';
@@ -122,8 +123,8 @@ export class QueueAdmin {
   }
 
   /** Removes scheduled jobs (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
-  removeJobs(jobs: readonly number[] | 'all'): JobRemoval {
-    return new JobRemoval(jobs, this.#context);
+  removeJobs(jobs: readonly number[] | 'all', host: string = defaultHost): JobRemoval {
+    return new JobRemoval(host, jobs, this.#context);
   }
 
   /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */

@@ -30,7 +30,8 @@ export class Schedules implements ConsumerNode {
   readonly node = '';
   readonly isAttached = true;
   readonly #context: MasterContext;
-  #consumer: DispatchConsumer | null = null;
+  /** By the queue of jobs. Each virtual host has its own, so that jobs that must wait hold back no other host. */
+  readonly #consumers = new Map<string, DispatchConsumer>();
   #due: number[] = [];
   readonly #cache = new RecordCache(runningBytesMax);
   readonly #requested = new Set<number>();
@@ -46,7 +47,7 @@ export class Schedules implements ConsumerNode {
 
   /** See `ReplicatedState.onRareChange` for the first job. */
   get hasWork(): boolean {
-    return this.#consumer === null ? this.#context.state.queues.has(jobQueue) : this.#due.length > 0;
+    return this.#due.length > 0 || this.#consumers.size < this.#context.state.messages.directory.jobQueues.size;
   }
 
   flush(mayDispatch: boolean): void {
@@ -57,15 +58,16 @@ export class Schedules implements ConsumerNode {
 
   #subscribe(): void {
     const { state, dispatcher } = this.#context;
-    if (this.#consumer !== null || !state.queues.has(jobQueue)) return;
-    const request = {
-      consumer: 0,
-      destination: jobQueue,
-      prefetchMessages: runningJobsMax,
-      prefetchBytes: runningBytesMax,
-    };
-    this.#consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
-    this.#consumer.queue.setServed(this.#consumer, true);
+    const { jobQueues } = state.messages.directory;
+    if (this.#consumers.size === jobQueues.size) return;
+    for (const { name: destination } of jobQueues) {
+      if (this.#consumers.has(destination)) continue;
+      const limits = { prefetchMessages: runningJobsMax, prefetchBytes: runningBytesMax };
+      const request = { consumer: this.#consumers.size, destination, ...limits };
+      const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
+      consumer.queue.setServed(consumer, true);
+      this.#consumers.set(destination, consumer);
+    }
   }
 
   /** Call after messages were dispatched. */
@@ -87,13 +89,13 @@ export class Schedules implements ConsumerNode {
   #runJob(position: LogPosition): boolean {
     const { state, options } = this.#context;
     const { records } = options;
-    const list = state.queues.get(jobQueue)?.list;
-    if (list?.find(position) !== true) {
+    const queue = state.messages.directory.findJob(position);
+    if (queue === undefined) {
       // The job was removed.
       this.#cache.delete(position);
       return true;
     }
-    const dueMs = list.notBeforeMs;
+    const dueMs = queue.list.notBeforeMs;
     const record = records.payload(position) ?? this.#cache.get(position);
     if (record === undefined) {
       if (!this.#requested.has(position)) records.read([position]);
@@ -103,7 +105,7 @@ export class Schedules implements ConsumerNode {
     // An unreadable job stays until the next master, which may be able to read it.
     if (record === null) return true;
     const command = this.#command(position, record, dueMs);
-    if (command === null || !this.#propose(position, command)) return false;
+    if (command === null || !this.#propose(queue.name, position, command)) return false;
     this.#cache.delete(position);
     return true;
   }
@@ -133,6 +135,7 @@ export class Schedules implements ConsumerNode {
     writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
     const command = out.view(0, out.length);
     if (limits.refusalOf(command, { messages: 0, bytes: 0, queues: new Map() }) !== null) return null;
+    if (limits.refusalOfHost(sentTo, 0) !== null) return null;
     if (topic !== null) router.reportMissed();
     return command;
   }
@@ -146,12 +149,12 @@ export class Schedules implements ConsumerNode {
     return withTimestamp(sent, nowMs, Math.min(...lifetimes));
   }
 
-  #propose(position: number, command: Uint8Array): boolean {
+  #propose(queue: string, position: number, command: Uint8Array): boolean {
     const { dispatcher, proposer } = this.#context;
     // The job is being removed.
-    if (!dispatcher.startSettlement(this.#consumer, jobQueue, position)) return true;
+    if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) return true;
     if (proposer.propose([command]) === null) {
-      dispatcher.cancelSettlement(jobQueue, position);
+      dispatcher.cancelSettlement(queue, position);
       return false;
     }
     return true;

@@ -1,4 +1,4 @@
-import { isReadableLength } from '@lockstep/kernel';
+import { hasHostMark, hostOf, isReadableLength } from '@lockstep/kernel';
 import { isTakeOver } from '../model/commands/format.ts';
 import { isProposedByNode } from '../model/commands/streamed.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -8,7 +8,7 @@ import type { ReplicatedState } from '../state/replicated-state.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
-import { badDestination, storeFull, tooLarge } from '../model/refusals.ts';
+import { badDestination, queueFull, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
@@ -110,7 +110,15 @@ export class StoreLimits {
     if (!isReadableLength(message.destination)) return { ...badDestination(message.destination), code: 'too-large' };
     const before = { messages: 0, bytes: 0, queues: new Map() };
     const full = this.#options.hasQueueLimits() ? this.#queues.refusalOfReceived(message) : null;
-    return full ?? this.refusalFor(message, before);
+    return full ?? this.refusalOfHost(message.destination, message.size) ?? this.refusalFor(message, before);
+  }
+
+  /** Checks `maxBytes` of a virtual host for links and jobs. Sessions check it for their SENDs. */
+  refusalOfHost(destination: string, size: number): Refusal | null {
+    if (!hasHostMark(destination)) return null;
+    const host = hostOf(destination);
+    const isFull = this.#state.messages.directory.usageOf(host).bytes + size > this.#options.hostBytesMax(host);
+    return isFull ? queueFull(destination, 'its virtual host has reached maxBytes') : null;
   }
 
   /** See `QueueLimits.countFree`. */

@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { isJobQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../model/commands/encoder.ts';
 import { priorityMax } from '../model/attributes.ts';
@@ -59,7 +59,7 @@ export class TimeCorrection {
     let held: HeldMessage[] = [];
     for (const queue of [...state.queues.values()]) {
       while (!attachments.canDispatch(queue.name)) yield 'later';
-      if (queue.name === jobQueue) yield* this.#jobs.steps(step, held);
+      if (isJobQueue(queue.name)) yield* this.#jobs.steps(queue.name, step, held);
       else
         for (let priority = priorityMax; priority >= 0; priority--)
           if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step, held);
@@ -80,7 +80,7 @@ export class TimeCorrection {
   /** False: it must be tried again. A job that is still running is added to `held`. */
   #correctReleased({ queue, position, notBeforeMs }: HeldMessage, step: TimeStep, held: HeldMessage[]): boolean {
     const { state, now } = this.#context;
-    if (queue === jobQueue) return this.#jobs.correct(position, { ...step, fromMs: now() - step.byMs }, held);
+    if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...step, fromMs: now() - step.byMs }, held);
     const list = state.queues.get(queue)?.list;
     // A message that was returned with a delay has the new time.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;

@@ -1,4 +1,4 @@
-import { virtualTopicOf } from '@lockstep/kernel';
+import { hasHostMark, virtualTopicOf } from '@lockstep/kernel';
 import { hasInnerMultiLevelWildcard } from '../model/destinations/destination-pattern.ts';
 import type { Queue } from '../state/queue.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -21,6 +21,7 @@ export class TopicCollectors {
   #isOutdated = true;
   /** Collectors wait for the feature level. A new broker reaches it just after its start. */
   #waitsForLevel = false;
+  #needed: 'collectorsAndExpiry' | 'virtualHosts' = 'collectorsAndExpiry';
   /** The key of the last change. */
   #lastChanged = '';
   /** Queues of virtual topics that wait for their binding. */
@@ -52,7 +53,7 @@ export class TopicCollectors {
 
   /** Continues the changes. False: the log lacks some of them, and topic messages must wait. */
   update(): boolean {
-    if (this.#waitsForLevel && hasFeature(this.#ports.options, 'collectorsAndExpiry')) this.invalidate();
+    if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.invalidate();
     return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
   }
 
@@ -87,7 +88,9 @@ export class TopicCollectors {
       const collector: Declaration = { kind: 'collector', queue, topic, selector };
       wanted.set(declarationKey(collector), collector);
     }
-    const hasLevel = hasFeature(this.#ports.options, 'collectorsAndExpiry');
+    const isHosted = [...wanted.values()].some(({ queue }) => hasHostMark(queue));
+    this.#needed = isHosted ? 'virtualHosts' : 'collectorsAndExpiry';
+    const hasLevel = hasFeature(this.#ports.options, this.#needed);
     this.#waitsForLevel = !hasLevel && wanted.size > 0;
     if (!hasLevel) {
       if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.invalidate());

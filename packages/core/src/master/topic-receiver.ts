@@ -1,4 +1,4 @@
-import { isTopic, jobCommandTopic } from '@lockstep/kernel';
+import { hostOf, isJobCommandTopic, isTopic } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { writePublished } from '../model/commands/topics.ts';
@@ -185,7 +185,7 @@ export class TopicReceiver {
       if (!distribution.isConfirmed) distribution.add(publication);
       return 'done';
     }
-    if (destination === jobCommandTopic) {
+    if (isJobCommandTopic(destination)) {
       const removal = this.#removalOf(publish);
       if (removal !== null) return removal.advance() ? 'done' : null;
     }
@@ -236,7 +236,7 @@ export class TopicReceiver {
     let removal = this.#jobRemovals.get(publish);
     if (removal !== undefined) return removal;
     const jobs = this.#context.options.jobsEndedBy(publish.message);
-    removal = jobs === null ? null : new JobRemoval(jobs, this.#context);
+    removal = jobs === null ? null : new JobRemoval(hostOf(publish.destination), jobs, this.#context);
     this.#jobRemovals.set(publish, removal);
     return removal;
   }

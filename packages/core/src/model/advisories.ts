@@ -1,4 +1,4 @@
-import { advisoryTopicName } from '@lockstep/kernel';
+import { advisoryTopicName, defaultHost, hostOf, inHost } from '@lockstep/kernel';
 
 /** The kinds of ActiveMQ's advisories, which form the third part of an advisory topic's name. */
 export type AdvisoryKind =
@@ -26,6 +26,8 @@ export interface AdvisoryEvent {
   readonly kind: AdvisoryKind;
   /** The destination concerned, such as `/queue/N`; null: none. */
   readonly destination: string | null;
+  /** The virtual host of an event without a destination; absent: the default one. */
+  readonly host?: string;
   /** Further fields of the advisory's body. */
   readonly details: Readonly<Record<string, string | number | boolean | null>>;
 }
@@ -48,7 +50,8 @@ const kindsWithDestination: ReadonlySet<AdvisoryKind> = new Set([
   'FULL',
 ]);
 
-/** Returns the topic of an advisory. */
-export function advisoryTopic({ kind, destination }: Pick<AdvisoryEvent, 'kind' | 'destination'>): string {
-  return advisoryTopicName(kind, kindsWithDestination.has(kind) ? destination : null);
+/** Returns the topic of an advisory, in the virtual host that it concerns. */
+export function advisoryTopic({ kind, destination, host = defaultHost }: Pick<AdvisoryEvent, 'kind' | 'destination' | 'host'>): string {
+  const topic = advisoryTopicName(kind, kindsWithDestination.has(kind) ? destination : null);
+  return inHost(destination === null ? host : hostOf(destination), topic);
 }

@@ -1,4 +1,4 @@
-import { sharedDeadLetterQueue } from '@lockstep/kernel';
+import { hasHostMark, inHostOf, sharedDeadLetterQueue } from '@lockstep/kernel';
 
 /**
  * The configured policy of a destination. Decisions for all replicas use the master's policy, and the log stores their
@@ -78,3 +78,9 @@ export const defaultPolicy: DestinationPolicy = {
   whenSlow: 'disconnect',
   sharesDurable: false,
 };
+
+/** `defaultPolicy` with the dead letter queue of the destination's virtual host. */
+export function defaultPolicyOf(destination: string): DestinationPolicy {
+  if (!hasHostMark(destination)) return defaultPolicy;
+  return { ...defaultPolicy, deadLetterQueue: inHostOf(destination, sharedDeadLetterQueue) };
+}

@@ -37,6 +37,8 @@ export const featureLevels = {
   issuerKeys: 5,
   /** The settings have `exchanges`, and links can include them. */
   exchanges: 5,
+  /** The settings have `virtualHosts`, and names have their host in their kind. */
+  virtualHosts: 5,
   /** Policies have the keys and values that select the behaviour of other brokers. */
   foreignPolicies: 5,
   /** Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there. */

@@ -2,7 +2,7 @@ import { encodeText } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
 import type { Advisory } from './advisories.ts';
 import type { NewMessage } from './requests.ts';
-import { defaultPolicy } from './destination-policy.ts';
+import { defaultPolicyOf } from './destination-policy.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
 import type { Collector } from './declarations.ts';
 import type { MessageFilter } from './message-filter.ts';
@@ -38,6 +38,8 @@ export interface BrokerOptions {
   readonly mayRead: (session: SessionId, queue: string) => boolean;
   /** True if any queue may have a limit (`messagesMax`, `bytesMax`); otherwise limits are not checked. */
   readonly hasQueueLimits: () => boolean;
+  /** Returns `maxBytes` of a virtual host; Infinity: it has no limit. */
+  readonly hostBytesMax: (host: string) => number;
   /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
   readonly deletesIdleQueues: () => boolean;
   /**
@@ -101,10 +103,11 @@ export const defaultBrokerOptions: BrokerOptions = {
   monotonicMs: () => 0,
   featureLevel: () => Infinity,
   checksInvariants: true,
-  policyOf: () => defaultPolicy,
+  policyOf: defaultPolicyOf,
   collectors: () => [],
   mayRead: () => true,
   hasQueueLimits: () => false,
+  hostBytesMax: () => Infinity,
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   jobsEndedBy: () => null,

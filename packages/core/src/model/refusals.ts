@@ -1,3 +1,4 @@
+import { plainName } from '@lockstep/kernel';
 import { parseClientDestination } from './destinations/client-id.ts';
 import { withoutRoute } from './destinations/topic-route.ts';
 import type { Refusal } from './requests.ts';
@@ -30,7 +31,7 @@ const nameLengthMax = 60;
 
 /** Shortens a destination name, which clients choose, so that the text stays below 150 bytes. */
 function shortenName(destination: string): string {
-  const printable = withoutRoute(destination).replace(/[^\x21-\x7e]/g, '?');
+  const printable = plainName(withoutRoute(destination)).replace(/[^\x21-\x7e]/g, '?');
   return printable.length <= nameLengthMax ? printable : `${printable.slice(0, nameLengthMax - 3)}...`;
 }
 

@@ -106,7 +106,7 @@ export type Request =
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */
-  | { readonly type: 'endDurable'; readonly session: SessionId; readonly token: number; readonly durableName: string }
+  | { readonly type: 'endDurable'; readonly session: SessionId; readonly token: number; readonly durableName: string; readonly host?: string }
   /**
    * Messages that the subscription no longer holds (already settled, or delivered to another consumer) are ignored.
    * `canWait`: the client has not asked for a receipt.
@@ -163,6 +163,8 @@ export type Request =
       readonly clientId: string;
       readonly login?: string;
       readonly isGuest?: boolean;
+      /** The virtual host, here and in `endDurable`; absent: the default one. */
+      readonly host?: string;
     }
   /** Confirms that the session's client is still connected, in reply to `contested`. */
   | { readonly type: 'confirmClient'; readonly session: SessionId }

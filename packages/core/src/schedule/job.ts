@@ -1,4 +1,4 @@
-import { isTopic, jobQueue } from '@lockstep/kernel';
+import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
@@ -21,6 +21,7 @@ export function isJob(destination: string, attributes: MessageAttributes | null)
  */
 export function addJob(
   messages: MessageStore,
+  destination: string,
   position: number,
   size: number,
   timestampMs: number,
@@ -28,13 +29,13 @@ export function addJob(
 ): void {
   const isLater = schedule !== null && schedule.cron === '';
   const traits = isLater ? { ...noTraits, notBeforeMs: timestampMs + schedule.delayMs } : null;
-  messages.add(messages.queue(jobQueue), defaultPriority, position, size, 0, traits);
+  messages.add(messages.queue(inHostOf(destination, jobQueue)), defaultPriority, position, size, 0, traits);
 }
 
 /** Sets the next due time of a job after a run; 0: the job ends. False: the job does not exist any more. */
 export function advanceJob(messages: MessageStore, position: number, nextMs: number): boolean {
-  const queue = messages.queues.get(jobQueue);
-  if (queue === undefined || !queue.list.find(position)) return false;
+  const queue = messages.directory.findJob(position);
+  if (queue === undefined) return false;
   if (nextMs === 0) messages.dropFound(queue, null);
   else {
     queue.list.setNotBefore(nextMs);

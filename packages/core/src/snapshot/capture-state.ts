@@ -31,7 +31,7 @@ export interface CapturedState {
   readonly applied: number;
   readonly mastershipStart: MastershipStart;
   readonly duplicateLimits: DuplicateLimits;
-  readonly duplicateIds: CapturedDuplicateIds;
+  readonly duplicateIds: readonly CapturedDuplicateIds[];
   /** In no particular order. */
   readonly declarations: readonly Stored[];
   readonly links: ReturnType<typeof captureLinkState>;

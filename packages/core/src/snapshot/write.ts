@@ -55,7 +55,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
   *[Symbol.iterator](): Generator<Uint8Array, void, undefined> {
     this.#writeHead();
     for (const revision of this.#capture.settings) yield* this.#settings(revision);
-    yield* this.#duplicateIds(this.#capture.duplicateIds);
+    for (const ofHost of this.#capture.duplicateIds) yield* this.#duplicateIds(ofHost);
     const declarations = [...this.#capture.declarations].sort((a, b) => a.position - b.position);
     yield* this.#runs(sectionType.declarations, declarations, (stored) => {
       this.#section.number(stored.position);

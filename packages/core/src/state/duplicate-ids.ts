@@ -1,3 +1,5 @@
+import { compareNames, hostOf } from '@lockstep/kernel';
+
 /** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
 export const committedTopicIdsMax = 20_000;
 
@@ -34,14 +36,22 @@ export interface CapturedDuplicateIds {
 /** Length of each chunk but the last. */
 export const chunkLength = 512;
 
-/** Duplicate ids of the last stored messages, oldest first. Part of the replicated state. */
+/** The ids of one virtual host, oldest first. */
+interface HostIds {
+  /** Chunks are append-only, so that snapshots can share them. */
+  readonly chunks: StoredDuplicateId[][];
+  head: number;
+  length: number;
+}
+
+/**
+ * Duplicate ids of the last stored messages. Part of the replicated state. The limit applies to each virtual host, so
+ * that none displaces the ids of another.
+ */
 export class DuplicateIds {
   #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
   readonly #byKey = new Map<string, StoredDuplicateId>();
-  /** Chunks are append-only, so that snapshots can share them. */
-  #chunks: StoredDuplicateId[][] = [[]];
-  #head = 0;
-  #length = 0;
+  readonly #byHost = new Map<string, HostIds>();
 
   get limits(): DuplicateLimits {
     return this.#limits;
@@ -57,8 +67,8 @@ export class DuplicateIds {
     const { idsMax } = this.#limits;
     if (idsMax === 0) return true;
     if (this.isDuplicate(known)) return false;
-    this.append(known);
-    while (this.#length > idsMax) this.#forgetOldest();
+    const ids = this.#add(known);
+    while (ids.length > idsMax) this.#forgetOldest(ids);
     return true;
   }
 
@@ -71,31 +81,36 @@ export class DuplicateIds {
 
   /** Appends an id from a snapshot, in the snapshot's order. */
   append(known: StoredDuplicateId): void {
-    let last = this.#chunks[this.#chunks.length - 1]!;
-    if (last.length === chunkLength) {
-      last = [];
-      this.#chunks.push(last);
-    }
-    last.push(known);
-    this.#length++;
+    this.#add(known);
+  }
+
+  /** Returns the ids of each virtual host, in the order of the hosts' names. */
+  capture(): readonly CapturedDuplicateIds[] {
+    return [...this.#byHost]
+      .sort(([one], [other]) => compareNames(one, other))
+      .map(([, { chunks, head, length }]) => ({ chunks: chunks.slice(), head, length }));
+  }
+
+  #add(known: StoredDuplicateId): HostIds {
+    const host = hostOf(known.destination);
+    let ids = this.#byHost.get(host);
+    if (ids === undefined) this.#byHost.set(host, (ids = { chunks: [], head: 0, length: 0 }));
+    if ((ids.chunks.at(-1)?.length ?? chunkLength) === chunkLength) ids.chunks.push([]);
+    ids.chunks.at(-1)!.push(known);
+    ids.length++;
     this.#byKey.set(duplicateKey(known), known);
+    return ids;
   }
 
-  capture(): CapturedDuplicateIds {
-    return { chunks: this.#chunks.slice(), head: this.#head, length: this.#length };
-  }
-
-  #forgetOldest(): void {
-    const first = this.#chunks[0]!;
-    const known = first[this.#head++]!;
-    this.#length--;
+  #forgetOldest(ids: HostIds): void {
+    const known = ids.chunks[0]![ids.head++]!;
+    ids.length--;
     const key = duplicateKey(known);
     // The id may have been used again since.
     if (this.#byKey.get(key) === known) this.#byKey.delete(key);
-    if (this.#head < chunkLength) return;
-    this.#head = 0;
-    this.#chunks.shift();
-    if (this.#chunks.length === 0) this.#chunks.push([]);
+    if (ids.head < chunkLength) return;
+    ids.head = 0;
+    ids.chunks.shift();
   }
 }
 

@@ -1,4 +1,4 @@
-import { isTopicBacklog, jobQueue } from '@lockstep/kernel';
+import { isJobQueue, isTopicBacklog } from '@lockstep/kernel';
 import { BoundSeries } from '../links/bound-series.ts';
 import { renumberedFrom } from '../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
@@ -244,7 +244,7 @@ export class LinkRecovery {
   /** Marks the messages that an entry at that position may have bound as redelivered. */
   #markQueued(before: number): void {
     for (const [name, { list }] of this.#state.queues) {
-      if (isTopicBacklog(name) || name === jobQueue) continue;
+      if (isTopicBacklog(name) || isJobQueue(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;
         list.setReturned();

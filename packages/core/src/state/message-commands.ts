@@ -48,7 +48,7 @@ export class MessageCommands {
     const priority = attributes?.priority ?? defaultPriority;
     const size = readContentSize(input);
     if (attributes !== null && isJob(destination, attributes)) {
-      addJob(state.messages, position, size, timestampMs, attributes);
+      addJob(state.messages, destination, position, size, timestampMs, attributes);
       state.messages.retain(position);
       return;
     }
@@ -142,7 +142,7 @@ export class MessageCommands {
     const { destination, position, size, timestampMs, attributes } = part;
     const { messages } = this.#state;
     if (attributes !== null && isJob(destination, attributes))
-      return addJob(messages, position, size, timestampMs, attributes);
+      return addJob(messages, destination, position, size, timestampMs, attributes);
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
     if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits)) return;

@@ -1,6 +1,8 @@
+import { defaultHost, hostOf, isJobQueue } from '@lockstep/kernel';
 import type { Epochs } from './message-list.ts';
 import { Queue } from './queue.ts';
 import { TrafficTime } from './queue-traffic.ts';
+import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
 
 /**
  * From this number of queue objects on, empty ones are removed; below, they are kept for their next message. Not part
@@ -18,6 +20,8 @@ export class QueueDirectory {
   readonly #epochs: Epochs;
   readonly #onCreated: () => void;
   readonly #byName = new Map<string, Queue>();
+  readonly #jobQueues = new Set<Queue>();
+  readonly #usage = new Map<string, MessageAmount>();
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
@@ -37,11 +41,38 @@ export class QueueDirectory {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
-    const queue = new Queue(name, this.#epochs, this.trafficTime);
+    const queue = new Queue(name, this.#epochs, this.trafficTime, this.#usageFor(hostOf(name)));
+    if (isJobQueue(name)) this.#jobQueues.add(queue);
     this.#byName.set(name, queue);
     this.#onCreated();
     this.watcher?.changed(name, 'created');
     return queue;
+  }
+
+  /** The queues of jobs, one for each virtual host that has had some. */
+  get jobQueues(): ReadonlySet<Queue> {
+    return this.#jobQueues;
+  }
+
+  /** Returns the queue of the job at that position. Its list has then found the job. */
+  findJob(position: number): Queue | undefined {
+    for (const queue of this.#jobQueues) if (queue.list.find(position)) return queue;
+    return undefined;
+  }
+
+  /** The sums over the queues of a virtual host. They are derived from the queues, and not stored. */
+  usageOf(host: string): Readonly<MessageAmount> {
+    return this.#usage.get(host) ?? { messages: 0, bytes: 0 };
+  }
+
+  get hasHostedMessages(): boolean {
+    return [...this.#usage].some(([host, { messages }]) => host !== defaultHost && messages > 0);
+  }
+
+  #usageFor(host: string): MessageAmount {
+    const usage = this.#usage.get(host) ?? { messages: 0, bytes: 0 };
+    this.#usage.set(host, usage);
+    return usage;
   }
 
   /** Removes the queue object unless it is still in use. */
@@ -49,8 +80,9 @@ export class QueueDirectory {
     if (this.#dropIfIdle(queue)) this.watcher?.changed(queue.name, 'destroyed');
   }
 
-  #dropIfIdle({ name, list, listener, paused }: Queue): boolean {
-    return list.length === 0 && listener === null && !paused && this.#byName.delete(name);
+  #dropIfIdle(queue: Queue): boolean {
+    const { name, list, listener, paused } = queue;
+    return list.length === 0 && listener === null && !paused && !this.#jobQueues.has(queue) && this.#byName.delete(name);
   }
 
   #dropIdle(): void {

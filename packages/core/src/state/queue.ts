@@ -8,6 +8,7 @@ import type { MessageTraits } from './message-traits.ts';
 import { QueueMessages } from './queue-messages.ts';
 import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
+import type { MessageAmount } from '../model/destinations/queue-amounts.ts';
 
 /**
  * Notifies the dispatcher of a queue's changes, on the master alone. Each call except `onAdded` and
@@ -49,10 +50,13 @@ export class Queue {
   suspectBelow = 0;
   /** True if an operator has paused the delivery of its messages. */
   paused = false;
+  /** Shared by all queues of its virtual host. */
+  readonly #hostUsage: MessageAmount;
   #bytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 
-  constructor(name: string, epochs: Epochs, time: TrafficTime) {
+  constructor(name: string, epochs: Epochs, time: TrafficTime, hostUsage: MessageAmount) {
+    this.#hostUsage = hostUsage;
     this.name = name;
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
@@ -86,6 +90,8 @@ export class Queue {
     this.list.insert(priority, position, size, counts, traits);
     this.traffic.countAdded();
     this.#bytes += size;
+    this.#hostUsage.messages++;
+    this.#hostUsage.bytes += size;
     this.listener?.onAdded(priority, position);
   }
 
@@ -98,7 +104,10 @@ export class Queue {
       assert(this.list.position === position, 'a listener has searched the list before a removal');
     }
     this.traffic.countRemoved(reason);
-    this.#bytes -= this.list.found.size;
+    const { size } = this.list.found;
+    this.#bytes -= size;
+    this.#hostUsage.messages--;
+    this.#hostUsage.bytes -= size;
     this.list.removeFound();
   }
 

@@ -1,4 +1,4 @@
-import { homeBrokerOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import { homeBrokerOf, inHostOf, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget } from '../links/forwarded-message.ts';
 import type { BoundSeries } from '../links/bound-series.ts';
@@ -146,7 +146,7 @@ export class ReplicatedLinkState {
     if (this.#interestCount === 0) return noBrokers;
     if (!isTemporary(destination)) return this.interests.brokersFor(destination);
     const home = homeBrokerOf(destination);
-    return this.interests.get(temporaryDestinationDemand, home) === undefined ? noBrokers : [home];
+    return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined ? noBrokers : [home];
   }
 
   setInterest({ destination, broker, interest }: InterestChange): void {

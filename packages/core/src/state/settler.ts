@@ -1,4 +1,4 @@
-import { assert, jobQueue } from '@lockstep/kernel';
+import { assert, isJobQueue } from '@lockstep/kernel';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { outcomeCode } from '../model/commands/format.ts';
@@ -71,7 +71,7 @@ export class Settler implements SettlementSink {
       this.#messages.counts.change(0);
       queue.list.setReturned();
       queue.listener?.onRequeued();
-    } else if (this.#removal !== null) this.#messages.dropFound(queue, queue.name === jobQueue ? null : this.#removal);
+    } else if (this.#removal !== null) this.#messages.dropFound(queue, isJobQueue(queue.name) ? null : this.#removal);
     else if (this.#outcome === outcomeCode.lose) queue.list.found.countLostConnection();
     else this.#countDelivery(queue);
   }

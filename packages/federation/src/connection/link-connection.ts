@@ -1,3 +1,4 @@
+import { decodeText } from '@lockstep/kernel';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
@@ -32,6 +33,8 @@ export interface LinkConnectionEvents {
   /** More frames are waiting. Call `pull` after other work has had its turn; the connection is paused until then. */
   more(): void;
   message(message: LinkMessage<ForwardedMessage>): void;
+  /** If present, the first frame comes from the slave that relays the connection, and names its virtual host. */
+  readonly relayed?: ((host: string) => void) | undefined;
   /**
    * The last call, made once, and not after `close`. `refused`: the number of the transfer that the remote broker could
    * not read.
@@ -51,6 +54,7 @@ export class LinkConnection {
   readonly #writer: FrameWriter;
   #beats: LinkHeartBeats | null = null;
   #isOver = false;
+  #hasHost = false;
   /** Frames wait for `pull`. */
   #isWaiting = false;
 
@@ -152,6 +156,10 @@ export class LinkConnection {
   }
 
   #handleFrame(frame: Frame): void {
+    if (this.#events.relayed !== undefined && !this.#hasHost) {
+      this.#hasHost = true;
+      return this.#events.relayed(decodeText(frame.body));
+    }
     if (frame.command === 'ERROR') {
       const refused = Number(frame.header('receipt-id') ?? NaN);
       const text = frame.header('message');

@@ -1,5 +1,5 @@
 import { DestinationPattern, hasWildcard } from '@lockstep/core';
-import { isTemporary } from '@lockstep/kernel';
+import { defaultHost, hostOf, isTemporary, plainName } from '@lockstep/kernel';
 
 export interface LinkFilterOptions {
   /**
@@ -13,12 +13,14 @@ export interface LinkFilterOptions {
 
 /** Decides which destinations may use a link, in either direction. */
 export class LinkFilter {
+  readonly host: string;
   readonly #include: readonly DestinationPattern[];
   readonly #exclude: readonly DestinationPattern[];
   readonly #included: readonly string[];
 
-  /** Ignores invalid patterns; the configuration rejects them earlier. */
-  constructor({ include, exclude }: LinkFilterOptions) {
+  /** The patterns are plain, and invalid ones are ignored. Only destinations of `host` pass. */
+  constructor({ include, exclude }: LinkFilterOptions, host: string = defaultHost) {
+    this.host = host;
     const parse = (texts: readonly string[]): readonly DestinationPattern[] =>
       texts.map((text) => DestinationPattern.parse(text)).filter((pattern) => pattern !== undefined);
     this.#include = parse(include);
@@ -27,14 +29,16 @@ export class LinkFilter {
   }
 
   /** A pattern passes if some of its destinations do. Each message is checked again by its own destination. */
-  passes(destination: string): boolean {
+  passes(canonical: string): boolean {
+    if (hostOf(canonical) !== this.host) return false;
+    const destination = plainName(canonical);
     if (this.#exclude.some((pattern) => pattern.covers(destination))) return false;
     if (this.#include.length === 0 || isTemporary(destination)) return true;
     return this.#include.some((pattern) => pattern.overlaps(destination));
   }
 
   /**
-   * The names and patterns within `destination` whose messages all pass. A pattern is left out if some of its
+   * The plain names and patterns within `destination` whose messages all pass. A pattern is left out if some of its
    * destinations are excluded, or if it only partly overlaps with an included pattern, because no name or pattern
    * describes the rest.
    */

@@ -1,5 +1,5 @@
 import type { DemandStamp, LocalDemand } from '@lockstep/core';
-import { assert, isNamedTopic, temporaryDestinationDemand } from '@lockstep/kernel';
+import { assert, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
@@ -37,7 +37,7 @@ export interface DemandChange {
 const endedMax = 1000;
 
 export const isTopicDemand = (destination: string): boolean =>
-  isNamedTopic(destination) || destination === temporaryDestinationDemand;
+  isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
 
 /**
  * The demand of all brokers in the network, as their neighbours announce it. It is held in the master's memory only.

@@ -57,7 +57,7 @@ export class Link<M> implements LinkCapacity {
     this.#options = options;
     this.#downSinceMs = this.#nowMs = nowMs;
     const { statics: include } = options;
-    this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] });
+    this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
     this.#refusedDestinations = new RefusedDestinations(options.refusalPause);
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;

@@ -1,5 +1,5 @@
 import type { ForwardedMessage, LinkPort, LinkedBroker, RemoteBacklog, TopicForward } from '@lockstep/core';
-import { assert, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
+import { allQueues, assert, defaultHost, inHost, isTemporary, temporaryDestinationDemand } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { NetworkDemand, isTopicDemand } from '../demand/network-demand.ts';
@@ -25,6 +25,8 @@ import { TopicForwards } from './topic-forwards.ts';
 
 /** Interval in milliseconds between attempts while the log accepts no proposals. */
 const retryMs = 100;
+
+const temporaryDemand = { credit: null, durable: false, selectors: null };
 
 export interface MasterLinksOptions extends BrokerLinksOptions {
   /** This logical broker's id. */
@@ -87,7 +89,7 @@ export class MasterLinks {
     this.#forwards = new TopicForwards(this.#router, this.#links);
     this.#away = new AwayBrokers(port, this.#links, demand, this.#interests, this.#forwards);
     this.#updateLocalDemand();
-    demand.setDemand(temporaryDestinationDemand, { credit: null, durable: false, selectors: null });
+    demand.setDemand(temporaryDestinationDemand, temporaryDemand);
     for (const topic of port.endedTopics()) if (port.demandFor(topic) === null) demand.endDemand(topic);
     port.connect(this.#remoteDemand);
   }
@@ -101,7 +103,9 @@ export class MasterLinks {
     const store = this.#storeFor(name);
     const linkOptions = { ...options, self: this.#self, checksInvariants: this.#port.checksInvariants };
     this.#links.set(name, new Link(linkOptions, this.#demand, store, this.#random, this.#port.now()));
-    this.#announceStatics(options.statics);
+    const { host } = options.filter;
+    if (host !== defaultHost) this.#demand.setDemand(inHost(host, temporaryDestinationDemand), temporaryDemand);
+    this.#announceStatics(options);
   }
 
   /** Closes the link with a reason for the remote broker. Its messages wait for a link of that name, or `release`. */
@@ -113,7 +117,7 @@ export class MasterLinks {
     this.#links.delete(name);
     this.#outboxes.delete(name);
     this.#creditWatch.close(name);
-    this.#announceStatics(options.statics);
+    this.#announceStatics(options);
   }
 
   /** Reports an event of the link's connection, or an operator's command. */
@@ -274,9 +278,9 @@ export class MasterLinks {
   }
 
   /** These queues have no announced demand, so the dispatcher learns about them here, also about existing ones. */
-  #announceStatics(statics: readonly string[]): void {
+  #announceStatics({ statics, filter }: BrokerLink): void {
     if (statics.length === 0) return;
-    this.#port.handleDemandChange(statics);
+    this.#port.handleDemandChange(statics.map((one) => inHost(filter.host, one === '>' && filter.host !== defaultHost ? allQueues : one)));
     this.#isFlushDue = true;
   }
 

@@ -1,6 +1,8 @@
 // The canonical name of a destination is `/KIND/BARE`: a prefix that gives its kind, and the bare name. The prefixes
 // occur in this folder only (lint: `lockstep/no-destination-literals`). The predicates allocate nothing.
 
+import { inHostOf, plainName } from './virtual-hosts.ts';
+
 const prefixes = {
   queue: '/queue/',
   topic: '/topic/',
@@ -27,9 +29,18 @@ const kinds = Object.keys(prefixes) as readonly DestinationKind[];
 /** Limit for the bare name of a destination to which a client sends, bytes. See also `isReadableLength`. */
 export const bareNameBytesMax = 255;
 
+/** True if the name has the kind of that prefix, in any virtual host. */
+function startsWithKind(name: string, prefix: string): boolean {
+  if (name.startsWith(prefix)) return true;
+  const end = prefix.length - 1;
+  if (name[end] !== '@') return false;
+  for (let i = 0; i < end; i++) if (name[i] !== prefix[i]) return false;
+  return name.includes('/', end);
+}
+
 /** Null: the name has no prefix, or an unknown one. */
 export function kindOf(name: string): DestinationKind | null {
-  for (const kind of kinds) if (name.startsWith(prefixes[kind])) return kind;
+  for (const kind of kinds) if (startsWithKind(name, prefixes[kind])) return kind;
   return null;
 }
 
@@ -55,7 +66,7 @@ export function hasBareName(name: string): boolean {
 
 /** True for `/KIND/BARE`, also if the kind is unknown. */
 export function isWellFormedName(text: string): boolean {
-  return /^\/[a-z-]+\/./s.test(text);
+  return /^\/[a-z-]+(?:@[\w-]+)?\/./s.test(text);
 }
 
 function prefixLength(name: string): number {
@@ -80,17 +91,17 @@ export function withDefaultKind(kind: DestinationKind, text: string): string {
 }
 
 export function isOfKind(kind: DestinationKind, name: string): boolean {
-  return name.startsWith(prefixes[kind]);
+  return startsWithKind(name, prefixes[kind]);
 }
 
 /** True for `/queue/NAME`, and not for temporary queues or those that the broker keeps for its own purposes. */
 export function isNamedQueue(name: string): boolean {
-  return name.startsWith(prefixes.queue);
+  return startsWithKind(name, prefixes.queue);
 }
 
 /** True for `/topic/NAME`, and not for temporary topics. */
 export function isNamedTopic(name: string): boolean {
-  return name.startsWith(prefixes.topic);
+  return startsWithKind(name, prefixes.topic);
 }
 
 /** True for the kinds that permissions, policies and links can name. */
@@ -106,11 +117,11 @@ export function isTopic(name: string): boolean {
 // Temporary destinations: `/remote-temp-queue/N.OWNER`, where `N` is a number and `OWNER` identifies the subscriber.
 
 export function isTemporaryQueue(name: string): boolean {
-  return name.startsWith(prefixes['remote-temp-queue']);
+  return startsWithKind(name, prefixes['remote-temp-queue']);
 }
 
 export function isTemporaryTopic(name: string): boolean {
-  return name.startsWith(prefixes['remote-temp-topic']);
+  return startsWithKind(name, prefixes['remote-temp-topic']);
 }
 
 export function isTemporary(name: string): boolean {
@@ -129,7 +140,7 @@ export function temporaryName(kind: 'queue' | 'topic', n: number, owner: string)
 
 /** Returns the owner of a temporary destination; empty: there is none. */
 export function temporaryOwnerOf(name: string): string {
-  const dot = name.indexOf('.', prefixes['remote-temp-queue'].length);
+  const dot = name.indexOf('.', prefixLength(name));
   return dot === -1 ? '' : name.slice(dot + 1);
 }
 
@@ -153,7 +164,7 @@ export function durableQueueName(subscription: string): string {
 }
 
 export function isDurableQueue(name: string): boolean {
-  return name.startsWith(prefixes.dsub);
+  return startsWithKind(name, prefixes.dsub);
 }
 
 /**
@@ -161,26 +172,26 @@ export function isDurableQueue(name: string): boolean {
  * starts with `_.` (RabbitMQ's, by `id`), `~.` or `~~.` (RabbitMQ's named queues), which no client-id does.
  */
 export function isSharedSubscription(queue: string): boolean {
-  return /^\/dsub\/(?:_|~~?)\./.test(queue);
+  return /^\/dsub\/(?:_|~~?)\./.test(plainName(queue));
 }
 
 /** True for a shared subscription that ends with its last consumer. */
 export function endsWithConsumers(queue: string): boolean {
-  return queue.startsWith('/dsub/~~.');
+  return plainName(queue).startsWith('/dsub/~~.');
 }
 
 /** Returns the queue that retains the last messages of the topic. */
 export function retainedQueueName(topic: string): string {
-  return prefixes.retained + bareName(topic);
+  return inHostOf(topic, prefixes.retained + bareName(topic));
 }
 
 export function isRetainedQueue(name: string): boolean {
-  return name.startsWith(prefixes.retained);
+  return startsWithKind(name, prefixes.retained);
 }
 
 /** Returns the topic whose last messages the queue retains; null: it retains none. */
 export function topicOfRetained(queue: string): string | null {
-  return isRetainedQueue(queue) ? topicNamed(bareName(queue)) : null;
+  return isRetainedQueue(queue) ? inHostOf(queue, topicNamed(bareName(queue))) : null;
 }
 
 /** True if the queue stores messages for a topic's subscribers, who never see its name. */

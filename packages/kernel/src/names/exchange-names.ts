@@ -1,11 +1,14 @@
 // RabbitMQ's exchanges as topics: the key `KEY` of an exchange is the topic `TOPIC.KEY`.
 import { bareName, isNamedTopic, topicNamed } from './destination-name.ts';
+import { ByHost } from './virtual-hosts.ts';
 
 export const exchangeTypes = ['topic', 'direct', 'fanout', 'headers'] as const;
 export type ExchangeType = (typeof exchangeTypes)[number];
 
 /** An entry of `exchanges` in the settings. */
 export interface ExchangeEntry {
+  /** Its virtual host; absent: the default one. */
+  readonly host?: string | undefined;
   /** With a `*` at its end, it covers all names that begin with the rest. */
   readonly name: string;
   readonly type: ExchangeType;
@@ -163,4 +166,9 @@ export class ExchangeNames {
     }
     return undefined;
   }
+}
+
+/** The exchanges of each virtual host. Their topics are plain names. */
+export function exchangesByHost(entries: readonly ExchangeEntry[]): ByHost<ExchangeEntry, ExchangeNames> {
+  return new ByHost(entries, (ofHost) => new ExchangeNames(ofHost));
 }

@@ -1,5 +1,6 @@
 // Artemis' fully qualified queue names: `ADDRESS::QUEUE`.
 import { bareName, hasPrefix, isNamedDestination, isNamedQueue, queueNamed, topicNamed } from './destination-name.ts';
+import { inHostOf } from './virtual-hosts.ts';
 
 /** The bare names in a qualified name. */
 export interface QualifiedName {
@@ -25,11 +26,11 @@ export function splitQualifiedName(name: string): QualifiedName | null {
 /** Returns `/topic/A` for `/queue/A::Q`: the topic to which a client can bind that queue. Null: there is none. */
 export function qualifiedTopicOf(queue: string): string | null {
   const address = isNamedQueue(queue) ? splitQualifiedName(queue)?.address : undefined;
-  return address === undefined || address === '' ? null : topicNamed(address);
+  return address === undefined || address === '' ? null : inHostOf(queue, topicNamed(address));
 }
 
 /** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form. */
 export function unqualifiedQueueOf(queue: string): string | null {
   const name = isNamedQueue(queue) ? splitQualifiedName(queue) : null;
-  return name === null ? null : queueNamed(name.queue);
+  return name === null ? null : inHostOf(queue, queueNamed(name.queue));
 }

@@ -1,7 +1,8 @@
 // Names to which the broker gives a meaning. Most of them are ActiveMQ's.
 import { encodeText } from '../text.ts';
-import { bareName, kindOf, queueNamed, topicNamed } from './destination-name.ts';
+import { bareName, isOfKind, kindOf, queueNamed, topicNamed } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
+import { inHostOf, plainName } from './virtual-hosts.ts';
 
 /** Patterns for all destinations of a kind. */
 export const allQueues = '/queue/>';
@@ -16,6 +17,16 @@ export const jobQueue = '/scheduled/jobs';
 /** Messages to this topic may delete jobs: see `BrokerOptions.jobsEndedBy`. */
 export const jobCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
 
+/** True for the queue of jobs of any virtual host. */
+export function isJobQueue(name: string): boolean {
+  return isOfKind('scheduled', name) && plainName(name) === jobQueue;
+}
+
+/** True for the `jobCommandTopic` of any virtual host. */
+export function isJobCommandTopic(name: string): boolean {
+  return name.endsWith('.Scheduler.Management') && plainName(name) === jobCommandTopic;
+}
+
 // Dead letters.
 
 export const sharedDeadLetterQueue = '/queue/ActiveMQ.DLQ';
@@ -25,12 +36,13 @@ export const individualDeadLetterPrefix = 'DLQ.';
 const individualDeadLetterQueues = queueNamed(individualDeadLetterPrefix);
 
 export function individualDeadLetterQueue(destination: string): string {
-  return individualDeadLetterQueues + bareName(destination);
+  return inHostOf(destination, individualDeadLetterQueues + bareName(destination));
 }
 
 /** True for the shared dead letter queue and for individual ones, but not for others that a policy names. */
 export function isDefaultDeadLetterQueue(queue: string): boolean {
-  return queue === sharedDeadLetterQueue || queue.startsWith(individualDeadLetterQueues);
+  const plain = plainName(queue);
+  return plain === sharedDeadLetterQueue || plain.startsWith(individualDeadLetterQueues);
 }
 
 // Virtual topics: `/queue/Consumer.NAME.VirtualTopic.X` receives the messages sent to `/topic/VirtualTopic.X`.
@@ -39,11 +51,11 @@ export function isDefaultDeadLetterQueue(queue: string): boolean {
 export const virtualTopicPrefix = 'VirtualTopic.';
 export const allVirtualTopics = '/topic/VirtualTopic.>';
 
-const virtualTopicQueue = /^\/queue\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
+const virtualTopicQueue = /^\/queue(?:@[\w-]+)?\/Consumer\.[^.,*>]+\.(VirtualTopic\.[^,]+)$/s;
 
 /** Returns the queue in which a consumer receives the messages of a virtual topic. Both may have wildcards. */
 export function virtualTopicQueueName(consumer: string, topic: string): string {
-  return queueNamed(consumerPrefix(consumer) + bareName(topic));
+  return inHostOf(topic, queueNamed(consumerPrefix(consumer) + bareName(topic)));
 }
 
 /** Begins the bare names of the queues in which that consumer receives virtual topics. */
@@ -53,7 +65,7 @@ export function consumerPrefix(consumer: string): string {
 
 /** True if the first level is the one that the queues of virtual topics have, whatever follows. */
 export function isConsumerQueue(queue: string): boolean {
-  return queue.startsWith('/queue/Consumer.');
+  return plainName(queue).startsWith('/queue/Consumer.');
 }
 
 /** True for the queue of a virtual topic. A name with wildcards is still one queue, bound to all matching topics. */
@@ -64,7 +76,7 @@ export function isVirtualTopicQueue(queue: string): boolean {
 /** Returns the topic bound to this queue; null: the queue belongs to no virtual topic. */
 export function virtualTopicOf(queue: string): string | null {
   const topic = virtualTopicQueue.exec(queue)?.[1];
-  return topic === undefined ? null : topicNamed(topic);
+  return topic === undefined ? null : inHostOf(queue, topicNamed(topic));
 }
 
 // Advisories.
@@ -83,22 +95,22 @@ const advisoryLevels: Partial<Record<DestinationKind, string>> = {
   dsub: 'Topic',
 };
 
-/** Returns the topic of the advisories of one kind, such as `Expired`; with a destination: of those about it. */
+/** Returns the plain topic of the advisories of one kind, such as `Expired`; with a destination: of those about it. */
 export function advisoryTopicName(kind: string, destination: string | null = null): string {
   if (destination === null) return advisoryTopics + kind;
   const destinationKind = kindOf(destination);
   const level = destinationKind === null ? undefined : advisoryLevels[destinationKind];
-  const subject = level === undefined ? destination.slice(1) : `${level}.${bareName(destination)}`;
+  const subject = level === undefined ? plainName(destination).slice(1) : `${level}.${bareName(destination)}`;
   return `${advisoryTopics}${kind}.${subject}`;
 }
 
 export function isAdvisoryTopic(name: string): boolean {
-  return name.startsWith(advisoryTopics);
+  return plainName(name).startsWith(advisoryTopics);
 }
 
 /** True if a subscription to that destination may receive advisories. One with a wildcard in the first level never does. */
 export function matchesAdvisories(destination: string): boolean {
-  return destination.startsWith(systemTopics);
+  return plainName(destination).startsWith(systemTopics);
 }
 
 /** The pattern of the advisories about the consumers of all destinations. */

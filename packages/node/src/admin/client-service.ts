@@ -1,5 +1,5 @@
 import type { SubscriptionDetails } from '@lockstep/core';
-import { isNamedTopic, runInTurns } from '@lockstep/kernel';
+import { defaultHost, hostOf, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
 import type { AskingNode, ClientListRequest } from '../requests/node-requests.ts';
@@ -21,6 +21,7 @@ export interface LocalClients {
 
 export interface LocalConnection {
   readonly session: SessionId;
+  readonly host?: string;
   readonly client: string;
   readonly user: string | null;
   readonly groups?: readonly string[];
@@ -77,6 +78,7 @@ export class ClientService {
         rows: () => this.#connections(),
         merge: joinPages,
         keyOf: ({ id }) => id,
+        hostOf: ({ host = defaultHost }) => host,
         textsOf: ({ id, client, user }) => [id, client, user],
       }),
       subscriptions: this.#serveList({
@@ -85,6 +87,7 @@ export class ClientService {
         merge: joinPages,
         // A subscription to several queues has a row for each.
         keyOf: ({ connection, subscription, destination }) => `${connection} ${subscription} ${destination}`,
+        hostOf: ({ destination }) => hostOf(destination),
         textsOf: ({ connection, destination, client }) => [connection, destination, client],
       }),
       topics: this.#serveList({
@@ -101,13 +104,13 @@ export class ClientService {
   }
 
   /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
-  async all<What extends ListKind>(what: What, search: string = ''): Promise<NodeAnswers<RowTypes[What]>> {
+  async all<What extends ListKind>(what: What, search: string = '', hosts?: readonly string[]): Promise<NodeAnswers<RowTypes[What]>> {
     const { node, members, clock } = this.#ports;
     const list = this.#lists[what];
     const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
     const asked = [{ id: node, alive: true }, ...others];
     const lists = await Promise.all(
-      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, search) : null)),
+      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, { search, ...(hosts && { hosts }) }) : null)),
     );
     const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
     return { items: await runInTurns(clock, list.merge(lists.flatMap((pages) => pages ?? []))), missing };
@@ -125,7 +128,7 @@ export class ClientService {
     const list = this.#lists[what];
     // The figures of a topic must be added up over all nodes before the topic can be sorted.
     if (isVisible !== undefined || (what === 'topics' && query.sort !== 'name')) {
-      const { items, missing } = await this.all(what, query.search);
+      const { items, missing } = await this.all(what, query.search, query.hosts);
       return { page: await this.#ports.pager.page(query, list, withCost(items, rowCost, isVisible)), missing };
     }
     const { items: pages, missing } = await list.request.collect(query);
@@ -169,10 +172,10 @@ export class ClientService {
   }
 
   /** Returns the rows of all pages of one node; null if it has not answered. */
-  async #readPages<Row>(from: NodeId, list: ClientList<Row>, search: string): Promise<(readonly Row[])[] | null> {
+  async #readPages<Row>(from: NodeId, list: ClientList<Row>, filter: Partial<ListQuery>): Promise<(readonly Row[])[] | null> {
     const pages: (readonly Row[])[] = [];
     for (let after: string | null = null; ;) {
-      const page: Page<Row> | undefined = (await list.request.ask(from, { ...allRows, search, after })).reply?.[0];
+      const page: Page<Row> | undefined = (await list.request.ask(from, { ...allRows, ...filter, after })).reply?.[0];
       if (page === undefined) return null;
       pages.push(page.items);
       if (page.next === null) return pages;
@@ -198,10 +201,11 @@ export class ClientService {
       bySession.set(session, { subscriptions: totals.subscriptions + 1, unsettled: totals.unsettled + unsettled });
       yield rowCost;
     }
-    for (const { session, client, user, groups = [], unsentBytes } of connections()) {
+    for (const { session, host = defaultHost, client, user, groups = [], unsentBytes } of connections()) {
       const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
       const more = groups.length > groupsMax ? { moreGroups: groups.length - groupsMax } : {};
-      yield { id: session, node, client, user, groups: groups.slice(0, groupsMax), ...more, ...totals, unsentBytes };
+      const hosted = host === defaultHost ? {} : { host };
+      yield { id: session, node, client, user, ...hosted, groups: groups.slice(0, groupsMax), ...more, ...totals, unsentBytes };
       yield rowCost;
     }
   }

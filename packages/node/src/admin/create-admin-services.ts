@@ -69,6 +69,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
       storeBytesMax,
       indexBytesMax: options.limits.indexBytes,
     },
+    level: () => log.level,
     sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
   });
   const queueAdmin = new QueueService(common);

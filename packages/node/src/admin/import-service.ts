@@ -1,3 +1,5 @@
+import { featureLevels } from '@lockstep/core';
+import { hasHostMark } from '@lockstep/kernel';
 import type { ImportedMessage, Mastership, MessageImport, Replica } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
 
@@ -7,6 +9,8 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ImportBlock, ImportOutcome } from './types.ts';
 
 export interface ImportServicePorts {
+  /** The feature level in use. */
+  readonly level: () => number;
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
@@ -174,6 +178,8 @@ export class ImportService {
         throw error;
       }
       if (one === null) continue;
+      if (hasHostMark(one.queue) && this.#ports.level() < featureLevels.virtualHosts)
+        return refusal(`virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`);
       const failure = 'body' in one ? await this.#add(running, one) : this.#bind(running, one);
       if (failure !== null) return failure;
       await this.#yieldIfDue();

@@ -1,6 +1,6 @@
 import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
 import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
-import { jobQueue } from '@lockstep/kernel';
+import { defaultHost, jobQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import type { DeliveryRecordSource } from '../effect-delivery.ts';
@@ -63,11 +63,11 @@ export class JobService {
     ports.requests.removeJob.serve((id) => this.#remove(id));
   }
 
-  /** Sorted by the next time. */
-  async list(): Promise<readonly JobView[]> {
+  /** The jobs of one virtual host, or of all, sorted by the next time. */
+  async list(host?: string): Promise<readonly JobView[]> {
     const { broker, records } = this.#ports;
     const jobs = broker.replica
-      .scheduledJobs()
+      .scheduledJobs(host)
       .toSorted((one, other) => one.nextMs - other.nextMs)
       .slice(0, jobsMax);
     const read = await records.readPayloads(jobs.map(({ position }) => position));
@@ -77,20 +77,22 @@ export class JobService {
     });
   }
 
-  async remove(id: string): Promise<JobOutcome> {
-    return (await this.#ports.requests.removeJob.ask(id)).reply ?? notMaster;
+  /** A job of another virtual host counts as unknown. */
+  async remove(id: string, host: string = defaultHost): Promise<JobOutcome> {
+    if (!/^\d+$/.test(id)) return unknownJob(id);
+    return (await this.#ports.requests.removeJob.ask(host === defaultHost ? id : `${id} ${host}`)).reply ?? notMaster;
   }
 
-  async #remove(id: string): Promise<JobOutcome> {
+  /** `request`: the id, and unless it is the default one, a blank and the virtual host. */
+  async #remove(request: string): Promise<JobOutcome> {
+    const [, id = '', host = defaultHost] = /^([^ ]*)(?: (.*))?$/s.exec(request)!;
     const job = Number(id);
     const { broker, clock, wake } = this.#ports;
     const { mastershipNumber: mastership } = broker;
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
-    if (!broker.replica.scheduledJobs().some(({ position }) => position === job)) {
-      return { done: false, why: 'not-found', reason: `there is no job ${id}: \`lockstep jobs\` lists them` };
-    }
-    const removal = queueAdmin.removeJobs([job]);
+    if (!broker.replica.scheduledJobs(host).some(({ position }) => position === job)) return unknownJob(id);
+    const removal = queueAdmin.removeJobs([job], host);
     for (const endMs = clock.monotonicMs() + removalTimeoutMs; clock.monotonicMs() < endMs;) {
       if (removal.advance()) return { done: true };
       wake();
@@ -99,6 +101,10 @@ export class JobService {
     }
     return busy;
   }
+}
+
+function unknownJob(id: string): JobOutcome {
+  return { done: false, why: 'not-found', reason: `there is no job ${id}: \`lockstep jobs\` lists them` };
 }
 
 function jobView({ position, nextMs }: ScheduledJob, record: Uint8Array): JobView {

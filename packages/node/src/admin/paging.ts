@@ -1,4 +1,4 @@
-import { runInTurns, sortInSteps } from '@lockstep/kernel';
+import { hostOf, plainName, runInTurns, sortInSteps } from '@lockstep/kernel';
 import type { Clock, Steps, Timer } from '@lockstep/kernel';
 
 /** Selects a part of a long list. */
@@ -13,6 +13,8 @@ export interface ListQuery {
   readonly descending: boolean;
   /** The caller reads all pages at once. They may be cut from one reading of the list. */
   readonly readsAll?: boolean;
+  /** Only rows of these virtual hosts; absent: of all. With a single one, `prefixes` apply to its plain names. */
+  readonly hosts?: readonly string[];
   /** For queues: those in `/queue/` that start with none of these texts may be left out. */
   readonly prefixes?: readonly string[];
 }
@@ -29,6 +31,8 @@ export interface Page<Row> {
 export interface RowDescription<Row> {
   readonly keyOf: (row: Row) => string;
   readonly textsOf: (row: Row) => readonly (string | null)[];
+  /** The virtual host of a row; absent: that of its key. */
+  readonly hostOf?: (row: Row) => string;
   /** The value for a sort order that is not a field of the row; undefined: use the field. */
   readonly sortedBy?: (row: Row, sort: string) => number | undefined;
 }
@@ -50,6 +54,7 @@ export class PageMaker<Row extends object> {
   readonly #kind: RowDescription<Row>;
   readonly #words: readonly string[];
   readonly #after: SortPosition | null;
+  readonly #hosts: ReadonlySet<string> | null;
   #rows: SortedRow<Row>[] = [];
   #sorted: readonly SortedRow<Row>[] = [];
   /** Rows behind this one can't be on the page. */
@@ -59,14 +64,16 @@ export class PageMaker<Row extends object> {
   constructor(query: ListQuery, kind: RowDescription<Row>) {
     this.#query = query;
     this.#kind = kind;
+    this.#hosts = query.hosts === undefined ? null : new Set(query.hosts);
     this.#words = query.search.toLowerCase().split(/\s+/).filter(Boolean);
     this.#after = query.after === null ? null : readCursor(query.after);
   }
 
   add(row: Row): void {
     const { keyOf, textsOf } = this.#kind;
+    if (this.#hosts?.has(this.#kind.hostOf?.(row) ?? hostOf(keyOf(row))) === false) return;
     if (this.#words.length > 0) {
-      const text = textsOf(row).join(' ').toLowerCase();
+      const text = textsOf(row).map((one) => one && plainName(one)).join(' ').toLowerCase();
       if (!this.#words.every((word) => text.includes(word))) return;
     }
     this.#matched++;

@@ -1,6 +1,6 @@
 import { countLeft, destroyingReasons, readMessage } from '@lockstep/core';
 import type { BrowsedMessage, Mastership, QueueAccount, QueueStatus, Replica, StatusReader } from '@lockstep/core';
-import { isNamedQueue } from '@lockstep/kernel';
+import { isNamedQueue, plainName } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
@@ -164,7 +164,7 @@ export class QueueService {
     if (query.sort !== 'name')
       return pager.page<QueueStatus>(query, kind, withCost(broker.status.eachQueue(), statusCost));
     // Reads the status only of queues on the page, so that very long lists can be read page by page.
-    const page = await pager.page(query, kind, namesOf(broker.status.queueNames(), query.prefixes));
+    const page = await pager.page(query, kind, namesOf(broker.status.queueNames(), query));
     return { ...page, items: broker.status.queueStatuses(page.items.map(({ name }) => name)) };
   }
 
@@ -174,9 +174,10 @@ export class QueueService {
    */
   async localAccounts(
     limit: number,
+    hosts?: readonly string[],
   ): Promise<{ readonly total: QueueAccount; readonly queues: readonly NamedAccount[] } | null> {
     const { broker, pager } = this.#ports;
-    const query = { limit, after: null, search: '', sort: '', descending: true };
+    const query = { limit, after: null, search: '', sort: '', descending: true, ...(hosts && { hosts }) };
     const kind = { keyOf: ({ name }: NamedAccount) => name, textsOf: () => [], sortedBy: rankAccount };
     const { items } = await pager.page<NamedAccount>(query, kind, accountsOf(broker.status));
     const total = broker.status.totalAccount;
@@ -234,9 +235,10 @@ function* accountsOf(status: Pick<StatusReader, 'accountNames' | 'accountOf'>): 
   }
 }
 
-function* namesOf(names: Iterable<string>, prefixes: readonly string[] = ['']): RowSource<QueueRow> {
+function* namesOf(names: Iterable<string>, { prefixes = [''], hosts }: ListQuery): RowSource<QueueRow> {
   for (const name of names) {
-    if (!isNamedQueue(name) || prefixes.some((prefix) => name.startsWith(prefix))) yield { name };
+    const compared = hosts?.length === 1 ? plainName(name) : name;
+    if (!isNamedQueue(name) || prefixes.some((prefix) => compared.startsWith(prefix))) yield { name };
     yield 2 + prefixes.length / 16;
   }
 }

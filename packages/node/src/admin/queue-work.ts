@@ -1,6 +1,6 @@
 import type { Mastership, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
 import { readMessage } from '@lockstep/core';
-import { compareNames, runInTurns, sortInSteps } from '@lockstep/kernel';
+import { compareNames, defaultHost, hostOf, runInTurns, sortInSteps } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
@@ -164,9 +164,10 @@ export class QueueWork {
   /** The queues that the request concerns, starting with the cursor's. */
   *#queuesOf(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Steps<readonly string[]> {
     if (order.type !== 'retry') return order.queue === null ? [] : [order.queue];
+    const host = order.queue === null ? (order.host ?? defaultHost) : hostOf(order.queue);
     const names: string[] = [];
     for (const { name, depth } of this.#ports.broker.status.eachQueue()) {
-      if (depth > 0 && name >= (cursor?.queue ?? '')) names.push(name);
+      if (depth > 0 && hostOf(name) === host && name >= (cursor?.queue ?? '')) names.push(name);
       yield 5;
     }
     return yield* sortInSteps(names, compareNames);

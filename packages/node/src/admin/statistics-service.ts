@@ -1,6 +1,6 @@
 import { countLeft, DestinationPattern, hasWildcard } from '@lockstep/core';
 import type { QueueAccount, QueueStatus, StatusReader } from '@lockstep/core';
-import { allQueues, isNamedTopic, runInTurns } from '@lockstep/kernel';
+import { allQueues, defaultHost, inHost, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 import type { DiskUsage } from '@lockstep/raft-log';
 import type { DestinationFigures, NamedFigures, StatisticsSource } from '@lockstep/stomp-server';
@@ -45,8 +45,8 @@ export class StatisticsService implements StatisticsSource {
     return [toFigures(destination, view ?? emptyQueue, view?.account ?? broker.status.accountOf(destination))];
   }
 
-  async total(isVisible: IsVisible): Promise<DestinationFigures> {
-    return runInTurns(this.#ports.clock, addUp(await this.#findQueues(allQueues, isVisible)));
+  async total(isVisible: IsVisible, host: string = defaultHost): Promise<DestinationFigures> {
+    return runInTurns(this.#ports.clock, addUp(await this.#findQueues(inHost(host, allQueues), isVisible)));
   }
 
   store(): { readonly bytes: number; readonly bytesMax: number } {

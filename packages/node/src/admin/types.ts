@@ -16,8 +16,8 @@ export type QueueAdminRequest =
       readonly selector: string | null;
       readonly count: number | null;
     }
-  /** Returns dead letters to their original queues: those that are in `queue` or came from it; null: all. */
-  | { readonly type: 'retry'; readonly queue: string | null }
+  /** Returns dead letters to their original queues: those that are in `queue` or came from it; null: all of `host`, by default of the default one. */
+  | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string }
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
   /** Deletes the queue with all its messages. `forced`: even if it has consumers. */
   | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean };
@@ -116,6 +116,8 @@ export interface ConnectionView {
   /** Address of the client, `host:port`. */
   readonly client: string;
   readonly user: string | null;
+  /** Its virtual host; absent: the default one. */
+  readonly host?: string;
   /** The first `groupsMax` groups of the user. A node of an earlier version reports none. */
   readonly groups?: readonly string[];
   /** Number of further groups; absent: none. */

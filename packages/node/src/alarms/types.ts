@@ -14,6 +14,8 @@ export type AlarmCode =
   | 'index-filling'
   | 'index-full'
   | 'connections-full'
+  | 'host-full'
+  | 'host-connections-full'
   | 'half-sent-full'
   | 'open-files'
   | 'admin-full'
@@ -43,7 +45,7 @@ export interface AlarmCondition {
   readonly code: AlarmCode;
   /** `critical` means that clients are refused or must wait, or that messages are at risk. */
   readonly severity: 'warning' | 'critical';
-  /** The member, queue or link concerned; null: the node itself. */
+  /** The member, queue, link or virtual host concerned; null: the node itself. */
   readonly about: string | null;
   /** The problem and the remedy, for operators. */
   readonly reason: string;

@@ -297,8 +297,8 @@ function* readAttach(frame: ChannelFrameReader): Generator<void, Attach | null> 
 }
 
 /** Uses JSON, because events are rare and have many forms. */
-function encodeEvent({ kind, destination, details }: AdvisoryEvent): Uint8Array {
-  return encodeText(JSON.stringify([kind, destination, Object.entries(details)]));
+function encodeEvent({ kind, destination, details, host }: AdvisoryEvent): Uint8Array {
+  return encodeText(JSON.stringify([kind, destination, Object.entries(details), ...(host === undefined ? [] : [host])]));
 }
 
 /** Returns undefined if the bytes are not a valid event. */
@@ -315,7 +315,9 @@ function decodeEvent(bytes: Uint8Array): AdvisoryEvent | undefined {
   // Kinds of later versions are accepted, because their advisory topics exist as well.
   if (typeof kind !== 'string' || !isDestination || !Array.isArray(details) || !details.every(isDetail))
     return undefined;
-  return { kind: kind as AdvisoryEvent['kind'], destination, details: Object.fromEntries(details) };
+  const host = (fields as readonly unknown[])[3];
+  const event = { kind: kind as AdvisoryEvent['kind'], destination, details: Object.fromEntries(details) };
+  return typeof host === 'string' ? { ...event, host } : event;
 }
 
 function isDetail(entry: unknown): entry is readonly [string, string | number | boolean | null] {

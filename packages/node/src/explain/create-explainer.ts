@@ -1,4 +1,4 @@
-import { defaultPolicy } from '@lockstep/core';
+import { defaultPolicyOf } from '@lockstep/core';
 
 import type { NodeParts } from '../node-parts.ts';
 import { reachableVoters } from '../node-status.ts';
@@ -18,7 +18,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
     topicBacklogBytes: limits.topicBacklogBytes,
     topicDrops: () => parts.topicDrops.list(),
     readRecords: (positions) => log.readPayloads(positions),
-    policyOf: (destination) => options.destinations?.policyOf(destination) ?? defaultPolicy,
+    policyOf: (destination) => options.destinations?.policyOf(destination) ?? defaultPolicyOf(destination),
     master: () => status().master,
     whyNoMaster: () => {
       const { reached, missing, needed } = reachableVoters(log.status);

@@ -1,3 +1,4 @@
+import { hostOf } from '@lockstep/kernel';
 import { inspectCommand, splitComposite } from '@lockstep/core';
 import type { DispatchDetails, MessageDetails, Replica } from '@lockstep/core';
 import type { LogPosition } from '@lockstep/kernel';
@@ -36,7 +37,7 @@ const jobsMax = 1000;
 
 /** Messages that are sent to the destination repeatedly or at a later time, and are in no queue until then. */
 export async function scheduledReason(destination: string, ports: JobPorts, nowMs: number): Promise<readonly Reason[]> {
-  const jobs = ports.broker.replica.scheduledJobs();
+  const jobs = ports.broker.replica.scheduledJobs(hostOf(destination));
   if (jobs.length === 0) return [];
   const nextJobs = jobs.toSorted((one, other) => one.nextMs - other.nextMs).slice(0, jobsMax);
   const records = await ports.readRecords(nextJobs.map(({ position }) => position));

@@ -1,6 +1,6 @@
 import { DestinationPattern, policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
-import { isNamedTopic, jobQueue, topicOfRetained } from '@lockstep/kernel';
+import { isJobQueue, isNamedTopic, topicOfRetained } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
@@ -175,7 +175,7 @@ export class Explainer {
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
-    if (message.destination === jobQueue) {
+    if (isJobQueue(message.destination)) {
       const summary = 'a scheduled job: `lockstep jobs` shows its destination';
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }

@@ -1,5 +1,5 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails, DeadLetterCounts } from '@lockstep/core';
-import { mentionsExchange, suggestName } from '@lockstep/kernel';
+import { hostOf, inHostOf, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
 
 import { formatWhereabouts } from './account-reasons.ts';
 import {
@@ -101,8 +101,11 @@ export function findSimilarName(
   isVisible: (queue: string) => boolean = () => true,
 ): string | null {
   const names: string[] = [];
-  for (const one of queues) if (one !== name && isVisible(one) && names.push(one) === candidatesMax) break;
-  return suggestName(name, names) ?? null;
+  const host = hostOf(name);
+  for (const one of queues)
+    if (one !== name && hostOf(one) === host && isVisible(one) && names.push(plainName(one)) === candidatesMax) break;
+  const nearest = suggestName(plainName(name), names);
+  return nearest === undefined ? null : inHostOf(name, nearest);
 }
 
 /** `nearest` is an existing queue with a similar name. */

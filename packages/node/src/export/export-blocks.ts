@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { inspectCommand, readMessage, splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
-import { bareName, isTopicBacklog, jobQueue, prefixOf } from '@lockstep/kernel';
+import { bareName, isJobQueue, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
@@ -16,7 +16,7 @@ export interface ExportBlock {
 
 export interface ExportSource {
   /** Its state must not change during the export. */
-  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'durableOwnerOf' | 'settings'>;
+  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts'>;
   /** Id of the logical broker. */
   readonly id: string;
   /** Returns the commands at these positions in the same order. Messages whose command is null are left out. */
@@ -39,7 +39,7 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
     return { text, messages };
   };
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
-  yield block([headLine(id, replica.settings.at(-1)?.document), ...bindings, ''].join('\n'));
+  yield block([headLine(id, replica.settings.at(-1)?.document, replica.usesVirtualHosts), ...bindings, ''].join('\n'));
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {
@@ -98,7 +98,7 @@ function toImportedMessage(
   const topic = isTopicBacklog(queue) ? importableTopic(destination, boundTopics.get(queue) ?? destination) : null;
   const message = { queue, topic, timestampMs, count, deadLetter, envelope, headerBlock, body, attributes };
   const schedule = attributes?.schedule ?? null;
-  if (queue !== jobQueue || schedule === null)
+  if (!isJobQueue(queue) || schedule === null)
     return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };
   // The exported job continues from its current state: its next time becomes its first one.
   const { delayMs, periodMs, repeat } = schedule;

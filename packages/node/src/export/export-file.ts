@@ -25,6 +25,7 @@ import {
 } from '@lockstep/kernel';
 
 import { messageBytesMax } from '../node-limits.ts';
+import { toCanonicalFields, toPlainFields } from './export-hosts.ts';
 
 /*
  * An export consists of lines of JSON: a header, a line for each binding and each message, and a closing line.
@@ -41,11 +42,13 @@ import { messageBytesMax } from '../node-limits.ts';
  * - `attributes` with those attributes that its sender set;
  * - `deliveries` with the number of unsuccessful deliveries;
  * - `deadLetter` ({reason, originalDestination}) if it is a dead letter.
+ * Messages and bindings of a virtual host have `host` and plain names. Such an export has version 2, so that earlier
+ * programs do not import them into the default host.
  * `headersBase64` and `bodyBase64` replace `headers` and `body` if those are not UTF-8, or longer than 16 MiB.
  * `headers` are the sender's header lines as received; `envelope` describes their encoding in bits that the program
  * stores and restores.
  */
-const exportVersion = 1;
+const exportVersion = 2;
 const deliveriesMax = 0xffff;
 
 function isExportedQueue(name: string): boolean {
@@ -64,9 +67,9 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 }
 
 /** `settings`: the document of the broker's settings as JSON. It is in this line, where earlier versions ignore it. */
-export function headLine(broker: string, settings?: string): string {
+export function headLine(broker: string, settings?: string, needsLatestVersion: boolean = false): string {
   const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
-  return JSON.stringify({ lockstep: 'export', version: exportVersion, broker, ...more });
+  return JSON.stringify({ lockstep: 'export', version: needsLatestVersion ? exportVersion : 1, broker, ...more });
 }
 
 /** JSON writes control characters with six characters each, and the length of a string is limited. */
@@ -86,13 +89,13 @@ export interface ExportedBinding extends Binding {
 
 export function bindingLine({ queue, topic, selector, notFrom, owner }: ExportedBinding): string {
   const owned = owner === null ? {} : { owner };
-  return JSON.stringify({ lockstep: 'binding', queue, topic, selector, notFrom, ...owned });
+  return JSON.stringify(toPlainFields({ lockstep: 'binding', queue, topic, selector, notFrom, ...owned }));
 }
 
 export function messageLine(message: ImportedMessage): string {
   const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
   const { envelope, headerBlock, body, attributes } = message;
-  return JSON.stringify({
+  const fields = toPlainFields({
     queue,
     ...(topic === null ? {} : { topic }),
     ...(originalTopic === undefined ? {} : { originalTopic }),
@@ -104,6 +107,7 @@ export function messageLine(message: ImportedMessage): string {
     ...textOrBase64('headers', headerBlock),
     ...textOrBase64('body', body),
   });
+  return JSON.stringify(fields);
 }
 
 export function endLine(messages: number, sha256: string): string {
@@ -276,7 +280,7 @@ export class ExportFileReader {
     if (this.#hasEnded) this.#fail('there is content after the closing line');
     const isFirst = !this.#hasStarted;
     this.#hasStarted = true;
-    const fields = this.#parse(text);
+    const fields = toCanonicalFields(this.#parse(text)) ?? this.#fail('`host` must be the name of a virtual host');
     // A damaged export may have lost its first line, and begin with a message.
     const isHead = isFirst && (this.#onDamage === null || fields['lockstep'] !== undefined);
     if (isHead) this.#head(fields);
@@ -330,8 +334,8 @@ export class ExportFileReader {
 
   #head({ lockstep, version }: Fields): void {
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
-    if (version === exportVersion) return;
-    const detail = `the export has version ${String(version)}, and this program supports version ${exportVersion}`;
+    if (version === 1 || version === exportVersion) return;
+    const detail = `the export has version ${String(version)}, and this program supports versions up to ${exportVersion}`;
     throw new ExportFileError(this.#lines, detail, false);
   }
 

@@ -24,9 +24,9 @@ export class ExportRewriter {
     this.#queue = queue;
   }
 
-  /** Returns the first line. */
-  begin(): string {
-    return this.#line(headLine(''));
+  /** Returns the first line. `needsLatestVersion`: see `headLine`. */
+  begin(needsLatestVersion: boolean = false): string {
+    return this.#line(headLine('', undefined, needsLatestVersion));
   }
 
   /** Returns the line for a message or a binding. A single queue needs no binding, because no topic sends to it. */

@@ -22,7 +22,7 @@ export interface LinkConnectorPorts {
   readonly clock: Clock;
   /** `address`: the only one to try. */
   readonly dial: (link: LinkSettings, address?: BrokerAddress) => Promise<ClientConnection>;
-  readonly storeOf: (link: string) => LocalStore;
+  readonly storeOf: (link: string, host?: string) => LocalStore;
   /** The logical broker's clock, which never goes back, in milliseconds since the epoch. */
   readonly now: () => number;
   /** See `BridgeOptions.checksInvariants`. */
@@ -98,7 +98,7 @@ export class LinkConnector {
       ...options,
       broker,
       memory: state.memory,
-      store: storeOf(link.name),
+      store: storeOf(link.name, link.localHost),
       openedMs: now(),
       checksInvariants,
       sizeOf: ({ headerBlock, body }) => headerBlock.length + body.length,

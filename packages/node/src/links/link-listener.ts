@@ -1,3 +1,4 @@
+import { encodeText } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
@@ -35,7 +36,7 @@ export class LinkListener {
   accept(incoming: IncomingLink): void {
     this.#incoming.add(incoming);
     incoming.onClosed = () => this.#incoming.delete(incoming);
-    if (this.#node.broker.isMaster) this.#links.accept(incoming.connection);
+    if (this.#node.broker.isMaster) this.#links.accept(incoming.connection, incoming.access.host);
     else void this.#relayToMaster(incoming);
   }
 
@@ -51,12 +52,13 @@ export class LinkListener {
     }
   }
 
-  async #relayToMaster({ link, connection }: IncomingLink): Promise<void> {
+  async #relayToMaster({ link, connection, access: { host } }: IncomingLink): Promise<void> {
     const { master, log, options } = this.#node;
     const masterId = master();
     try {
       if (masterId === null) throw new Error('no master is known');
-      relayConnections(connection, await log.dialChannel(masterId, 'link'));
+      const channel = await log.dialChannel(masterId, host === undefined ? 'link' : 'host-link');
+      relayConnections(connection, channel, host);
     } catch (error) {
       // The other broker will reconnect, perhaps to another node.
       options.log.info(`link ${link}: can't reach the master`, { link, reason: (error as Error).message });
@@ -70,7 +72,7 @@ export class LinkListener {
  * Relays bytes in both directions until either connection closes. A slave does so for brokers that connect to it,
  * because the links run on the master.
  */
-function relayConnections(incoming: Connection, master: Connection): void {
+function relayConnections(incoming: Connection, master: Connection, host: string | undefined): void {
   const relayTo = (other: Connection, from: Connection): ConnectionHandlers => ({
     data: (chunk) => {
       if (!other.write(chunk)) from.pause();
@@ -80,6 +82,8 @@ function relayConnections(incoming: Connection, master: Connection): void {
     end: () => other.end(),
     close: () => other.destroy(),
   });
-  incoming.start(relayTo(master, incoming));
   master.start(relayTo(incoming, master));
+  // See `LinkConnectionEvents.relayed`.
+  if (host !== undefined) master.write(encodeText(`SEND\n\n${host}\0`));
+  incoming.start(relayTo(master, incoming));
 }

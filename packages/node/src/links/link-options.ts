@@ -1,4 +1,5 @@
-import { bridgeWindowBytes, incomingLinkName, LinkFilter, passAll } from '@lockstep/federation';
+import { defaultHost, plainName } from '@lockstep/kernel';
+import { bridgeWindowBytes, incomingLinkName, LinkFilter } from '@lockstep/federation';
 import type { BridgeOptions, BrokerLink, BrokerLinksOptions, LinkFilterOptions, LinkHello } from '@lockstep/federation';
 
 import type { LinkSettings } from './link-settings.ts';
@@ -29,13 +30,13 @@ export function outgoingLinkOptions(
 ): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
   const configured = filterOf(link);
-  const filter = new LinkFilter({ ...configured, exclude: [...configured.exclude, ...drains] });
+  const filter = new LinkFilter({ ...configured, exclude: [...configured.exclude, ...drains] }, link.localHost);
   const bridged = {
     // A bridge announces these as demand.
     statics: [],
     refusalPause: bridgeRefusalPause,
     windowBytesMin: bridgeWindowBytes,
-    admits: (destination: string, bytes: number) => bridges.admits(name, destination, bytes),
+    admits: (destination: string, bytes: number) => bridges.admits(name, plainName(destination), bytes),
   };
   return {
     ...commonLinkOptions,
@@ -106,7 +107,7 @@ export function withFilter(hello: LinkHello, link: LinkSettings | undefined): Li
 /**
  * Options of the local end of a link that another broker has opened. That broker decides about directions and filters.
  */
-export function incomingLinkOptions(hello: LinkHello): BrokerLink {
+export function incomingLinkOptions(hello: LinkHello, host: string = defaultHost): BrokerLink {
   return {
     ...commonLinkOptions,
     inFlightMax,
@@ -116,7 +117,7 @@ export function incomingLinkOptions(hello: LinkHello): BrokerLink {
     connects: false,
     sends: hello.takes,
     takes: hello.sends,
-    filter: hello.filter === undefined ? passAll : new LinkFilter(hello.filter),
+    filter: new LinkFilter(hello.filter ?? { include: [], exclude: [] }, host),
     statics: [],
     preferLocal: true,
   };

@@ -32,6 +32,8 @@ export interface LinkSettings {
   readonly passcode: string | null;
   /** What CONNECT names as `host`; null: that of the address. */
   readonly host: string | null;
+  /** The virtual host that the link serves here; absent: the default one. The patterns above are plain. */
+  readonly localHost?: string;
   /** Absolute paths. */
   readonly tls: { readonly ca: string | null; readonly cert: string | null; readonly key: string | null };
   readonly inFlightMax: number;

@@ -41,9 +41,11 @@ export function openLinkConnection(
   connects: boolean,
   clock: Clock,
   events: LinkTransportEvents,
+  relayed?: (host: string) => void,
 ): LinkConnection {
   const wire: LinkConnection = new LinkConnection(connection, connects ? 'SEND' : 'MESSAGE', {
     message: (message) => events.message(wire, message),
+    relayed,
     more: () => clock.atTurnEnd(() => wire.pull()),
     lost: (reason, refused) => events.lost(wire, reason, refused),
   });

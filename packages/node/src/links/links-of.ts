@@ -1,3 +1,5 @@
+import { featureLevels } from '@lockstep/core';
+import { defaultHost, inHost } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
@@ -24,7 +26,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     broker: options.broker,
     clock,
     dial: (link, address) => dialLink(link, options, address),
-    storeOf: (link) => localStore(broker, link),
+    storeOf: (link, localHost = defaultHost) => localStore(broker, link, localHost),
     now: () => broker.master?.links?.now() ?? clock.wallMs(),
     checksInvariants,
   });
@@ -42,7 +44,10 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     },
     isMaster: () => broker.isMaster,
     hasLinked: () => broker.replica.hasLinked,
-    dial: (link) => connector.connect(link),
+    dial: async (link) => {
+      if (link.localHost === undefined || node.log.level >= featureLevels.virtualHosts) return connector.connect(link);
+      throw new Error(`\`localHost\` needs feature level ${featureLevels.virtualHosts}: upgrade and start all members first`);
+    },
     bridges: connector,
     advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
     idOfTransfer: (series, number) => broker.replica.idOfTransfer(series, number),
@@ -58,13 +63,13 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   };
 }
 
-function localStore(broker: Broker, link: string): LocalStore {
+function localStore(broker: Broker, link: string, host: string): LocalStore {
   return {
     bound: () => broker.master?.links?.bound(link) ?? null,
     countFree: (queue) => {
-      const capacity = broker.master?.links?.capacityFor(queue);
+      const capacity = broker.master?.links?.capacityFor(inHost(host, queue));
       return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
     },
-    refusalOf: (destination, size) => broker.master?.links?.limits.refusalOfReceived({ destination, size }) ?? null,
+    refusalOf: (destination, size) => broker.master?.links?.limits.refusalOfReceived({ destination: inHost(host, destination), size }) ?? null,
   };
 }

@@ -13,7 +13,7 @@ import type {
   LinkInput,
   MasterLinks,
 } from '@lockstep/federation';
-import { assert } from '@lockstep/kernel';
+import { assert, defaultHost } from '@lockstep/kernel';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
@@ -26,6 +26,7 @@ import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
 import { openLinkConnection } from './link-transport.ts';
+import { HostTransport } from './host-transport.ts';
 
 /** The public members of `MasterLinks`. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
@@ -183,9 +184,16 @@ export class NodeLinks implements ConnectionHost {
     this.#ports.wake();
   }
 
-  /** Accepts a connection from another broker, direct or relayed by a slave. It ends unless this node is the master. */
-  accept(connection: Connection): void {
-    const link = openLinkConnection(connection, false, this.#ports.clock, this.#events);
+  /**
+   * Accepts a connection from another broker, direct or relayed by a slave. It ends unless this node is the master.
+   * `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
+   */
+  accept(connection: Connection, host: string | null = defaultHost): void {
+    const { clock } = this.#ports;
+    const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
+    const link = new HostTransport(host ?? defaultHost, clock, this.#events, (events) =>
+      openLinkConnection(connection, false, clock, events, relayed),
+    );
     this.#unnamed.set(link, null);
     this.#ports.wake();
   }
@@ -255,8 +263,9 @@ export class NodeLinks implements ConnectionHost {
     const isCurrent = (): boolean => this.#links === links && this.#attempts.get(name) === attempt;
     dial(link).then(
       (reached) => {
-        if (isCurrent()) this.#attach(name, reached.open(this.#events));
-        else reached.discard();
+        if (!isCurrent()) return reached.discard();
+        const { localHost = defaultHost } = link;
+        this.#attach(name, new HostTransport(localHost, this.#ports.clock, this.#events, (events) => reached.open(events)));
       },
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
@@ -351,9 +360,9 @@ export class NodeLinks implements ConnectionHost {
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
     const name = incomingLinkName(hello);
-    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter]);
+    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, hostOfLink(connection)]);
     const previous = this.#connections.get(name);
-    if (previous !== undefined && this.#incarnations.get(name) !== hello.incarnation) {
+    if (previous !== undefined && (this.#incarnations.get(name) !== hello.incarnation || hostOfLink(previous) !== hostOfLink(connection))) {
       // Another broker with a copied configuration: it must not take the messages of the one that is connected.
       connection.close(faultTexts.twin);
       return;
@@ -365,7 +374,7 @@ export class NodeLinks implements ConnectionHost {
       previous.close('replaced by a new connection');
     }
     if (this.#incomingDirections.get(name) !== directions) {
-      this.#addLink(incomingLinkOptions(hello), links);
+      this.#addLink(incomingLinkOptions(hello, hostOfLink(connection)), links);
       this.#incomingDirections.set(name, directions);
     }
     this.#attach(name, connection);
@@ -393,6 +402,10 @@ export class NodeLinks implements ConnectionHost {
     const name = this.#linkNames.get(connection);
     return name !== undefined && this.#connections.get(name) === connection ? name : undefined;
   }
+}
+
+function hostOfLink(connection: LinkTransport): string {
+  return connection instanceof HostTransport ? connection.host : defaultHost;
 }
 
 function byName(settings: readonly LinkSettings[]): ReadonlyMap<string, LinkSettings> {

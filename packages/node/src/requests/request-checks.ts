@@ -68,6 +68,7 @@ export const isListQuery: JsonCheck<ListQuery> = withFields<ListQuery>({
   descending: isFlag,
   readsAll: orAbsent(isFlag),
   prefixes: orAbsent(isTexts),
+  hosts: orAbsent(isTexts),
 });
 
 export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
@@ -89,7 +90,7 @@ function isSelector(json: unknown): json is string {
 const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<unknown>>> = {
   purge: withFields({ queue: isQueueName }),
   move: withFields({ queue: isQueueName, to: isQueueName, selector: orNull(isSelector), count: orNull(isCount) }),
-  retry: withFields({ queue: orNull(isQueueName) }),
+  retry: withFields({ queue: orNull(isQueueName), host: orAbsent(isText) }),
   pause: withFields({ queue: isQueueName }),
   resume: withFields({ queue: isQueueName }),
   delete: withFields({ queue: isQueueName, forced: isFlag }),

@@ -105,6 +105,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): Alarm
           storeBytesMax: journal.hardLimitBytes ?? Infinity,
         }),
       ...createClientLimitChecks(clock, clientLimits, limits),
+      () => parts.hostLimits.findAlarms(broker.isMaster),
       () => accounts.check(),
       () => linkAlarms(links.local),
       () => backlogAlarms(backlogs.local),

@@ -4,7 +4,7 @@ import { AdminAuthenticator } from '@lockstep/admin';
 import type { AdminAuthenticatorOptions, ProcessLimits } from '@lockstep/admin';
 import { ConfigError, FileOverrides, readSecret, readStoredDocument } from '@lockstep/config';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
-import { ExchangeNames, formatAddress, isLoopback } from '@lockstep/kernel';
+import { exchangesByHost, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address, Disk } from '@lockstep/kernel';
 import { DestinationPolicies, DurationCounts } from '@lockstep/node';
 import type { AlarmCheck, BrokerNodeOptions, RunningNode } from '@lockstep/node';
@@ -146,12 +146,12 @@ export class NodeHost {
     const keepAlive = new KeepAlive(settings.keepAliveMs);
     const lookups = createHostLookups();
     const links = new LinkDialler(certificates.links, keepAlive, lookups);
-    const destinations = new DestinationPolicies(settings.destinations);
+    const destinations = new DestinationPolicies(settings.destinations, settings.security.virtualHosts);
     const slots = ConnectionSlots.ofProcess(settings, log);
     const sockets = { keepAlive, slots: slots.clients };
     const stored = readStoredDocument(settings.data);
     const atStart = withStored(settings, stored);
-    const exchangeNames = new ExchangeNames(atStart.exchanges);
+    const exchangeNames = exchangesByHost(atStart.exchanges);
     const clientTransports = new ClientTransports(atStart, certificates.listeners, sockets, log, clock);
     this.#clientTransports = clientTransports;
     const { security } = clientTransports;
@@ -183,7 +183,7 @@ export class NodeHost {
     const node = await startNode({
       ...settings,
       destinations,
-      exchangeNames: () => reloader.exchangeNames ?? exchangeNames,
+      exchangeNames: (host) => (reloader.exchangeNames ?? exchangeNames).of(host),
       alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
       links: { settings: settings.links, dialOf: links.dialOf },
       version,

@@ -10,7 +10,7 @@ import {
 } from '@lockstep/config';
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import type { SettingsRevision } from '@lockstep/core';
-import { ExchangeNames, formatAddress, isLoopback } from '@lockstep/kernel';
+import { exchangesByHost, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 import type { DestinationPolicies, OperatorServices, SettingsCheck, SettingsFollower } from '@lockstep/node';
 import type { HttpsListener, LinkDialler, NodeNetwork } from '@lockstep/platform';
@@ -63,7 +63,7 @@ export class Reloader implements SettingsFollower {
   #local: NodeSettings | null = null;
   #document: SettingsDocument | null = null;
   #settings: NodeSettings | null = null;
-  #exchangeNames: ExchangeNames | null = null;
+  #exchangeNames: ReturnType<typeof exchangesByHost> | null = null;
   #certificates: readonly CertificateFile[];
   #refusal: string | null = null;
   #gaps: readonly string[] = [];
@@ -79,7 +79,7 @@ export class Reloader implements SettingsFollower {
   }
 
   /** The exchanges in force; null: those of the start. */
-  get exchangeNames(): ExchangeNames | null {
+  get exchangeNames(): ReturnType<typeof exchangesByHost> | null {
     return this.#exchangeNames;
   }
 
@@ -194,8 +194,8 @@ export class Reloader implements SettingsFollower {
       }
     });
     clientTransports.security.reload(fresh.security);
-    destinations.reload(fresh.destinations);
-    this.#exchangeNames = new ExchangeNames(fresh.exchanges);
+    destinations.reload(fresh.destinations, fresh.security.virtualHosts);
+    this.#exchangeNames = exchangesByHost(fresh.exchanges);
     links.renew(trust);
     node.services.links.reload(fresh.links.filter(({ name }) => trust.has(name)));
     [this.#settings, this.#gaps] = [fresh, gaps];

@@ -175,6 +175,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.access.user;
   }
 
+  get host(): string {
+    return this.#session.context.broker.host;
+  }
+
   get groups(): readonly string[] {
     return this.#session.context.access.groups ?? [];
   }

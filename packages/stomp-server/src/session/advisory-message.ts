@@ -1,3 +1,4 @@
+import { defaultHost, hostOf, withPlainNames } from '@lockstep/kernel';
 import { escapeText } from '../codec/index.ts';
 import type { Advisory, NewMessage } from '@lockstep/core';
 import { envelopeOfVersion } from './message-frame.ts';
@@ -16,7 +17,9 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** Converts an advisory into a message with a JSON body. `broker`: id of the logical broker. */
 export function advisoryMessage(advisory: Advisory, broker: string): NewMessage {
   const { kind, destination, details, timestampMs, master } = advisory;
-  const body = { advisory: kind, ...(destination === null ? {} : { destination }), ...details };
+  const host = destination === null ? (advisory.host ?? defaultHost) : hostOf(destination);
+  const fields = Object.entries({ advisory: kind, ...(destination === null ? {} : { destination }), ...details });
+  const body = Object.fromEntries(fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, value) : value]));
   const headers = [
     ['content-type', 'application/json'],
     ['type', 'Advisory'],

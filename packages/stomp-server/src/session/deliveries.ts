@@ -1,5 +1,5 @@
 import { isComposite } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import { assert, plainName } from '@lockstep/kernel';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from './exchange-destinations.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
@@ -142,7 +142,7 @@ export class Deliveries {
     const { exchanges } = subscription;
     const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
     const topic = subscription.showsTopics ? delivery.message.topic : null;
-    const destination = address ?? topic ?? this.#temporary.toClientName(delivery.message.destination);
+    const destination = address ?? this.#temporary.toClientName(plainName(topic ?? delivery.message.destination));
     writeMessageFrame(
       this.#writer,
       delivery,

@@ -1,21 +1,5 @@
 import { hasInnerMultiLevelWildcard, hasWildcard, joinComposite } from '@lockstep/core';
-import {
-  bareName,
-  bareNameBytesMax,
-  destinationName,
-  hasPrefix,
-  isAdvisoryTopic,
-  isDurableQueue,
-  isNamedTopic,
-  isOwnTemporary,
-  isReadableLength,
-  isTemporary,
-  kindOf,
-  mentionsExchange,
-  readableNameBytesMax,
-  resolveAlias,
-  withDefaultKind,
-} from '@lockstep/kernel';
+import { bareName, bareNameBytesMax, destinationName, hasHostMark, hasPrefix, isAdvisoryTopic, isDurableQueue, isNamedTopic, isOwnTemporary, isReadableLength, isTemporary, kindOf, mentionsExchange, readableNameBytesMax, resolveAlias, withDefaultKind } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
@@ -65,7 +49,7 @@ export function resolveDestination(
   if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
   const text = ofExchange?.topic ?? resolveAlias(address);
   const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
-  if (kind === null || !CLIENT_KINDS.has(kind)) {
+  if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(text)) {
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
     return unknownExchange(command, address) ?? { message, hint: FORMS };
   }

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { isTopic } from '@lockstep/kernel';
+import { isTopic, plainName } from '@lockstep/kernel';
 
 import { HeaderSearch } from '../codec/index.ts';
 import type { Effect, Message } from '@lockstep/core';
@@ -32,7 +32,7 @@ export function copyOfHeader(
   const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
   const receiver = hasOwnCopy ? `-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : '';
   // Queues that have received the same SEND share its message id.
-  return `${messageId}${receiver}-${checksum(message.queue ?? message.destination)}-${checksum(id)}`;
+  return `${messageId}${receiver}-${checksum(plainName(message.queue ?? message.destination))}-${checksum(id)}`;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { addressOfTopic, ExchangeNames, parseExchangeAddress, patternOfKey, topicOfKey } from '@lockstep/kernel';
+import { addressOfTopic, ExchangeNames, parseExchangeAddress, patternOfKey, plainName, topicOfKey } from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
 import { quoteForError, quoteForShell } from './frame-error.ts';
@@ -84,7 +84,7 @@ export function toExchangeAddress(
   isOnlySource: boolean,
 ): string | null {
   for (const { exchange } of subscribed) {
-    const address = addressOfTopic(exchange, isOnlySource ? (topic ?? destination) : destination);
+    const address = addressOfTopic(exchange, plainName(isOnlySource ? (topic ?? destination) : destination));
     if (address !== null) return address;
   }
   return null;

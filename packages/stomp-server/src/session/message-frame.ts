@@ -1,3 +1,4 @@
+import { plainName } from '@lockstep/kernel';
 import { defaultPriority } from '@lockstep/core';
 import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../codec/index.ts';
 import { copyOfHeader } from './duplicate-id.ts';
@@ -87,7 +88,7 @@ export function writeMessageFrame(
   messageId: string,
   subscriptionId: string,
   ackId: string | null,
-  destination: string = delivery.message.destination,
+  destination: string = plainName(delivery.message.destination),
   isBrowser: boolean = false,
 ): void {
   const { message } = delivery;
@@ -109,8 +110,8 @@ export function writeMessageFrame(
   if (job !== 0) writer.number('scheduledJobId', job);
   if (message.deadLetter !== null) {
     writer.header('dead-letter-reason', message.deadLetter.reason);
-    writer.header('original-destination', message.deadLetter.originalDestination);
-  } else if (message.topic) writer.header('original-destination', message.topic);
+    writer.header('original-destination', plainName(message.deadLetter.originalDestination));
+  } else if (message.topic) writer.header('original-destination', plainName(message.topic));
   const sentVersion = versionOf(message.envelope);
   const copyOf =
     message.attributes === null && job === 0 ? null : copyOfHeader(delivery, messageId, sentVersion, isBrowser);

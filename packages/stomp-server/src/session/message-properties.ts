@@ -1,5 +1,5 @@
 import { defaultPriority, parseSelector, Selector } from '@lockstep/core';
-import { assert, toActiveMqName } from '@lockstep/kernel';
+import { assert, plainName, toActiveMqName } from '@lockstep/kernel';
 import { HeaderSearch } from '../codec/index.ts';
 import { hasOwnTimestamp, versionOf } from './message-frame.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
@@ -22,8 +22,8 @@ const TIMESTAMP = new HeaderSearch('timestamp');
 const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['message-id', messageId],
   ['JMSMessageID', messageId],
-  ['destination', ({ message }) => message.destination],
-  ['JMSDestination', ({ message }) => toActiveMqName(message.deadLetter?.originalDestination ?? message.destination)],
+  ['destination', ({ message }) => plainName(message.destination)],
+  ['JMSDestination', ({ message }) => toActiveMqName(plainName(message.deadLetter?.originalDestination ?? message.destination))],
   ['timestamp', shownTimestamp],
   ['JMSTimestamp', ({ message }) => message.timestampMs],
   ['priority', priority],
@@ -40,7 +40,7 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['JMSXGroupSeq', ({ message }) => message.attributes?.groupSequence ?? 0],
   ['content-length', ({ message }) => message.body.length],
   ['dead-letter-reason', ({ message }) => message.deadLetter?.reason ?? null],
-  ['original-destination', ({ message }) => message.deadLetter?.originalDestination ?? null],
+  ['original-destination', ({ message }) => message.deadLetter && plainName(message.deadLetter.originalDestination)],
 ]);
 
 /** JMS properties that correspond to the sender's STOMP headers. */

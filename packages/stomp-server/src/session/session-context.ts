@@ -1,5 +1,5 @@
 import { hasWildcard, splitComposite } from '@lockstep/core';
-import { isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
+import { defaultHost, isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 import { fullAccess, explainDenial } from '../access.ts';
 import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-arguments.ts';
 import { Deliveries } from './deliveries.ts';
@@ -18,6 +18,8 @@ import type { BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
 import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscription.ts';
+import { HostBroker } from './host-broker.ts';
+import { quoteForError } from './frame-error.ts';
 
 export interface SessionOptions {
   /** Never reused in the logical broker (`SessionIds`). */
@@ -26,8 +28,10 @@ export interface SessionOptions {
   readonly limits: StompLimits;
   /** Shared by all connections of the node. */
   readonly budget: InputBudget;
-  /** Returns the exchanges of the settings in force. Absent: there are none. */
-  readonly exchanges?: (() => ExchangeNames) | undefined;
+  /** Returns the exchanges of a virtual host by the settings in force. Absent: there are none. */
+  readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
+  /** Returns how many more bytes a virtual host may store; Infinity or absent: any number. */
+  readonly hostBytesLeft?: (host: string) => number;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
 }
@@ -71,7 +75,7 @@ export class SessionContext {
   readonly id: SessionId;
   readonly limits: StompLimits;
   readonly writer: FrameWriter;
-  readonly broker: SessionBroker;
+  readonly broker: HostBroker;
   readonly events: SessionEvents;
   /** Names the temporary destinations of this connection. */
   readonly temporaryOwner: string;
@@ -84,22 +88,35 @@ export class SessionContext {
   clientId: string | null = null;
   /** Set by CONNECT. */
   access: Access = fullAccess;
+  readonly #hostBytesLeft: SessionOptions['hostBytesLeft'];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
-    const { session, self, limits, budget } = options;
+    const { session, self, limits, budget, exchanges } = options;
     this.id = session;
     this.limits = limits;
     this.writer = writer;
-    this.broker = broker;
+    this.broker = new HostBroker(broker);
+    this.#hostBytesLeft = options.hostBytesLeft;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
     this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, (owner, command, written) => {
       const token = this.unanswered.add(command, written, undefined, 0);
       broker.submit({ type: 'registerOwner', session, token, owner });
     });
-    this.exchanges = new ExchangeDestinations(options.exchanges);
+    this.exchanges = new ExchangeDestinations(exchanges && (() => exchanges(this.broker.host)));
     this.deliveries = new Deliveries(writer, this.temporary, broker);
     this.transactions = new OpenTransactions(limits, budget);
+  }
+
+  /** Returns the error if messages of that size would exceed `maxBytes` of the virtual host, with those in flight. */
+  findHostFull(command: string, bytes: number): FrameError | null {
+    const { host } = this.broker;
+    if (host === defaultHost || this.unanswered.bytes + bytes <= (this.#hostBytesLeft?.(host) ?? Infinity)) return null;
+    this.events.onRefused?.('host-full');
+    return {
+      message: `${command}: virtual host ${quoteForError(host)} is full (maxBytes); try again later`,
+      hint: 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.',
+    };
   }
 
   /** Returns the error if the client lacks the permission for one of the named destinations; otherwise null. */

@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { invalidFrame, refusedByBroker } from './frame-error.ts';
@@ -94,10 +94,10 @@ export class Session {
     return this.#ending?.fault?.message ?? null;
   }
 
-  /** The destinations of the messages that the frame sends; empty if the frame is invalid. */
+  /** The canonical destinations of the messages that the frame sends; empty if the frame is invalid. */
   destinationsOf(frame: Frame): readonly string[] {
-    if (frame.command === 'SEND') return this.#sending.destinationsOf(frame);
-    return frame.command === 'COMMIT' ? this.#transacting.destinationsOf(frame) : [];
+    const handler = frame.command === 'SEND' ? this.#sending : frame.command === 'COMMIT' ? this.#transacting : null;
+    return handler?.destinationsOf(frame).map(this.context.broker.toCanonical) ?? [];
   }
 
   /**
@@ -120,6 +120,7 @@ export class Session {
     if (admission.outcome === 'refused') return this.fail(admission, request.receipt);
     const { context } = this;
     context.access = admission.access;
+    context.broker.host = admission.access.host ?? defaultHost;
     if (request.link !== null) return this.#acceptLink(request, request.link);
     this.#isAttached = true;
     context.events.onAttached?.();
@@ -228,9 +229,10 @@ export class Session {
     this.#close(OVER);
     if (ending.fault !== null) {
       const { hint, headers } = ending.fault;
-      const { temporary, exchanges, deliveries } = this.context;
+      const { temporary, exchanges, deliveries, broker } = this.context;
       const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
-      const message = exchanges.toClientText(temporary.toClientText(ending.fault.message), subscribed);
+      const plain = withPlainNames(broker.host, ending.fault.message);
+      const message = exchanges.toClientText(temporary.toClientText(plain), subscribed);
       const body = hint === undefined ? message : `${message}\n${hint}`;
       writeError(this.context.writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
     } else if (ending.receipt !== undefined && this.context.unanswered.count === 0)

@@ -1,5 +1,5 @@
 import { Fifo, hasWildcard } from '@lockstep/core';
-import { bareName, bareNameBytesMax, hasBareName, statisticsEndMarker } from '@lockstep/kernel';
+import { bareName, bareNameBytesMax, hasBareName, hostOf, plainName, statisticsEndMarker } from '@lockstep/kernel';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';
 import { brokerEntries, destinationEntries, mapMessage } from './statistics-message.ts';
 import type { StatisticsName } from '@lockstep/kernel';
@@ -79,13 +79,13 @@ export class StatisticsHandler {
   /** Null: there are too many replies. */
   async #collect({ subject, destination, hasEndMarker }: StatisticsRequest): Promise<(readonly MapEntry[])[] | null> {
     const { access, broker } = this.#context;
-    const isVisible = (name: string): boolean => access.denies('see', name) === null;
+    const isVisible = (name: string): boolean => hostOf(name) === broker.host && access.denies('see', plainName(name)) === null;
     if (subject === 'broker') {
-      const total = await this.#source().total(isVisible);
+      const total = await this.#source().total(isVisible, broker.host);
       const store = access.denies('see', null) === null ? this.#source().store() : { bytes: 0, bytesMax: 0 };
       return [brokerEntries(this.#broker, total, store)];
     }
-    const found = await this.#source().destinations(destination, isVisible);
+    const found = await this.#source().destinations(broker.toCanonical(destination), isVisible);
     if (found.length > REPLIES_MAX) return null;
     const replies = found.map((one) => destinationEntries(this.#broker, one, broker.policyOf(one.name).bytesMax));
     return hasEndMarker ? [...replies, []] : replies;

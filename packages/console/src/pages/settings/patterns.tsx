@@ -116,8 +116,9 @@ function Entries({
   const entries = entriesOfDocument(settings, list.section);
   const seen = new Set<unknown>();
   const rows = (entries ?? []).map(({ match, ...values }, index): Row => {
-    const isRepeated = seen.has(match);
-    seen.add(match);
+    const id = JSON.stringify([values['host'], match]);
+    const isRepeated = seen.has(id);
+    seen.add(id);
     return { match: String(match), values, index, isRepeated };
   });
   const columns: Column<Row>[] = [
@@ -169,7 +170,7 @@ function RowActions({ editable, row }: { readonly editable: Editable; readonly r
       action: 'Remove',
       isDangerous: true,
       revision: settings.revision,
-      bodyOf: () => ({ section: list.section, name: row.match, action: 'remove' }),
+      bodyOf: () => ({ section: list.section, name: row.match, ...hostOfRow(row), action: 'remove' }),
     });
   return (
     <div class="actions">
@@ -221,9 +222,15 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
     bodyOf: (fields) => ({
       section: list.section,
       name: row?.match ?? fieldText(fields, 'match'),
+      ...hostOfRow(row),
       action: row === null ? 'add' : 'change',
       values: changedValues(fields, keys, values),
       ...(['', place].includes(fieldText(fields, 'place')) ? {} : { position: Number(fieldText(fields, 'place')) - 1 }),
     }),
   });
+}
+
+/** The pattern and the virtual host together identify an entry. */
+function hostOfRow(row: Row | null): { readonly host?: string } {
+  return row?.values['host'] === undefined ? {} : { host: valueText(row.values['host']) };
 }

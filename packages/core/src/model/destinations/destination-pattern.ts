@@ -1,11 +1,11 @@
-import { bareName, isWellFormedName, prefixOf } from '@lockstep/kernel';
+import { bareName, hasHostMark, isWellFormedName, prefixOf } from '@lockstep/kernel';
 
 /**
  * A pattern of destinations: `/queue/orders.>`, `/topic/*.prices`, or `>` for all. `*` matches one level and `>` any
  * number of levels, including none (`orders.>` matches `orders`, as in ActiveMQ).
  */
 export class DestinationPattern {
-  /** The kind, such as `/queue/`; empty: all kinds. */
+  /** The kind, such as `/queue/`; empty: all kinds of the default host. */
   readonly #kind: string;
   readonly #levels: readonly string[];
   /** Every destination that the pattern covers starts with this text. */
@@ -77,7 +77,7 @@ export class DestinationPattern {
   }
 
   #isOf(kind: string): boolean {
-    return this.#kind === '' || this.#kind === kind;
+    return this.#kind === '' ? !hasHostMark(kind) : this.#kind === kind;
   }
 }
 

@@ -1,4 +1,4 @@
-import { durableQueueName, hasBareName, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
+import { durableQueueName, hasBareName, inHostOf, isDurableQueue, isNamedQueue, plainName } from '@lockstep/kernel';
 
 // A dead letter from a queue that belongs to another broker names both as its original destination. The name is that of
 // a durable subscription that no client can create, so `retry` leaves the dead letter where it is.
@@ -13,14 +13,15 @@ export interface RemoteQueue {
 }
 
 export function remoteQueueName({ broker, queue }: RemoteQueue): string {
-  return `${remotePrefix}${broker} ${queue}`;
+  return inHostOf(queue, `${remotePrefix}${broker} ${plainName(queue)}`);
 }
 
 /** Null: it is no result of `remoteQueueName`. */
 export function readRemoteQueue(name: string): RemoteQueue | null {
-  const match = name.startsWith(remotePrefix) ? brokerAndQueue.exec(name.slice(remotePrefix.length)) : null;
+  const plain = plainName(name);
+  const match = plain.startsWith(remotePrefix) ? brokerAndQueue.exec(plain.slice(remotePrefix.length)) : null;
   if (match === null) return null;
-  const [broker, queue] = [match[1]!, match[2]!];
+  const [broker, queue] = [match[1]!, inHostOf(name, plainName(match[2]!))];
   return (isNamedQueue(queue) || isDurableQueue(queue)) && hasBareName(queue) ? { broker, queue } : null;
 }
 

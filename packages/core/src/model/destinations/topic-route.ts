@@ -1,4 +1,4 @@
-import { bareName, temporaryName, topicNamed } from '@lockstep/kernel';
+import { bareName, inHostOf, temporaryName, topicNamed } from '@lockstep/kernel';
 import { joinComposite, splitComposite } from './composite.ts';
 
 const exclusionMark = '!';
@@ -41,7 +41,7 @@ export function isTopicNote(name: string): boolean {
 /** Returns the topic in a route of `encodeNotedRoute`; null: it is another route. */
 export function readNotedTopic(route: string): string | null {
   const note = route.slice(route.indexOf(',') + 1);
-  return isTopicNote(note) ? topicNamed(note.slice(topicNotePrefix.length, -1)) : null;
+  return isTopicNote(note) ? inHostOf(route, topicNamed(note.slice(topicNotePrefix.length, -1))) : null;
 }
 
 /** Returns the topic of a route; for other messages the destination. */

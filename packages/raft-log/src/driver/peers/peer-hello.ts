@@ -26,9 +26,9 @@ export type MemberState = 'blank' | 'founding' | 'founded';
 
 /**
  * The purpose of a channel to the master. `sessions`: serves the node's own clients. `link`: forwards the traffic of
- * another logical broker that has connected to the node.
+ * another logical broker that has connected to the node. `host-link`: the same for a virtual host, from feature level 5.
  */
-export type ChannelKind = 'sessions' | 'link';
+export type ChannelKind = 'sessions' | 'link' | 'host-link';
 
 /** `raft`: messages between members. For the other kinds, the caller owns the bytes after the handshake. */
 export type PeerConnectionKind = 'raft' | ChannelKind;
@@ -97,7 +97,7 @@ const states: readonly MemberState[] = ['blank', 'founding', 'founded'];
  * Kinds by their number on the wire. The second is reserved: it carried a client's bytes from slaves that did not serve
  * clients themselves, and is refused.
  */
-const kinds: readonly (PeerConnectionKind | null)[] = ['raft', null, 'sessions', 'link'];
+const kinds: readonly (PeerConnectionKind | null)[] = ['raft', null, 'sessions', 'link', 'host-link'];
 const codes: readonly RefusalCode[] = [
   'malformed',
   'version',

@@ -1,0 +1,212 @@
+import { emptyAccount } from '@lockstep/core';
+import { fullAccess, HostAccess } from '@lockstep/stomp-server';
+import type { QueueStatus } from '@lockstep/core';
+import { hasPrefix, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
+import { parseSubject } from '@lockstep/node';
+import type { Alarm, Explanation, NodeStatus, OperatorServices, RunningNode } from '@lockstep/node';
+import type { HostScope } from './scopes.ts';
+
+/** The parts of a node that the admin port uses. */
+export type AdminNode = Omit<RunningNode, 'onFailure' | 'onRoleChange' | 'publishAdvisory' | 'stop'>;
+
+/**
+ * Each service must be listed, so a new one does not compile until its place is decided. A method that is left out
+ * does not exist for a route of a virtual host, which then fails instead of showing another host.
+ */
+type ServicesView = { readonly [Name in keyof OperatorServices]: Partial<OperatorServices[Name]> | null };
+
+/** Returns the node as a request in that scope sees it. */
+export function viewOfNode(node: AdminNode, scope: HostScope): AdminNode {
+  const ofHosts = listsOfHosts(node.services, scope);
+  const view = {
+    listeners: node.listeners,
+    appliedSettings: { isKnown: node.appliedSettings.isKnown, isCaughtUp: node.appliedSettings.isCaughtUp },
+    readiness: () => node.readiness(),
+    status: () => visibleStatus(node, scope),
+    services: scope.kind === 'host' ? { ...ofHosts, ...servicesOfHost(node.services, scope.host, scope) } : ofHosts,
+    ...(scope.kind === 'host' && { explain: explainerOfHost(node, scope.host) }),
+  };
+  return view as unknown as AdminNode;
+}
+
+function hostsIn(scope: HostScope): readonly string[] {
+  return scope.kind === 'host' ? [scope.host] : scope.hosts;
+}
+
+function sumUsage(services: OperatorServices, scope: HostScope): Record<'messages' | 'bytes' | 'connections', number> {
+  const hosts = new Set(hostsIn(scope));
+  const own = services.hosts.list().filter(({ name }) => hosts.has(name));
+  const sum = (key: 'messages' | 'bytes' | 'connections'): number => own.reduce((total, one) => total + one[key], 0);
+  return { messages: sum('messages'), bytes: sum('bytes'), connections: sum('connections') };
+}
+
+/** Members and roles are the same for all hosts. Figures that include other hosts are left out. */
+export function visibleStatus(node: AdminNode, scope: HostScope | null): NodeStatus {
+  const status = node.status();
+  if (scope === null || scope.seesBroker()) return status;
+  const { broker, node: id, role, master, term, commitIndex, lastIndex, members, version, failover, masters } = status;
+  return {
+    broker, node: id, role, master, term, commitIndex, lastIndex, members, version, failover, masters,
+    connections: sumUsage(node.services, scope).connections,
+    producers: { held: 0, parkedBytes: 0, holds: 0, refused: {} },
+    droppedReplies: 0,
+    disk: null,
+  };
+}
+
+function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesView {
+  const hosts = hostsIn(scope);
+  const { queueAdmin, clients, events } = services;
+  const ofEvent = (event: string, text: string): string | null => {
+    if (event === 'alarms') return JSON.stringify(alarmsOfHosts(JSON.parse(text) as readonly Alarm[], scope));
+    if (event === 'nodes' || scope.seesBroker()) return text;
+    if (event !== 'figures') return null;
+    const { atMs } = JSON.parse(text) as { readonly atMs: number };
+    const traffic = { received: 0, delivered: 0, receivedPerSecond: 0, deliveredPerSecond: 0 };
+    return JSON.stringify({ atMs, ...sumUsage(services, scope), ...traffic, nodes: [], missing: [] });
+  };
+  return {
+    hosts: {
+      list() {
+        const wanted = new Set(hosts);
+        return services.hosts.list().filter(({ name }) => wanted.has(name));
+      },
+    },
+    queueAdmin: {
+      list: (query) => queueAdmin.list({ ...query, hosts, ...(hosts.length > 1 && { prefixes: [''] }) }),
+      listLocal: (query) => queueAdmin.listLocal({ ...query, hosts }),
+      async localAccounts(limit) {
+        const accounts = await queueAdmin.localAccounts(limit, hosts);
+        return accounts && { total: emptyAccount(), queues: accounts.queues };
+      },
+    },
+    clients: { local: async (query) => ({ connections: [], topics: (await clients.local({ ...query, hosts })).topics }) },
+    events: {
+      subscribe: (listener) =>
+        events.subscribe((event, text) => {
+          const visible = ofEvent(event, text);
+          if (visible !== null) listener(event, visible);
+        }),
+    },
+    topicDrops: null,
+    jobs: null,
+    publisher: null,
+    alarms: null,
+    history: null,
+    backups: null,
+    imports: null,
+    clocks: null,
+    settings: null,
+    forecasts: null,
+    links: null,
+    backlogs: null,
+  };
+}
+
+/** Alarms about nodes and links are for administrators of the broker, who get all unless they name a host. */
+function alarmsOfHosts(alarms: readonly Alarm[], scope: HostScope): readonly Alarm[] {
+  if (scope.seesBroker() && !scope.isNamed) return alarms;
+  return hostsIn(scope).flatMap((host) => {
+    const isOwn = ({ code, about }: Alarm): boolean =>
+      code.startsWith('host-') ? about === host : about !== null && hasPrefix(about) && hostOf(about) === host;
+    return withPlainTexts(host, alarms.filter(isOwn));
+  });
+}
+
+/** For answers that are made of names and sentences. Messages must not pass through it. */
+function withPlainTexts<Value>(host: string, value: Value): Value {
+  return JSON.parse(withPlainNames(host, JSON.stringify(value))) as Value;
+}
+
+function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Queue): Queue {
+  return { ...queue, name: plainName(queue.name), topic: queue.topic && plainName(queue.topic) };
+}
+
+function plainClientRow<Row extends object>(row: Row): Row {
+  if ('destination' in row) return { ...row, destination: plainName(String(row.destination)) };
+  return 'name' in row ? { ...row, name: plainName(String(row.name)) } : row;
+}
+
+function queuesOfHost({ queueAdmin }: OperatorServices, host: string): ServicesView['queueAdmin'] {
+  return {
+    async list(query) {
+      const page = await queueAdmin.list({ ...query, hosts: [host] });
+      return { ...page, items: page.items.map(plainQueue) };
+    },
+    async queue(name) {
+      const view = await queueAdmin.queue(inHost(host, name));
+      return view && plainQueue(view);
+    },
+    async page(query) {
+      const page = await queueAdmin.page({ ...query, queue: inHost(host, query.queue) });
+      const messages = page?.messages.map((one) => ({ ...one, deadLetter: withPlainTexts(host, one.deadLetter) }));
+      return page && { ...page, queue: query.queue, messages: messages! };
+    },
+    async carryOut(order, isVisible) {
+      const target = order.type === 'move' ? { to: inHost(host, order.to) } : {};
+      const own = order.queue === null ? { ...order, host } : { ...order, queue: inHost(host, order.queue), ...target };
+      return withPlainTexts(host, await queueAdmin.carryOut(own, visibleIn(host, isVisible)));
+    },
+  };
+}
+
+function visibleIn(host: string, isVisible: (name: string) => boolean = () => true): (name: string) => boolean {
+  return (name) => hostOf(name) === host && isVisible(plainName(name));
+}
+
+function servicesOfHost(services: OperatorServices, host: string, scope: HostScope): Partial<ServicesView> {
+  const { clients, topicDrops, jobs, alarms, history, publisher } = services;
+  const hosts = [host];
+  return {
+    queueAdmin: queuesOfHost(services, host),
+    clients: {
+      async all(what, search) {
+        const { items, missing } = await clients.all(what, search, hosts);
+        return { items: items.map(plainClientRow), missing };
+      },
+      async list(what, query, isVisible) {
+        const { page, missing } = await clients.list(what, { ...query, hosts }, isVisible && ((row) => isVisible(plainClientRow(row))));
+        return { page: { ...page, items: page.items.map(plainClientRow) }, missing };
+      },
+      async close(connection) {
+        const { items } = await clients.all('connections', connection, hosts);
+        return items.some(({ id }) => id === connection) && clients.close(connection);
+      },
+    },
+    topicDrops: {
+      async list() {
+        const { items, missing } = await topicDrops.list();
+        return { items: withPlainTexts(host, items.filter(({ topic }) => hostOf(topic) === host)), missing };
+      },
+    },
+    jobs: {
+      list: async () => (await jobs.list(host)).map(plainClientRow),
+      remove: (id) => jobs.remove(id, host),
+    },
+    alarms: {
+      async list() {
+        const { items, missing } = await alarms.list();
+        return { items: alarmsOfHosts(items, scope), missing };
+      },
+    },
+    history: { ofQueue: (name, spanMs) => history.ofQueue(inHost(host, name), spanMs) },
+    // Its session takes the host from the access.
+    publisher: { publish: (message, by, access) => publisher.publish(message, by, new HostAccess(access ?? fullAccess, host)) },
+  };
+}
+
+/** Ids of messages are positions in the one log, so the answer shows only one that is in the host. */
+function explainerOfHost(node: AdminNode, host: string): AdminNode['explain'] {
+  return async (text, isVisible) => {
+    const subject = parseSubject(text);
+    if (subject === null) return null;
+    const explanation = await node.explain(inHost(host, subject.name), visibleIn(host, isVisible));
+    if (explanation === null) return null;
+    const { kind, trace, reasons, by, confirmed } = explanation;
+    const isOwn = kind !== 'message' || (trace !== undefined && hostOf(trace.destination) === host);
+    if (isOwn || reasons.every(({ code }) => code === 'not-stored')) return withPlainTexts(host, explanation);
+    const why = `no queue of this virtual host holds message ${subject.name}: it has been consumed or removed, or has never been here`;
+    const unknown: Explanation['reasons'] = [{ code: 'unknown-message', text: why }];
+    return { subject: subject.name, kind, by, confirmed, summary: 'not there', reasons: unknown };
+  };
+}

@@ -1,0 +1,100 @@
+import { defaultHost } from '@lockstep/kernel';
+import { HostAccess } from '@lockstep/stomp-server';
+import type { Access } from '@lockstep/stomp-server';
+import type { FastifyRequest } from 'fastify';
+import type { AdminAuthenticator } from '../login/admin-authenticator.ts';
+import { isRabbitMqRoute } from '../login/rights.ts';
+
+/**
+ * What a route works on, once the broker has virtual hosts.
+ * - `host`: the one in `?host=` or `:vhost`. `request.node` and `request.access` know only that host, by plain names.
+ * - `hosts`: all that the user may use. `request.node` lists only their rows, by canonical names.
+ * - `broker`: everything, so only administrators of the broker may use it.
+ */
+export type Scope = 'host' | 'hosts' | 'broker';
+
+const ofOneHost: readonly RegExp[] = [
+  /^\/api\/v1\/(?:status|session\/actions|policy|topic-drops|subscriptions|alarms|events|explain|retry)$/,
+  /^\/api\/v1\/(?:queues|topics|connections|jobs)(?:\/|$)/,
+  /^\/api\/(?!v1\/).*\/:vhost(?:\/|$)/,
+];
+const ofAllHosts = /^\/(?:metrics|api\/(?:v1\/hosts|queues|vhosts|overview))$/;
+
+/** A route that is not listed above belongs to the broker. */
+export function scopeOf(route: string): Scope {
+  if (ofOneHost.some((pattern) => pattern.test(route))) return 'host';
+  return ofAllHosts.test(route) ? 'hosts' : 'broker';
+}
+
+/** The virtual hosts that a request may touch. */
+export type HostScope = (
+  | { readonly kind: 'host'; readonly host: string }
+  | { readonly kind: 'hosts'; readonly hosts: readonly string[] }
+) & {
+  /** The request names its host. */
+  readonly isNamed: boolean;
+  /** Whether the user administers the broker, now. */
+  readonly seesBroker: () => boolean;
+};
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Null: the broker has no virtual hosts, or the route belongs to the broker. */
+    hostScope: HostScope | null;
+    /** The value of `?host=`. It is removed from `query`, so that no schema needs to list it. */
+    namedHost: string | undefined;
+  }
+}
+
+/** The host in which the plain names of the request and its answer are. */
+export function hostOfRequest({ hostScope }: FastifyRequest): string {
+  return hostScope?.kind === 'host' ? hostScope.host : defaultHost;
+}
+
+interface ScopeRefusal {
+  readonly code: number;
+  readonly reason: string;
+}
+
+/** Confines a request to its scope, by setting `hostScope` and `access`. Call it after the login. */
+export function enterScope(request: FastifyRequest, security: AdminAuthenticator['security'] | null): ScopeRefusal | null {
+  const { url = '' } = request.routeOptions;
+  const query = request.query as Record<string, unknown>;
+  if (Array.isArray(query['host'])) return { code: 400, reason: 'host: must be given once' };
+  request.namedHost = query['host'] as string | undefined;
+  delete query['host'];
+  const scope = scopeOf(url);
+  const { access } = request;
+  const seesBroker = (): boolean => access.denies('manage', null) === null;
+  const hasHosts = security !== null && security.virtualHosts.size > 0;
+  if (scope === 'broker') {
+    const reason = `this concerns the whole broker, which has virtual hosts: it needs admin permission for '>' in an entry that names no host`;
+    return !hasHosts || seesBroker() ? null : { code: 403, reason };
+  }
+  const { vhost } = request.params as { readonly vhost?: string };
+  const named = (hasHosts && vhost) || request.namedHost;
+  const host = named === undefined || security?.hosts?.includes(named) === true ? defaultHost : named;
+  const code = isRabbitMqRoute(url) ? 404 : 403;
+  const hint = named === undefined ? ': name another one with ?host= or --host' : '';
+  const refusal = { code, reason: `no access to virtual host ${(named ?? host).slice(0, 255)}${hint}` };
+  if (!hasHosts) return host === defaultHost ? null : refusal;
+  // Without `permissions`, every user administers the broker, and only `groups` separate the hosts.
+  const entersAll = security.permissions !== null && seesBroker();
+  const mayEnter = (name: string): boolean =>
+    (name === defaultHost || security.virtualHosts.has(name)) && (entersAll || isUserOf(access, name));
+  const isNamed = named !== undefined;
+  if (scope === 'hosts' && !isNamed) {
+    if (url === '/metrics' && seesBroker()) return null;
+    const hosts = [defaultHost, ...security.virtualHosts.keys()].filter(mayEnter);
+    request.hostScope = { kind: 'hosts', hosts, isNamed, seesBroker };
+    return null;
+  }
+  if (!mayEnter(host)) return refusal;
+  if (scope === 'host') request.access = new HostAccess(access, host, !entersAll);
+  request.hostScope = scope === 'host' ? { kind: 'host', host, isNamed, seesBroker } : { kind: 'hosts', hosts: [host], isNamed, seesBroker };
+  return null;
+}
+
+function isUserOf(access: Access, host: string): boolean {
+  return access.roleIn?.(host) !== 'none';
+}

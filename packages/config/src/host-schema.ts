@@ -1,0 +1,85 @@
+import { appliesToHost, defaultHost, everyHost, isHostName } from '@lockstep/kernel';
+import type { z } from 'zod';
+import type { ConfigPath } from './config-error.ts';
+import { listKey, parseBytes, quoteValue, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
+import type { ConfigValues } from './schema.ts';
+
+const nameAllowed = '1 to 255 bytes without control characters, and neither / nor *';
+
+/** The key with which an entry names its virtual host. `others`: allowed values that are no such name. */
+export function hostKey(description: string, others: readonly string[] = [defaultHost, everyHost]): z.ZodType<string> {
+  const allowed = others.length === 0 ? nameAllowed : `a name in \`virtualHosts\`, or ${others.map((one) => `'${one}'`).join(' or ')}`;
+  return valueKey(textOrNumberKey(allowed), allowed, description, (given) =>
+    [String(given)].find((name) => isHostName(name) || others.includes(name)),
+  );
+}
+
+export const entryHostKey: z.ZodType = hostKey(
+  'The virtual host to which this entry applies; `*`: all. Default: only the default host.',
+).optional();
+
+const countAllowed = 'a whole number; 0 means no limit';
+const sizeAllowed = 'a size, such as 10GiB, or a number of bytes; 0 means no limit';
+
+export const virtualHostKey: z.ZodObject = sectionKey('', {
+  name: hostKey('The value of the header `host` in CONNECT. It is compared exactly.', []),
+  groups: listKey(
+    valueKey(textKey('the name of a group'), 'the name of a group', '', String),
+    '[shop, ops]',
+    'Groups whose users can use this host; `*` means every client. It has no effect while the broker has no users.',
+  ).prefault([]),
+  maxConnections: valueKey(textOrNumberKey(countAllowed), countAllowed, 'Maximum number of its connections at each node.', (given) =>
+    /^\d{1,9}$/.test(String(given)) ? Number(given) : undefined,
+  ).prefault(0),
+  maxBytes: valueKey(
+    textOrNumberKey(sizeAllowed),
+    sizeAllowed,
+    'Maximum size of the messages in all its queues, headers and bodies. Beyond it, its SENDs are refused.',
+    parseBytes,
+  ).prefault(0),
+});
+
+interface Finding {
+  readonly path: ConfigPath;
+  readonly given: string;
+  readonly allowed: string;
+}
+
+/** The sections whose entries can have `host`. */
+export const hostedSections = ['permissions', 'destinations', 'exchanges'] as const;
+
+export function checkHostNames({ virtualHosts = [], hosts = [] }: ConfigValues): Finding[] {
+  const seen = new Set<string>();
+  return virtualHosts.flatMap(({ name }, index) => {
+    const other = seen.has(name) ? 'another virtual host' : hosts.includes(name) ? 'the default host, in `hosts`' : null;
+    seen.add(name);
+    if (other === null) return [];
+    return [{ path: ['virtualHosts', index, 'name'], given: quoteValue(name), allowed: `is already the name of ${other}` }];
+  });
+}
+
+/** A misspelt name would leave a host without its permissions or limits. */
+export function checkHostReferences(values: ConfigValues): Finding[] {
+  const known = new Set([undefined, defaultHost, everyHost, ...(values.virtualHosts ?? []).map(({ name }) => name)]);
+  const allowed = 'must be a name in `virtualHosts`, in the same file or settings; `lockstep hosts add` adds one';
+  const check = (path: ConfigPath, host: string | undefined): Finding[] =>
+    known.has(host) ? [] : [{ path, given: quoteValue(host), allowed }];
+  return [
+    ...hostedSections.flatMap((key) => (values[key] ?? []).flatMap(({ host }, i) => check([key, i, 'host'], host))),
+    ...(values.links ?? []).flatMap(({ localHost }, i) => check(['links', i, 'localHost'], localHost)),
+  ];
+}
+
+/**
+ * Runs a check of a list once for each host that its entries name, with the entries that apply there. `placeOf` returns
+ * the index of one of these in the whole list.
+ */
+export function forEachHost<Entry extends { readonly host?: string | undefined }, Result>(
+  entries: readonly Entry[],
+  check: (ofHost: readonly Entry[], placeOf: (index: number) => number, host: string) => readonly Result[],
+): Result[] {
+  return [...new Set(entries.map(({ host = defaultHost }) => host))].flatMap((host) => {
+    const places = entries.flatMap((entry, place) => (appliesToHost(entry, host) ? [place] : []));
+    return check(places.map((place) => entries[place]!), (index) => places[index]!, host);
+  });
+}

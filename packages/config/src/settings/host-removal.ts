@@ -1,0 +1,34 @@
+import type { OperatorServices } from '@lockstep/node';
+import type { SecuritySettings } from '@lockstep/security';
+import { queuePages } from './queue-pages.ts';
+
+type Services = Pick<OperatorServices, 'queueAdmin' | 'jobs'>;
+
+/** Clients of a removed host can still send while the nodes close their connections. */
+const roundsMax = 10;
+
+export function findRemovedHosts(before: SecuritySettings, after: SecuritySettings): readonly string[] {
+  const kept = new Set(after.virtualHosts?.map(({ name }) => name));
+  return (before.virtualHosts ?? []).map(({ name }) => name).filter((name) => !kept.has(name));
+}
+
+/** Counts the messages and jobs of a virtual host. */
+export async function countMessages({ queueAdmin, jobs }: Services, host: string): Promise<number> {
+  let messages = (await jobs.list(host)).length;
+  for await (const page of queuePages(queueAdmin, { hosts: [host] })) for (const { depth } of page) messages += depth;
+  return messages;
+}
+
+/** Deletes the jobs, queues and durable subscriptions of a removed host. False: some of them remain. */
+export async function deleteContents({ queueAdmin, jobs }: Services, host: string): Promise<boolean> {
+  for (let round = 0; round < roundsMax; round++) {
+    const scheduled = await jobs.list(host);
+    for (const { id } of scheduled) await jobs.remove(id, host);
+    const queues: string[] = [];
+    for await (const page of queuePages(queueAdmin, { hosts: [host] }))
+      for (const { name, depth, paused, topic } of page) if (depth > 0 || paused || topic !== null) queues.push(name);
+    if (scheduled.length + queues.length === 0) return true;
+    for (const queue of queues) await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
+  }
+  return false;
+}

@@ -1,0 +1,21 @@
+import type { ListedHost } from '@lockstep/admin';
+import { defaultHost } from '@lockstep/kernel';
+import { signal } from '@preact/signals';
+import type { Signal } from '@preact/signals';
+
+/** It is in the URL before `#`, so that links keep it, and a change loads the page again without the other host's data. */
+export const currentHost: string = new URLSearchParams(location.search).get('host') ?? defaultHost;
+
+/** The virtual hosts that the user may use. */
+export const knownHosts: Signal<readonly ListedHost[]> = signal([]);
+
+/** Adds the current host to a path of the API. Settings belong to the broker, and their entries name their own host. */
+export function withHost(path: string): string {
+  if (currentHost === defaultHost || /^api\/(?:openapi|v1\/(?:settings|hosts))/.test(path)) return path;
+  return `${path}${path.includes('?') ? '&' : '?'}host=${encodeURIComponent(currentHost)}`;
+}
+
+/** The address of a page of that host. `hash`: the page. */
+export function hostHref(host: string, hash: string): string {
+  return `${location.pathname}${host === defaultHost ? '' : `?host=${encodeURIComponent(host)}`}${hash}`;
+}

@@ -1,0 +1,114 @@
+// A canonical name has its virtual host in its kind: `/queue@shop/orders`. The default host has no mark. Patterns match
+// kinds exactly, so none reaches into another host. Clients, settings and links use plain names, without a mark.
+import { decodeText, encodeText } from '../text.ts';
+
+export const defaultHost = '/';
+/** As `host` of a permission, a policy or an exchange: all virtual hosts, the default one included. */
+export const everyHost = '*';
+const hostNameBytesMax = 255;
+
+/** True if a virtual host can have this name. */
+export function isHostName(text: string): boolean {
+  const isReserved = text === defaultHost || text === everyHost;
+  return !isReserved && /^[^\p{Cc}\p{Cs}]+$/u.test(text) && encodeText(text).length <= hostNameBytesMax;
+}
+
+const slash = '/'.charCodeAt(0);
+const at = '@'.charCodeAt(0);
+
+/** Returns the index of the `@` that begins the mark; -1: the name has none. */
+function markStart(name: string): number {
+  if (name.charCodeAt(0) !== slash) return -1;
+  for (let i = 1; i < name.length; i++) {
+    const code = name.charCodeAt(i);
+    if (code === slash) return -1;
+    if (code === at) return name.includes('/', i) ? i : -1;
+  }
+  return -1;
+}
+
+export function hasHostMark(name: string): boolean {
+  return markStart(name) !== -1;
+}
+
+/** Each byte of a special character becomes `_` and two hexadecimal digits, so that a mark has no separator or wildcard. */
+function markOf(host: string): string {
+  if (host === defaultHost) return '';
+  const escape = (text: string): string =>
+    Array.from(encodeText(text), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join('');
+  return `@${host.replace(/[^A-Za-z0-9-]+/g, escape)}`;
+}
+
+/** Returns the host of a canonical name or pattern. All parts of a composite have the same one. */
+export function hostOf(name: string): string {
+  const start = markStart(name);
+  if (start === -1) return defaultHost;
+  const escaped = name.slice(start + 1, name.indexOf('/', start));
+  if (!escaped.includes('_')) return escaped;
+  return escaped.replace(/(?:_[0-9a-f]{2})+/g, (run) =>
+    decodeText(Uint8Array.from(run.slice(1).split('_'), (hex) => Number.parseInt(hex, 16))),
+  );
+}
+
+function withMark(mark: string, name: string): string {
+  const end = name.charCodeAt(0) === slash ? name.indexOf('/', 1) : -1;
+  if (end === -1) return name;
+  const start = markStart(name);
+  return start === -1 && mark === '' ? name : name.slice(0, start === -1 ? end : start) + mark + name.slice(end);
+}
+
+function withMarks(mark: string, name: string): string {
+  if (!name.includes(',')) return withMark(mark, name);
+  return name
+    .split(',')
+    .map((part) => withMark(mark, part))
+    .join(',');
+}
+
+/** Returns the canonical name in that host. A mark in `name` is replaced, so the result is never in another host. */
+export function inHost(host: string, name: string): string {
+  return withMarks(markOf(host), name);
+}
+
+/** Puts a name that is derived from `origin` into the host of `origin`. */
+export function inHostOf(origin: string, name: string): string {
+  const start = markStart(origin);
+  return start === -1 ? name : withMarks(origin.slice(start, origin.indexOf('/', start)), name);
+}
+
+/** Returns the name as the clients of its host know it. */
+export function plainName(name: string): string {
+  return markStart(name) === -1 ? name : withMarks('', name);
+}
+
+/** Makes the names of that host in a sentence plain. */
+export function withPlainNames(host: string, text: string): string {
+  return host === defaultHost ? text : text.replaceAll(`${markOf(host)}/`, '/');
+}
+
+/** True if an entry of the settings with this `host` applies to the host. */
+export function appliesToHost(entry: { readonly host?: string | undefined }, host: string): boolean {
+  return entry.host === everyHost || (entry.host ?? defaultHost) === host;
+}
+
+/** Compiles the entries of the settings that apply to a host, once for each host that is used. */
+export class ByHost<Entry extends { readonly host?: string | undefined }, Compiled> {
+  readonly #entries: readonly Entry[];
+  readonly #compile: (entries: readonly Entry[]) => Compiled;
+  readonly #named: ReadonlySet<string>;
+  readonly #compiled = new Map<string, Compiled>();
+
+  constructor(entries: readonly Entry[], compile: (entries: readonly Entry[]) => Compiled) {
+    this.#entries = entries;
+    this.#compile = compile;
+    this.#named = new Set(entries.map(({ host = defaultHost }) => host));
+  }
+
+  of(host: string): Compiled {
+    // Hosts without entries of their own share one result.
+    const key = this.#named.has(host) ? host : everyHost;
+    const compiled = this.#compiled.get(key) ?? this.#compile(this.#entries.filter((one) => appliesToHost(one, key)));
+    this.#compiled.set(key, compiled);
+    return compiled;
+  }
+}

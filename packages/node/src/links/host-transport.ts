@@ -1,0 +1,120 @@
+import type { ForwardedMessage } from '@lockstep/core';
+import type { LinkMessage } from '@lockstep/federation';
+import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
+import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
+
+type Message = LinkMessage<ForwardedMessage>;
+type Rename = (name: string) => string;
+
+const otherHost =
+  'messages of another virtual host wait for this link: restore its host, or return them with `lockstep links release`';
+
+/**
+ * The connection of a link as its virtual host sees it. Names are plain on the wire, and each one that arrives is put
+ * into the host. The other broker can therefore reach no other host, and need not know of hosts.
+ */
+export class HostTransport implements LinkTransport {
+  /** For a connection that a slave relays, it is set before the first message. */
+  host: string;
+  readonly #clock: Clock;
+  readonly #events: LinkTransportEvents;
+  readonly #inner: LinkTransport;
+  #isClosed = false;
+  #isBroken = false;
+
+  constructor(host: string, clock: Clock, events: LinkTransportEvents, open: (events: LinkTransportEvents) => LinkTransport) {
+    this.host = host;
+    this.#clock = clock;
+    this.#events = events;
+    this.#inner = open({
+      message: (_end, message) => events.message(this, renameAll(message, this.#toCanonical)),
+      lost: (_end, reason, refused) => {
+        this.#isClosed = true;
+        events.lost(this, reason, refused);
+      },
+    });
+  }
+
+  readonly #toCanonical: Rename = (name) => inHost(this.host, name);
+
+  send(message: Message): void {
+    if (this.#isBroken) return;
+    // The link's filter keeps other hosts out, but a message may have been bound before the link changed its host.
+    if ('message' in message && hostOf(message.message.destination) !== this.host) return this.#break();
+    const own = message.type === 'hello' ? this.#withOwnClaims(message) : message;
+    this.#inner.send(this.host === defaultHost ? own : renameAll(own, plainName));
+  }
+
+  flush(): void {
+    this.#inner.flush();
+  }
+
+  close(reason: string): void {
+    if (!this.#isClosed) this.#inner.close(reason);
+    this.#isClosed = true;
+  }
+
+  #withOwnClaims(hello: Extract<Message, { type: 'hello' }>): Message {
+    const { formerClaims } = hello;
+    if (formerClaims === undefined) return hello;
+    const queues = formerClaims.queues.filter(([queue]) => hostOf(queue) === this.host);
+    return { ...hello, formerClaims: { ...formerClaims, queues } };
+  }
+
+  #break(): void {
+    this.#isBroken = true;
+    this.#clock.atNextTurn(() => {
+      if (this.#isClosed) return;
+      this.close(otherHost);
+      this.#events.lost(this, otherHost, null);
+    });
+  }
+}
+
+/** It has no default case, so that a new kind of message does not compile until it is listed here. */
+function renameAll(message: Message, rename: Rename): Message {
+  switch (message.type) {
+    case 'hello': {
+      const { formerClaims } = message;
+      if (formerClaims === undefined) return message;
+      const queues = formerClaims.queues.map(([queue, claim]) => [rename(queue), claim] as const);
+      return { ...message, formerClaims: { ...formerClaims, queues } };
+    }
+    case 'demand': {
+      const brokers = message.announcement.brokers.map(({ broker, set, unset }) => ({
+        broker,
+        set: set.map((route) => ({ ...route, destination: rename(route.destination) })),
+        unset: unset.map(rename),
+      }));
+      return { ...message, announcement: { ...message.announcement, brokers } };
+    }
+    case 'grant':
+      return { ...message, limits: message.limits.map(([account, limit]) => [rename(account), limit] as const) };
+    case 'closeAccounts':
+      return { ...message, accounts: message.accounts.map(rename) };
+    case 'handOver':
+    case 'pass':
+      return { ...message, account: message.account && rename(message.account), message: renameCarried(message.message, rename) };
+    case 'begin':
+    case 'progress':
+    case 'taken':
+    case 'end':
+    case 'ended':
+    case 'locate':
+    case 'located':
+      return message;
+  }
+}
+
+function renameCarried(message: ForwardedMessage, rename: Rename): ForwardedMessage {
+  const { deadLetter, home } = message;
+  const destination = rename(message.destination);
+  if (!deadLetter) return destination === message.destination ? message : { ...message, destination };
+  return {
+    ...message,
+    destination,
+    deadLetter: { ...deadLetter, originalDestination: rename(deadLetter.originalDestination) },
+    ...(home && { home: { ...home, queue: rename(home.queue), topic: home.topic && rename(home.topic) } }),
+  };
+}

@@ -1,0 +1,44 @@
+import { ByHost, defaultHost, everyHost } from '@lockstep/kernel';
+import { allows, PermissionRules } from './permission-rules.ts';
+import type { Grantee, PermissionRule } from './permission-rules.ts';
+import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
+
+/** True for an entry whose `admin` groups administer the whole broker, unless an earlier one does. */
+export function isRuleOfBroker({ host = everyHost, match }: Pick<PermissionRule, 'host' | 'match'>): boolean {
+  return host === everyHost && match === '>';
+}
+
+/** The virtual hosts of the settings, who may use each of them, and their permissions. */
+export class HostPermissions {
+  readonly virtualHosts: ReadonlyMap<string, VirtualHostSettings>;
+  readonly #rules: ByHost<PermissionRule, PermissionRules> | null;
+  readonly #brokerAdmins: readonly string[];
+
+  constructor({ permissions, virtualHosts = [] }: Pick<SecuritySettings, 'permissions' | 'virtualHosts'>) {
+    this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
+    this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules));
+    this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
+  }
+
+  /** Null: each user of the host may do everything in it. */
+  rulesOf(host: string): PermissionRules | null {
+    return this.#rules?.of(host) ?? null;
+  }
+
+  administersBroker({ groups }: Grantee): boolean {
+    return this.#rules === null || allows(this.#brokerAdmins, groups);
+  }
+
+  admits({ groups }: Grantee, host: string): boolean {
+    return host === defaultHost || allows(this.virtualHosts.get(host)?.groups ?? [], groups);
+  }
+
+  /** See `Access.roleIn`. Once there are virtual hosts, the default one is only for users with a permission in it. */
+  roleIn(who: Grantee, host: string): 'none' | 'user' | 'administrator' {
+    if (!this.admits(who, host)) return 'none';
+    const rules = this.rulesOf(host);
+    if (rules === null || rules.isAdmin(who, null)) return 'administrator';
+    const isStranger = host === defaultHost && this.virtualHosts.size > 0 && rules.grantedPrefixes(who).length === 0;
+    return isStranger ? 'none' : 'user';
+  }
+}

@@ -1,0 +1,85 @@
+import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
+import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
+import type { DurableChange, SubscribeRequest } from '../broker-port.ts';
+import type { SessionBroker } from './session-context.ts';
+
+/**
+ * The broker as a session sees it. A session knows only plain names, and every name that it passes on is put into its
+ * virtual host here. No frame can therefore reach another host, whatever its headers say.
+ */
+export class HostBroker implements SessionBroker {
+  /** Set by CONNECT. */
+  host: string = defaultHost;
+  readonly #broker: SessionBroker;
+  /** Producers usually repeat their destination. */
+  #lastPlain = '';
+  #lastCanonical = '';
+
+  constructor(broker: SessionBroker) {
+    this.#broker = broker;
+  }
+
+  get appliedPosition(): number {
+    return this.#broker.appliedPosition;
+  }
+
+  readonly toCanonical = (plain: string): string => {
+    if (plain !== this.#lastPlain) this.#lastCanonical = inHost(this.host, plain);
+    this.#lastPlain = plain;
+    return this.#lastCanonical;
+  };
+
+  submit(request: Request): void {
+    // Plain names are canonical in the default host, and `resolveDestination` refuses all others.
+    const isCanonical = this.host === defaultHost && request.type !== 'cancelDelayed';
+    this.#broker.submit(isCanonical ? request : this.#translate(request));
+  }
+
+  durableChange(request: SubscribeRequest, clientId: string): DurableChange {
+    return this.#broker.durableChange({ ...request, destination: this.toCanonical(request.destination) }, clientId);
+  }
+
+  needsLiteralName(destination: string): boolean {
+    return this.#broker.needsLiteralName(this.toCanonical(destination));
+  }
+
+  policyOf(destination: string): DestinationPolicy {
+    const policy = this.#broker.policyOf(this.toCanonical(destination));
+    if (this.host === defaultHost) return policy;
+    const deadLetterQueue = policy.deadLetterQueue && plainName(policy.deadLetterQueue);
+    return { ...policy, deadLetterQueue, subscribedTopics: policy.subscribedTopics.map(plainName) };
+  }
+
+  sendStatusOf(destination: string): DestinationSendStatus | null {
+    return this.#broker.sendStatusOf(this.host === defaultHost ? destination : this.toCanonical(destination));
+  }
+
+  /** It has no default case, so that a new kind of request does not compile until it is listed here. */
+  #translate(request: Request): Request {
+    const { host } = this;
+    switch (request.type) {
+      case 'send':
+      case 'subscribe':
+        return { ...request, destination: this.toCanonical(request.destination) };
+      case 'commit':
+        return {
+          ...request,
+          sends: request.sends.map(({ destination, message }) => ({ destination: this.toCanonical(destination), message })),
+        };
+      case 'expireQueue':
+        return { ...request, queue: this.toCanonical(request.queue) };
+      case 'cancelDelayed':
+        return { ...request, mayWrite: (queue) => hostOf(queue) === host && request.mayWrite(plainName(queue)) };
+      case 'claim':
+      case 'endDurable':
+        return { ...request, host };
+      case 'registerOwner':
+      case 'unsubscribe':
+      case 'settle':
+      case 'expedite':
+      case 'confirmClient':
+      case 'endSession':
+        return request;
+    }
+  }
+}
