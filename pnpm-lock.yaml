@@ -652,6 +652,9 @@ importers:
 
   test:
     dependencies:
+      '@lockstep/admin':
+        specifier: workspace:*
+        version: link:../packages/admin
       '@lockstep/cli':
         specifier: workspace:*
         version: link:../packages/cli

@@ -20,6 +20,7 @@ export const measurements = {
   'recovery-times': 'time of a restart of one node with many waiting messages',
   'session-costs': 'CPU time with clients on the master, on a slave, and on all nodes',
   'surviving-clients': 'pauses of clients while another node than theirs fails',
+  'virtual-hosts': 'CPU time of a message with 1,000 virtual hosts of 10 queues, and with one of 10,000 queues',
 } as const;
 
 export type MeasurementName = keyof typeof measurements;

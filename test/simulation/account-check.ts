@@ -1,3 +1,4 @@
+import { isTemporaryQueue } from '@lockstep/kernel';
 import { countLeft, destroyingReasons } from '@lockstep/core';
 import type { LeaveReason, QueueAccount, StatusReader } from '@lockstep/core';
 
@@ -19,7 +20,7 @@ export interface QueueObservation {
 /** The reasons for which a queue of the simulation may destroy messages. */
 function expectedLosses(queue: string): readonly LeaveReason[] {
   if (queue.startsWith('/retained/')) return ['displaced'];
-  if (queue.startsWith('/remote-temp-queue/')) return ['deleted'];
+  if (isTemporaryQueue(queue)) return ['deleted'];
   return queue === '/queue/passing' ? ['expired'] : [];
 }
 

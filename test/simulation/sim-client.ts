@@ -28,13 +28,15 @@ export class SimClient {
   readonly #process: SimProcess;
   readonly #addresses: readonly Address[];
   readonly #script: ClientScript;
+  readonly #host: string;
   #connection: Connection | null = null;
   #lastReceivedMs = 0;
   #stopped = false;
   /** Additional delay before the next connection attempt. */
   #awayMs = 0;
 
-  constructor(name: string, process: SimProcess, addresses: readonly Address[], script: ClientScript) {
+  constructor(name: string, process: SimProcess, addresses: readonly Address[], script: ClientScript, host: string = 'sim') {
+    this.#host = host;
     this.name = name;
     this.#process = process;
     this.#addresses = addresses;
@@ -107,7 +109,7 @@ export class SimClient {
     });
     this.send('CONNECT', [
       ['accept-version', '1.2'],
-      ['host', 'sim'],
+      ['host', this.#host],
       ['heart-beat', `${beatMs},${beatMs}`],
       ...(this.#script.connectHeaders ?? []),
     ]);

@@ -17,6 +17,7 @@ import { SessionWatch } from './sessions/session-watch.ts';
 import type { WatchedNode } from './sessions/session-watch.ts';
 import { EventCounter } from './event-counter.ts';
 import { MessageReordering } from './message-reordering.ts';
+import { hostAccess } from './features/virtual-hosts.ts';
 
 const peerPort = 61619;
 const stompPort = 61613;
@@ -387,6 +388,7 @@ export function nodeOptions(
     },
     slaveClients: 'serve',
     destinations: featurePolicies(features),
+    ...(features.includes('virtual hosts') && { access: hostAccess }),
     // Clocks jump by a day, and after a cold start, the master's clock counts.
     duplicates: { idsMax: 100_000, ageMs: 1e10 },
     journal: {

@@ -25,3 +25,14 @@ export type {
   TopicView,
 } from '@lockstep/node';
 export type { LoginTest, UserView } from '@lockstep/security';
+
+/** An item of `GET /api/v1/hosts`. */
+export interface ListedHost {
+  readonly name: string;
+  readonly messages: number;
+  readonly bytes: number;
+  readonly connections: number;
+  readonly maxConnections: number;
+  readonly maxBytes: number;
+  readonly administers: boolean;
+}

@@ -76,6 +76,7 @@ export class FakeNode implements RunningNode {
   readonly peerAddress: RunningNode['peerAddress'];
   readonly failureListeners: ((error: Error) => void)[] = [];
   readonly services: OperatorServices = this;
+  readonly hosts: OperatorServices['hosts'] = { list: () => [] };
   role: NodeRole = 'master';
   ready = true;
   stops = 0;

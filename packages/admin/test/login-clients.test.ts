@@ -34,6 +34,8 @@ function security(
     forListener: () => access,
     settled: () => Promise.resolve(),
     hosts: null,
+    virtualHosts: new Map(),
+    permissions: null,
     failedLogins: 0,
     acceptsTokens: false,
     users: [],

@@ -16,6 +16,8 @@ function createNode(contact: NodeSituation['contact'], isWitness = false) {
   const security = {
     situation: state,
     hosts: null,
+    virtualHosts: new Map(),
+    permissions: null,
     users: [],
     failedLogins: 0,
     acceptsTokens: false,

@@ -1,8 +1,9 @@
 import { appliesToHost, defaultHost, everyHost, isHostName } from '@lockstep/kernel';
 import type { z } from 'zod';
 import type { ConfigPath } from './config-error.ts';
-import { listKey, parseBytes, quoteValue, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
+import { listKey, parseBytes, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
 import type { ConfigValues } from './schema.ts';
+import { quoteValue } from './config-error.ts';
 
 const nameAllowed = '1 to 255 bytes without control characters, and neither / nor *';
 

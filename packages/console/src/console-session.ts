@@ -1,4 +1,4 @@
-import type { ListedHost } from '@lockstep/admin';
+import type { ListedHost } from '@lockstep/admin/types';
 import { defaultHost } from '@lockstep/kernel';
 import { signal } from '@preact/signals';
 import type { ReadonlySignal } from '@preact/signals';
@@ -60,7 +60,7 @@ export async function refreshHosts(): Promise<boolean> {
   return false;
 }
 
-/** Whether the user may close connections of the current virtual host. */
+/** Whether the user may retry all dead letters of the current virtual host. */
 export function administersHost(): boolean {
   return administers() || knownHosts.value.some((host) => host.name === currentHost && host.administers);
 }

@@ -1,4 +1,4 @@
-import type { ListedHost } from '@lockstep/admin';
+import type { ListedHost } from '@lockstep/admin/types';
 import { defaultHost } from '@lockstep/kernel';
 import { signal } from '@preact/signals';
 import type { Signal } from '@preact/signals';

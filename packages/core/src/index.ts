@@ -143,6 +143,7 @@ export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
+export { emptyAccount } from './state/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
 export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';

@@ -24,6 +24,8 @@ export interface FeatureContext {
   readonly clients: SimProcess;
   readonly addresses: readonly Address[];
   readonly random: SimRandom;
+  /** The virtual host of its clients; absent: the default one. */
+  readonly host?: string;
   /** The average pause of each producer between messages. */
   readonly paceMs: number;
   /** The number of masterships so far. */
@@ -40,11 +42,11 @@ export interface FeatureContext {
 }
 
 export function startClient<S extends ClientScript>(
-  { clients, addresses }: FeatureContext,
+  { clients, addresses, host }: FeatureContext,
   name: string,
   script: S,
 ): S {
-  new SimClient(name, clients, addresses, script);
+  new SimClient(name, clients, addresses, script, host);
   return script;
 }
 

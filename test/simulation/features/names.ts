@@ -14,5 +14,5 @@ export const featureNames = [
   'full queues',
 ] as const;
 
-/** Half of all scenarios have `plain subscribers`, besides the others. */
-export type FeatureName = (typeof featureNames)[number] | 'plain subscribers';
+/** Half of all scenarios have `plain subscribers`, besides the others. `virtual hosts` must be asked for. */
+export type FeatureName = (typeof featureNames)[number] | 'plain subscribers' | 'virtual hosts';

@@ -1,4 +1,4 @@
-import { defaultPolicy } from '@lockstep/core';
+import { defaultPolicy, defaultPolicyOf } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/node';
 
 import type { FeatureName } from './names.ts';
@@ -20,7 +20,7 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     deletesIdleQueues: false,
     policyOf: (destination) => {
       if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
-      return destination === '/topic/retained.news' ? { ...defaultPolicy, retained } : defaultPolicy;
+      return destination === '/topic/retained.news' ? { ...defaultPolicy, retained } : defaultPolicyOf(destination);
     },
   };
 }

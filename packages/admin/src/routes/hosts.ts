@@ -1,12 +1,7 @@
-import type { HostView } from '@lockstep/node';
 import { z } from 'zod';
 import { countSchema } from '../answers.ts';
 import type { TypedServer } from '../typed-server.ts';
-
-/** An item of `GET /api/v1/hosts`. */
-export interface ListedHost extends HostView {
-  readonly administers: boolean;
-}
+import type { ListedHost } from '../answer-types.ts';
 
 const host: z.ZodType<ListedHost> = z
   .object({

@@ -3,7 +3,7 @@ import type { JSX } from 'preact';
 import type { QueueStatus } from '@lockstep/admin/types';
 import { queueNamed } from '@lockstep/kernel';
 
-import { administers } from '../console-session.ts';
+import { administersHost } from '../console-session.ts';
 import { bytesText, rateText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
@@ -83,7 +83,7 @@ export function Queues(): JSX.Element {
       columns={columns}
       none="There are no queues yet. The first message or subscription creates one."
     >
-      {administers() && (
+      {administersHost() && (
         <button type="button" class="last" onClick={confirmRetryAll}>
           Retry all dead letters…
         </button>

@@ -23,6 +23,7 @@ class Bench {
   constructor() {
     this.lead();
     this.service = new ImportService({
+      level: () => Infinity,
       clock: {
         monotonicMs: () => this.#nowMs,
         setTimer: (ms: number, done: () => void) => {

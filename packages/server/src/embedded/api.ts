@@ -25,6 +25,11 @@ export interface QueuedMessage {
   json(): unknown;
 }
 
+/** Selects a virtual host. Default: `/`. */
+export interface HostOptions {
+  readonly host?: string;
+}
+
 /** A broker in this process: the only node of a logical broker, or one member of a cluster. */
 export interface EmbeddedBroker {
   /** Address for STOMP clients, such as `tcp://127.0.0.1:49152`. */
@@ -41,16 +46,16 @@ export interface EmbeddedBroker {
    * @throws BrokerError with the obstacle when `signal` aborts or the broker closes
    */
   ready(signal?: AbortSignal): Promise<void>;
-  /** Lists all queues by name. */
-  queues(): Promise<readonly QueueSummary[]>;
+  /** Lists all queues of a virtual host by name. */
+  queues(options?: HostOptions): Promise<readonly QueueSummary[]>;
   /** Returns a queue by its name, with or without `/queue/`. A queue that does not exist is empty. */
-  queue(name: string): Promise<QueueSummary>;
+  queue(name: string, options?: HostOptions): Promise<QueueSummary>;
   /**
    * Returns the messages of a queue in their order, without removing them. `limit`: the maximum number, by default all.
    */
-  messages(queue: string, options?: { readonly limit?: number }): Promise<readonly QueuedMessage[]>;
+  messages(queue: string, options?: HostOptions & { readonly limit?: number }): Promise<readonly QueuedMessage[]>;
   /** Deletes the messages of a queue that no consumer holds. Returns their number. */
-  purge(queue: string): Promise<number>;
+  purge(queue: string, options?: HostOptions): Promise<number>;
   /**
    * Calls `listener` when the broker had to close because of a fault, such as a broken disk. Without a listener, the
    * error is thrown as an uncaught exception.

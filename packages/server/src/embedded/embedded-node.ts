@@ -1,11 +1,11 @@
 import { parseQueueName } from '@lockstep/admin';
 import type { QueueStatus } from '@lockstep/core';
-import { formatAddress } from '@lockstep/kernel';
+import { defaultHost, formatAddress, inHost, plainName } from '@lockstep/kernel';
 import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
 
 import type { HostedNode, NodeHost } from '../host/node-host.ts';
 import { BrokerError } from './api.ts';
-import type { EmbeddedBroker, QueuedMessage, QueueSummary } from './api.ts';
+import type { EmbeddedBroker, HostOptions, QueuedMessage, QueueSummary } from './api.ts';
 
 const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 
@@ -54,9 +54,9 @@ export class EmbeddedNode implements EmbeddedBroker {
     }
   }
 
-  async queues(): Promise<readonly QueueSummary[]> {
+  async queues(options: HostOptions = {}): Promise<readonly QueueSummary[]> {
     this.#requireOpen();
-    const query = { limit: queuesPerPage, search: '', sort: 'name', descending: false };
+    const query = { limit: queuesPerPage, search: '', sort: 'name', descending: false, hosts: [this.#hostOf(options)] };
     const queues: QueueSummary[] = [];
     let after: string | null = null;
     do {
@@ -67,17 +67,17 @@ export class EmbeddedNode implements EmbeddedBroker {
     return queues;
   }
 
-  async queue(name: string): Promise<QueueSummary> {
+  async queue(name: string, options: HostOptions = {}): Promise<QueueSummary> {
     this.#requireOpen();
-    const canonical = queueName(name);
+    const canonical = inHost(this.#hostOf(options), queueName(name));
     const found = await this.#node.services.queueAdmin.queue(canonical);
     if (found !== null) return summarize(found);
-    return { name: canonical, messages: 0, unacknowledged: 0, consumers: 0, bytes: 0 };
+    return { name: plainName(canonical), messages: 0, unacknowledged: 0, consumers: 0, bytes: 0 };
   }
 
-  async messages(queue: string, { limit = Infinity }: { readonly limit?: number } = {}): Promise<QueuedMessage[]> {
+  async messages(queue: string, { limit = Infinity, ...options }: HostOptions & { readonly limit?: number } = {}): Promise<QueuedMessage[]> {
     this.#requireOpen();
-    const name = queueName(queue);
+    const name = inHost(this.#hostOf(options), queueName(queue));
     const messages: QueuedMessage[] = [];
     let from: number | null = 0;
     while (from !== null && messages.length < limit) {
@@ -95,9 +95,9 @@ export class EmbeddedNode implements EmbeddedBroker {
     return messages;
   }
 
-  async purge(queue: string): Promise<number> {
+  async purge(queue: string, options: HostOptions = {}): Promise<number> {
     this.#requireOpen();
-    const result = await this.#node.services.queueAdmin.carryOut({ type: 'purge', queue: queueName(queue) });
+    const result = await this.#node.services.queueAdmin.carryOut({ type: 'purge', queue: inHost(this.#hostOf(options), queueName(queue)) });
     if (result.done) return result.messages;
     if (result.why === 'not-found') return 0;
     throw new BrokerError(result.reason);
@@ -122,6 +122,12 @@ export class EmbeddedNode implements EmbeddedBroker {
     } finally {
       await this.#cleanUp();
     }
+  }
+
+  /** @throws BrokerError */
+  #hostOf({ host = defaultHost }: HostOptions): string {
+    if (host === defaultHost || this.#node.services.hosts.list().some(({ name }) => name === host)) return host;
+    throw new BrokerError(`there is no virtual host '${host}': add it to the option \`virtualHosts\``);
   }
 
   #requireOpen(): void {
@@ -149,7 +155,7 @@ function queueName(text: string): string {
 }
 
 function summarize({ name, depth, unsettled, consumers, bytes }: QueueStatus): QueueSummary {
-  return { name, messages: depth, unacknowledged: unsettled, consumers, bytes };
+  return { name: plainName(name), messages: depth, unacknowledged: unsettled, consumers, bytes };
 }
 
 function readMessageView({ id, headers, state, body, bodyBase64 }: MessageView): QueuedMessage {

@@ -1,0 +1,110 @@
+import { ProcessCluster, RawClient, until } from '../harness/index.ts';
+import type { ProcessNode, RawFrame } from '../harness/index.ts';
+
+/** The hash of `guest`, which is the passcode of every user. */
+const password = 'scrypt$ln=14,r=8,p=1$XY6Agtp5XC0LQsvdHliqmA$lDtxAcWqyePz6ecEWGny+dqdFIt+jsnRefV+wZvYRUk';
+
+function allRights(host: string, group: string): object {
+  return { host, match: '>', read: [group], write: [group], admin: [group] };
+}
+
+/** `ann` administers `shop`, `bob` administers `lab`, `dee` the default host, and `root` the broker. */
+const hostSettings = {
+  users: [
+    { name: 'root', password, groups: ['ops'], link: true },
+    { name: 'ann', password, groups: ['shop'], link: true },
+    { name: 'bob', password, groups: ['lab'], link: true },
+    { name: 'dee', password, groups: ['default'] },
+  ],
+  virtualHosts: [
+    { name: 'shop', groups: ['shop'] },
+    { name: 'lab', groups: ['lab'] },
+  ],
+  permissions: [allRights('shop', 'shop'), allRights('lab', 'lab'), allRights('/', 'default'), { match: '>', admin: ['ops'] }],
+} as const;
+
+export interface Answer {
+  readonly status: number;
+  readonly text: string;
+}
+
+/** Of a stream of events, it reads until the figures and the alarms have come. */
+export async function ask(node: ProcessNode, user: string, method: string, path: string, body?: object): Promise<Answer> {
+  const response = await fetch(`http://127.0.0.1:${node.adminPort}${path}`, {
+    method,
+    redirect: 'manual',
+    headers: { authorization: `Basic ${btoa(`${user}:guest`)}`, 'content-type': 'application/json' },
+    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+  });
+  if (response.headers.get('content-type') !== 'text/event-stream') return { status: response.status, text: await response.text() };
+  let text = '';
+  for await (const chunk of response.body!) {
+    text += Buffer.from(chunk as Uint8Array).toString();
+    if (text.includes('event: figures') && text.includes('event: alarms')) break;
+  }
+  return { status: response.status, text };
+}
+
+export async function get<Value>(node: ProcessNode, user: string, path: string): Promise<Value> {
+  return JSON.parse((await ask(node, user, 'GET', path)).text) as Value;
+}
+
+/** Starts a broker with `hostSettings` and `more` as its settings, in force on all nodes. */
+export async function startWithHosts(nodes: number, more: object = {}, flags: readonly string[] = []): Promise<ProcessCluster> {
+  const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\n`;
+  const cluster = await ProcessCluster.start({ nodes, config, flags, login: 'root:guest' });
+  const master = await cluster.settled();
+  const document = { ...hostSettings, ...more };
+  // A new broker reaches its feature level just after its start.
+  await until('the settings', async () => (await ask(master, 'root', 'POST', '/api/v1/settings', { document })).status === 200);
+  return cluster;
+}
+
+type Headers = Readonly<Record<string, string>>;
+
+export class HostClient {
+  readonly raw: RawClient;
+  /** CONNECTED or ERROR. */
+  readonly answer: RawFrame;
+  #requests = 0;
+
+  private constructor(raw: RawClient, answer: RawFrame) {
+    this.raw = raw;
+    this.answer = answer;
+  }
+
+  static async open(node: ProcessNode, login: string, host: string, headers: Headers = {}): Promise<HostClient> {
+    const raw = await RawClient.open(node.stompPort);
+    raw.socket.unref();
+    raw.say(frameText('CONNECT', { 'accept-version': '1.2', host, login, passcode: 'guest', ...headers }));
+    return new HostClient(raw, await raw.frameWhere('an answer to CONNECT', () => true));
+  }
+
+  /** Resolves with `RECEIPT`, or with the message of the ERROR. */
+  async ask(command: string, headers: Headers, body = ''): Promise<string> {
+    const receipt = String(++this.#requests);
+    this.raw.say(frameText(command, { ...headers, receipt }, body));
+    const answer = await this.raw.frameWhere('an answer', (one) => one.command === 'ERROR' || one.headers['receipt-id'] === receipt);
+    return answer.headers['message'] ?? answer.command;
+  }
+
+  send(destination: string, body: string, headers: Headers = {}): Promise<string> {
+    return this.ask('SEND', { destination, ...headers }, body);
+  }
+
+  subscribe(destination: string, headers: Headers = {}): Promise<string> {
+    return this.ask('SUBSCRIBE', { id: destination, destination, ...headers });
+  }
+
+  message(body: string): Promise<RawFrame> {
+    return this.raw.frameWhere(body, (one) => one.command === 'MESSAGE' && one.body.toString() === body);
+  }
+
+  get bodies(): readonly string[] {
+    return this.raw.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());
+  }
+}
+
+function frameText(command: string, headers: Headers, body = ''): string {
+  return `${command}\n${Object.entries(headers).map(([name, value]) => `${name}:${value}\n`).join('')}\n${body}\0`;
+}

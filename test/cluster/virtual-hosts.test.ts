@@ -1,0 +1,148 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { until } from '../harness/index.ts';
+import type { ProcessNode } from '../harness/index.ts';
+import { ProgramRun } from '../harness/program-runs.ts';
+import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
+
+async function lockstep({ adminPort }: ProcessNode, ...args: string[]): Promise<string> {
+  const { stdout, stderr } = await new ProgramRun([...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`]).ended;
+  return stdout + stderr;
+}
+
+async function depths(node: ProcessNode, host: string): Promise<Record<string, number>> {
+  const queues = await get<{ name: string; depth: number }[]>(node, 'root', `/api/v1/queues?host=${host}`);
+  return Object.fromEntries(queues.filter(({ depth }) => depth > 0).map(({ name, depth }) => [name, depth]));
+}
+
+function changeHost(node: ProcessNode, name: string, action: string, values: object = {}): Promise<unknown> {
+  return ask(node, 'root', 'POST', '/api/v1/settings/entries', { section: 'virtualHosts', name, action, values });
+}
+
+t.test('one node with client threads', async (t) => {
+  const destinations = [{ host: 'shop', match: '/queue/small', maxMessages: 1, whenFull: 'reject' }, { host: '*', match: '/queue/audit', topics: ['/topic/audited'] }];
+  const cluster = await startWithHosts(1, { hosts: ['broker.example'], destinations }, ['--client-threads', '1']);
+  t.teardown(() => cluster.stop());
+  const node = cluster.nodes[0]!;
+  const open = (login: string, host: string, headers = {}) => HostClient.open(node, login, host, headers);
+
+  await t.test('CONNECT does not tell which hosts exist, and no frame can name another one', async (t) => {
+    for (const host of ['lab', 'nowhere']) t.equal((await open('ann', host)).answer.headers['message'], `CONNECT: no access to virtual host ${host}`);
+    t.equal(await (await open('dee', 'broker.example')).send('/queue/aliased', 'x'), 'RECEIPT');
+    t.same(await depths(node, '/'), { '/queue/aliased': 1 });
+    for (const [login, host] of [['dee', '/'], ['ann', 'shop']] as const) {
+      for (const name of ['/queue@lab/x', '/queue/a,/queue@lab/x']) {
+        t.match(await (await open(login, host)).send(name, 'x'), /no such kind of destination/);
+        t.match(await (await open(login, host)).subscribe(name), /no such kind of destination/);
+      }
+    }
+    t.match(await (await open('ann', '/')).send('/queue/aliased', 'x'), /no write permission/);
+  });
+
+  await t.test('policies, duplicate ids, client-ids and jobs belong to their host', async (t) => {
+    const [ann, bob] = [await open('ann', 'shop', { 'client-id': 'c' }), await open('bob', 'lab', { 'client-id': 'c' })];
+    await ann.send('/queue/once', 'x', { 'duplicate-id': '0' });
+    for (const id of ['0', '1', '2', '3', '4']) await bob.send('/queue/once', 'x', { 'duplicate-id': id });
+    await ann.send('/queue/once', 'x', { 'duplicate-id': '0' });
+    for (const client of [ann, bob]) {
+      await client.send('/queue/job', 'x', { AMQ_SCHEDULED_CRON: '0 0 29 2 *' });
+      await client.send('/queue/later', 'x', { AMQ_SCHEDULED_DELAY: '86400000' });
+      await client.send('/queue/small', 'x');
+    }
+    await bob.send('/queue/small', 'x');
+    await bob.send('/topic/audited', 'x');
+    const [job] = await get<{ id: string }[]>(node, 'bob', '/api/v1/jobs?host=lab');
+    const management = '/topic/ActiveMQ.Scheduler.Management';
+    await ann.send(management, '', { AMQ_SCHEDULER_ACTION: 'REMOVE', scheduledJobId: job!.id });
+    await ann.send(management, '', { AMQ_SCHEDULER_ACTION: 'REMOVEALL' });
+    await (await open('dee', '/')).send(management, '', { AMQ_SCHEDULER_ACTION: 'REMOVEALL' });
+    t.match(await ann.send('/queue/small', 'x'), /^SEND \/queue\/small: the queue is full/);
+    t.same(await depths(node, 'shop'), { '/queue/once': 1, '/queue/small': 1 });
+    t.same(await depths(node, 'lab'), { '/queue/once': 5, '/queue/small': 2, '/queue/later': 1, '/queue/audit': 1 });
+    t.same(await get(node, 'ann', '/api/v1/jobs?host=shop'), []);
+    t.match(await get(node, 'bob', '/api/v1/jobs?host=lab'), [{ id: job!.id, destination: '/queue/job' }]);
+  });
+
+  await t.test('a host at its limits does not stop the others', async (t) => {
+    await lockstep(node, 'hosts', 'add', 'tiny', 'groups=shop', 'maxConnections=2', 'maxBytes=1000');
+    await lockstep(node, 'permissions', 'set', '>', 'read=shop', 'write=shop', '--host', 'tiny');
+    const burst = await Promise.all(Array.from({ length: 8 }, () => open('ann', 'tiny')));
+    const [first, second, ...others] = burst.filter(({ answer }) => answer.command === 'CONNECTED');
+    t.same(others, []);
+    t.match(burst.find(({ answer }) => answer.command === 'ERROR')!.answer.headers['message'], /maxConnections/);
+    t.equal(await first!.send('/queue/q', 'x'.repeat(950)), 'RECEIPT');
+    t.match(await first!.send('/queue/other', 'x'.repeat(100)), /virtual host tiny is full/);
+    t.equal(await (await open('ann', 'shop')).send('/topic/q', 'x'.repeat(2000)), 'RECEIPT');
+    await until('the alarm', async () => (await ask(node, 'ann', 'GET', '/api/v1/alarms?host=tiny')).text.includes('host-full'));
+    await second!.subscribe('/queue/q');
+    await until('room', async () => Object.keys(await depths(node, 'tiny')).length === 0);
+    t.equal(await second!.send('/queue/other', 'x'.repeat(100)), 'RECEIPT');
+    first!.raw.drop();
+    await until('a free place', async () => (await open('ann', 'tiny')).answer.command === 'CONNECTED');
+    await changeHost(node, 'tiny', 'change', { groups: [] });
+    t.match((await second!.raw.frame('ERROR')).headers['message'], /No access to virtual host tiny any more/);
+  });
+
+  await t.test('a removed host leaves nothing behind, and a backup restores it alone', async (t) => {
+    const bob = await open('bob', 'lab', { 'client-id': 'd' });
+    await bob.subscribe('/topic/news', { 'activemq.subscriptionName': 'n', ack: 'client' });
+    await bob.send('/topic/news', 'x');
+    const [ofLab, ofShop] = [await depths(node, 'lab'), await depths(node, 'shop')];
+    const file = join(cluster.directory, 'backup');
+    await lockstep(node, 'backup', file);
+    t.match(await readFile(file, 'utf8'), /^\{"lockstep":"export","version":2,[^]*^\{"host":"lab","queue":"\/queue\/once"/m);
+    t.match(await lockstep(node, 'hosts', 'remove', 'lab'), /virtual host lab has 11 messages: .*--force/);
+    t.match(await lockstep(node, 'hosts', 'remove', 'lab', '--force'), /- permissions > \(host lab\)/);
+    await bob.raw.end();
+    await changeHost(node, 'lab', 'add', { groups: ['lab'] });
+    t.same(await get(node, 'root', '/api/v1/queues?host=lab&search=dsub'), { items: [], matched: 0, next: null });
+    t.same(await depths(node, 'lab'), {});
+    t.same(await get(node, 'root', '/api/v1/jobs?host=lab'), []);
+    t.match(await lockstep(node, 'import', file, '--host', 'lab'), /11 messages imported/);
+    t.same([await depths(node, 'lab'), await depths(node, 'shop')], [ofLab, ofShop]);
+    t.match(await lockstep(node, 'hosts'), /^lab +11 /m);
+  });
+});
+
+t.test('links join one host at each end, also through a slave and after a change of master', async (t) => {
+  const there = await startWithHosts(3, {}, ['--broker', 'there']);
+  t.teardown(() => there.stop());
+  const master = await there.settled();
+  const slave = there.nodes.find((node) => node !== master)!;
+  const link = (localHost: string, host: string, login: string): object => {
+    return { name: host, uri: `tcp://127.0.0.1:${slave.stompPort}`, duplex: true, localHost, host, login, passcode: { secret: 'guest' } };
+  };
+  process.env['LOCKSTEP_SECRETS_GUEST'] = 'guest';
+  const links = [link('lab', 'shop', 'ann'), link('/', 'lab', 'bob')];
+  const here = await startWithHosts(1, { links }, ['--broker', 'here']);
+  t.teardown(() => here.stop());
+  const node = here.nodes[0]!;
+  const open = async (at: ProcessNode, login: string, host: string, ...destinations: string[]): Promise<HostClient> => {
+    const client = await HostClient.open(at, login, host);
+    for (const destination of destinations) await client.subscribe(destination);
+    return client;
+  };
+  const all = ['/queue/q', '/topic/>'];
+  const [shopThere, labThere, defaultThere] = [await open(slave, 'ann', 'shop', ...all), await open(slave, 'bob', 'lab', ...all), await open(slave, 'dee', '/', ...all)];
+  const [labHere, defaultHere, shopHere] = [await open(node, 'bob', 'lab'), await open(node, 'dee', '/'), await open(node, 'ann', 'shop')];
+  await shopHere.send('/queue/q', 'unlinked');
+  for (const [from, to, body] of [[labHere, shopThere, 'one'], [defaultHere, labThere, 'two']] as const) {
+    await from.send('/queue/q', body, { 'reply-to': '/temp-queue/r' });
+    const { headers } = await to.message(body);
+    t.equal(headers['destination'], '/queue/q');
+    await until('the demand for the topic, and the way back', async () => {
+      await from.send('/topic/t', `${body} for all`);
+      await to.send(headers['reply-to']!, `${body} answered`);
+      return to.bodies.includes(`${body} for all`) && from.bodies.includes(`${body} answered`);
+    });
+  }
+  await there.kill(master);
+  await labHere.send('/queue/q', 'one again');
+  await shopThere.message('one again');
+  const wordsOf = (client: HostClient): readonly string[] => [...new Set(client.bodies.map((body) => body.split(' ')[0]!))];
+  t.same([shopThere, labThere, defaultThere, labHere, defaultHere].map(wordsOf), [['one'], ['two'], [], ['one'], ['two']]);
+  t.same(await depths(node, 'shop'), { '/queue/q': 1 });
+});
