@@ -48,7 +48,8 @@ async function exchange({ client, sends }: Connection): Promise<void> {
 /** Returns the node's CPU time for a message, in microseconds. */
 function measure(hostOf: (connection: number) => string): Promise<number> {
   const names = [...new Set(numbers(hosts).map(hostOf))].filter((name) => name !== '/');
-  const config = names.length === 0 ? '' : `virtualHosts: ${JSON.stringify(names.map((name) => ({ name, maxBytes: '1GiB' })))}\n`;
+  const config =
+    names.length === 0 ? '' : `virtualHosts: ${JSON.stringify(names.map((name) => ({ name, maxBytes: '1GiB' })))}\n`;
   return withCluster({ nodes: 1, config }, async (cluster) => {
     await cluster.settled();
     const connections: Connection[] = [];
@@ -68,7 +69,13 @@ function measure(hostOf: (connection: number) => string): Promise<number> {
   });
 }
 
-const table = new Table([['queues', 34], ['CPU µs/msg', 0]], 1);
+const table = new Table(
+  [
+    ['queues', 34],
+    ['CPU µs/msg', 0],
+  ],
+  1,
+);
 print(table.head());
 for (const [name, hostOf] of [
   [`${hosts * queuesEach} in the default host`, () => '/'],

@@ -2,7 +2,7 @@
 import { adminServer } from '@lockstep/admin/server';
 import t from 'tap';
 
-import { until } from '../harness/index.ts';
+import { freePorts, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
 import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
 
@@ -17,7 +17,8 @@ async function listRoutes(node: ProcessNode): Promise<readonly Route[]> {
   const limits = { connectionsMax: () => 0, certificatesEndingWithin: () => [] };
   const server = adminServer({ subject: () => null, page: new Map(), limits });
   server.addHook('onRoute', ({ method, url }) => {
-    if (method !== 'HEAD' && !routes.some((one) => one[0] === method && one[1] === url)) routes.push([String(method), url]);
+    if (method !== 'HEAD' && !routes.some((one) => one[0] === method && one[1] === url))
+      routes.push([String(method), url]);
   });
   await server.ready();
   await server.close();
@@ -36,7 +37,11 @@ async function fill(node: ProcessNode, user: string, host: string, word: string)
   const dying = await client.message(`${word} dies`);
   await client.ask('NACK', { id: dying.headers['ack']!, requeue: 'false' });
   const [job] = await get<{ id: string }[]>(node, user, `/api/v1/jobs?host=${host}`);
-  await until('the alarm for the dead letter', async () => (await ask(node, user, 'GET', `/api/v1/alarms?host=${host}`)).text.includes('DLQ'));
+  await until('the alarm for dead letters', async () => {
+    // It needs a queue that has grown since the check before.
+    await client.send('/queue/ActiveMQ.DLQ', word);
+    return (await ask(node, user, 'GET', `/api/v1/alarms?host=${host}`)).text.includes('DLQ');
+  });
   return [client.answer.headers['session']!, job!.id, dying.headers['message-id']!];
 }
 
@@ -53,15 +58,29 @@ async function describeHost(node: ProcessNode, user: string, host: string): Prom
 function expand(path: string, names: readonly string[], ids: readonly string[]): readonly string[] {
   const [parameter] = /:\w+/.exec(path) ?? [];
   if (parameter === undefined) return [path];
-  const values = parameter === ':vhost' ? ['shop', 'lab', '/'] : parameter === ':id' ? ids : /^:(?:name|queue)$/.test(parameter) ? names : ['a'];
+  const values =
+    parameter === ':vhost'
+      ? ['shop', 'lab', '/']
+      : parameter === ':id'
+        ? ids
+        : /^:(?:name|queue)$/.test(parameter)
+          ? names
+          : ['a'];
   return values.flatMap((value) => expand(path.replace(parameter, encodeURIComponent(value)), names, ids));
 }
 
 t.test('no route shows or changes another host', async (t) => {
-  const cluster = await startWithHosts(1);
+  const [unused] = await freePorts(1);
+  const cluster = await startWithHosts(1, {
+    links: [{ name: 'secret', uri: `tcp://127.0.0.1:${unused}`, localHost: 'lab' }],
+  });
   t.teardown(() => cluster.stop());
   const node = cluster.nodes[0]!;
-  const [ofLab, ofDefault] = await Promise.all([fill(node, 'bob', 'lab', 'secret'), fill(node, 'dee', '/', 'secret'), fill(node, 'ann', 'shop', 'own')]);
+  const [ofLab, ofDefault] = await Promise.all([
+    fill(node, 'bob', 'lab', 'secret'),
+    fill(node, 'dee', '/', 'secret'),
+    fill(node, 'ann', 'shop', 'own'),
+  ]);
   const ids = [...ofLab, ...ofDefault];
   const describeOthers = async () => [await describeHost(node, 'bob', 'lab'), await describeHost(node, 'dee', '/')];
   const before = await describeOthers();
@@ -73,8 +92,14 @@ t.test('no route shows or changes another host', async (t) => {
   const served = new Set<string>();
   const faults: string[] = [];
   for (const [method, route] of routes) {
-    const asked = route.endsWith('/explain') ? [...names, ...ids].map((one) => `subject=${encodeURIComponent(one)}&`) : /\/(?:policy|actions)$/.test(route) ? names.map((one) => `destination=${encodeURIComponent(one)}&`) : [''];
-    const bodies = route.endsWith('/move') ? [{ to: 'moved' }, { to: '/queue@lab/orders' }] : [method === 'POST' ? {} : undefined];
+    const asked = route.endsWith('/explain')
+      ? [...names, ...ids].map((one) => `subject=${encodeURIComponent(one)}&`)
+      : /\/(?:policy|actions)$/.test(route)
+        ? names.map((one) => `destination=${encodeURIComponent(one)}&`)
+        : [''];
+    const bodies = route.endsWith('/move')
+      ? [{ to: 'moved' }, { to: '/queue@lab/orders' }]
+      : [method === 'POST' ? {} : undefined];
     const paths = expand(route, names, ids).flatMap((path) => asked.map((query) => `${path}?${query}`));
     for (const path of paths.flatMap((one) => [one, `${one}host=shop`, `${one}host=lab`, `${one}host=%2F`])) {
       for (const body of bodies) {
@@ -82,19 +107,43 @@ t.test('no route shows or changes another host', async (t) => {
         if (status === 200) served.add(route);
         if (/^\/(?:api\/openapi|docs|assets)/.test(route)) continue;
         const leak = /secret|"bob"|"dee"|@shop|"lab"/.exec(text)?.[0];
-        if (status === 500 || (leak !== undefined && status !== 400)) faults.push(`${method} ${path}: ${status} ${text.slice(0, 300)}`);
+        if (status === 500 || (leak !== undefined && status !== 400))
+          faults.push(`${method} ${path}: ${status} ${text.slice(0, 300)}`);
       }
     }
   }
   t.same(faults, []);
   t.same(await describeOthers(), before);
-  for (const route of ['/metrics', '/api/v1/queues', '/api/v1/events', '/api/v1/retry', '/api/v1/jobs', '/api/queues/:vhost', '/api/overview'])
+  for (const route of [
+    '/metrics',
+    '/api/v1/queues',
+    '/api/v1/events',
+    '/api/v1/retry',
+    '/api/v1/jobs',
+    '/api/queues/:vhost',
+    '/api/overview',
+  ])
     t.ok(served.has(route), `${route} serves her own host`);
-  for (const route of ['/api/v1/backup', '/api/v1/settings', '/api/v1/diagnosis', '/api/v1/history', '/api/v1/links', '/api/nodes'])
+  for (const route of [
+    '/api/v1/backup',
+    '/api/v1/settings',
+    '/api/v1/diagnosis',
+    '/api/v1/history',
+    '/api/v1/links',
+    '/api/nodes',
+  ])
     t.notOk(served.has(route), `${route} is refused`);
-  t.match((await ask(node, 'bob', 'GET', '/metrics')).text, /^lockstep_queue_messages\{queue="\/queue\/secret",host="lab"\} 1$/m);
+  t.match(
+    (await ask(node, 'bob', 'GET', '/metrics')).text,
+    /^lockstep_queue_messages\{queue="\/queue\/secret",host="lab"\} 1$/m,
+  );
   t.match((await ask(node, 'root', 'GET', '/metrics')).text, /^lockstep_queue_messages\{queue="\/queue\/secret"\} 1$/m);
   t.match(await get(node, 'bob', '/api/queues/lab/secret'), { vhost: 'lab', name: 'secret', messages: 1 });
-  t.same((await get<{ name: string }[]>(node, 'root', '/api/vhosts')).map(({ name }) => name), ['/', 'shop', 'lab']);
-  t.match(await get(node, 'bob', `/api/v1/explain?host=lab&subject=${ofLab[2]}`), { trace: { destination: '/queue/ActiveMQ.DLQ' } });
+  t.same(
+    (await get<{ name: string }[]>(node, 'root', '/api/vhosts')).map(({ name }) => name),
+    ['/', 'shop', 'lab'],
+  );
+  t.match(await get(node, 'bob', `/api/v1/explain?host=lab&subject=${ofLab[2]}`), {
+    trace: { destination: '/queue/ActiveMQ.DLQ' },
+  });
 });

@@ -20,7 +20,12 @@ const hostSettings = {
     { name: 'shop', groups: ['shop'] },
     { name: 'lab', groups: ['lab'] },
   ],
-  permissions: [allRights('shop', 'shop'), allRights('lab', 'lab'), allRights('/', 'default'), { match: '>', admin: ['ops'] }],
+  permissions: [
+    allRights('shop', 'shop'),
+    allRights('lab', 'lab'),
+    allRights('/', 'default'),
+    { match: '>', admin: ['ops'] },
+  ],
 } as const;
 
 export interface Answer {
@@ -29,14 +34,21 @@ export interface Answer {
 }
 
 /** Of a stream of events, it reads until the figures and the alarms have come. */
-export async function ask(node: ProcessNode, user: string, method: string, path: string, body?: object): Promise<Answer> {
+export async function ask(
+  node: ProcessNode,
+  user: string,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<Answer> {
   const response = await fetch(`http://127.0.0.1:${node.adminPort}${path}`, {
     method,
     redirect: 'manual',
     headers: { authorization: `Basic ${btoa(`${user}:guest`)}`, 'content-type': 'application/json' },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),
   });
-  if (response.headers.get('content-type') !== 'text/event-stream') return { status: response.status, text: await response.text() };
+  if (response.headers.get('content-type') !== 'text/event-stream')
+    return { status: response.status, text: await response.text() };
   let text = '';
   for await (const chunk of response.body!) {
     text += Buffer.from(chunk as Uint8Array).toString();
@@ -50,13 +62,20 @@ export async function get<Value>(node: ProcessNode, user: string, path: string):
 }
 
 /** Starts a broker with `hostSettings` and `more` as its settings, in force on all nodes. */
-export async function startWithHosts(nodes: number, more: object = {}, flags: readonly string[] = []): Promise<ProcessCluster> {
+export async function startWithHosts(
+  nodes: number,
+  more: object = {},
+  flags: readonly string[] = [],
+): Promise<ProcessCluster> {
   const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\n`;
   const cluster = await ProcessCluster.start({ nodes, config, flags, login: 'root:guest' });
   const master = await cluster.settled();
   const document = { ...hostSettings, ...more };
   // A new broker reaches its feature level just after its start.
-  await until('the settings', async () => (await ask(master, 'root', 'POST', '/api/v1/settings', { document })).status === 200);
+  await until(
+    'the settings',
+    async () => (await ask(master, 'root', 'POST', '/api/v1/settings', { document })).status === 200,
+  );
   return cluster;
 }
 
@@ -84,7 +103,10 @@ export class HostClient {
   async ask(command: string, headers: Headers, body = ''): Promise<string> {
     const receipt = String(++this.#requests);
     this.raw.say(frameText(command, { ...headers, receipt }, body));
-    const answer = await this.raw.frameWhere('an answer', (one) => one.command === 'ERROR' || one.headers['receipt-id'] === receipt);
+    const answer = await this.raw.frameWhere(
+      'an answer',
+      (one) => one.command === 'ERROR' || one.headers['receipt-id'] === receipt,
+    );
     return answer.headers['message'] ?? answer.command;
   }
 
@@ -106,5 +128,7 @@ export class HostClient {
 }
 
 function frameText(command: string, headers: Headers, body = ''): string {
-  return `${command}\n${Object.entries(headers).map(([name, value]) => `${name}:${value}\n`).join('')}\n${body}\0`;
+  return `${command}\n${Object.entries(headers)
+    .map(([name, value]) => `${name}:${value}\n`)
+    .join('')}\n${body}\0`;
 }

@@ -9,7 +9,8 @@ import { ProgramRun } from '../harness/program-runs.ts';
 import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
 
 async function lockstep({ adminPort }: ProcessNode, ...args: string[]): Promise<string> {
-  const { stdout, stderr } = await new ProgramRun([...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`]).ended;
+  const { stdout, stderr } = await new ProgramRun([...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`])
+    .ended;
   return stdout + stderr;
 }
 
@@ -23,17 +24,24 @@ function changeHost(node: ProcessNode, name: string, action: string, values: obj
 }
 
 t.test('one node with client threads', async (t) => {
-  const destinations = [{ host: 'shop', match: '/queue/small', maxMessages: 1, whenFull: 'reject' }, { host: '*', match: '/queue/audit', topics: ['/topic/audited'] }];
+  const destinations = [
+    { host: 'shop', match: '/queue/small', maxMessages: 1, whenFull: 'reject' },
+    { host: '*', match: '/queue/audit', topics: ['/topic/audited'] },
+  ];
   const cluster = await startWithHosts(1, { hosts: ['broker.example'], destinations }, ['--client-threads', '1']);
   t.teardown(() => cluster.stop());
   const node = cluster.nodes[0]!;
   const open = (login: string, host: string, headers = {}) => HostClient.open(node, login, host, headers);
 
   await t.test('CONNECT does not tell which hosts exist, and no frame can name another one', async (t) => {
-    for (const host of ['lab', 'nowhere']) t.equal((await open('ann', host)).answer.headers['message'], `CONNECT: no access to virtual host ${host}`);
+    for (const host of ['lab', 'nowhere'])
+      t.equal((await open('ann', host)).answer.headers['message'], `CONNECT: no access to virtual host ${host}`);
     t.equal(await (await open('dee', 'broker.example')).send('/queue/aliased', 'x'), 'RECEIPT');
     t.same(await depths(node, '/'), { '/queue/aliased': 1 });
-    for (const [login, host] of [['dee', '/'], ['ann', 'shop']] as const) {
+    for (const [login, host] of [
+      ['dee', '/'],
+      ['ann', 'shop'],
+    ] as const) {
       for (const name of ['/queue@lab/x', '/queue/a,/queue@lab/x']) {
         t.match(await (await open(login, host)).send(name, 'x'), /no such kind of destination/);
         t.match(await (await open(login, host)).subscribe(name), /no such kind of destination/);
@@ -43,7 +51,10 @@ t.test('one node with client threads', async (t) => {
   });
 
   await t.test('policies, duplicate ids, client-ids and jobs belong to their host', async (t) => {
-    const [ann, bob] = [await open('ann', 'shop', { 'client-id': 'c' }), await open('bob', 'lab', { 'client-id': 'c' })];
+    const [ann, bob] = [
+      await open('ann', 'shop', { 'client-id': 'c' }),
+      await open('bob', 'lab', { 'client-id': 'c' }),
+    ];
     await ann.send('/queue/once', 'x', { 'duplicate-id': '0' });
     for (const id of ['0', '1', '2', '3', '4']) await bob.send('/queue/once', 'x', { 'duplicate-id': id });
     await ann.send('/queue/once', 'x', { 'duplicate-id': '0' });
@@ -76,7 +87,9 @@ t.test('one node with client threads', async (t) => {
     t.equal(await first!.send('/queue/q', 'x'.repeat(950)), 'RECEIPT');
     t.match(await first!.send('/queue/other', 'x'.repeat(100)), /virtual host tiny is full/);
     t.equal(await (await open('ann', 'shop')).send('/topic/q', 'x'.repeat(2000)), 'RECEIPT');
-    await until('the alarm', async () => (await ask(node, 'ann', 'GET', '/api/v1/alarms?host=tiny')).text.includes('host-full'));
+    await until('the alarm', async () =>
+      (await ask(node, 'ann', 'GET', '/api/v1/alarms?host=tiny')).text.includes('host-full'),
+    );
     await second!.subscribe('/queue/q');
     await until('room', async () => Object.keys(await depths(node, 'tiny')).length === 0);
     t.equal(await second!.send('/queue/other', 'x'.repeat(100)), 'RECEIPT');
@@ -93,7 +106,10 @@ t.test('one node with client threads', async (t) => {
     const [ofLab, ofShop] = [await depths(node, 'lab'), await depths(node, 'shop')];
     const file = join(cluster.directory, 'backup');
     await lockstep(node, 'backup', file);
-    t.match(await readFile(file, 'utf8'), /^\{"lockstep":"export","version":2,[^]*^\{"host":"lab","queue":"\/queue\/once"/m);
+    t.match(
+      await readFile(file, 'utf8'),
+      /^\{"lockstep":"export","version":2,[^]*^\{"host":"lab","queue":"\/queue\/once"/m,
+    );
     t.match(await lockstep(node, 'hosts', 'remove', 'lab'), /virtual host lab has 11 messages: .*--force/);
     t.match(await lockstep(node, 'hosts', 'remove', 'lab', '--force'), /- permissions > \(host lab\)/);
     await bob.raw.end();
@@ -113,7 +129,15 @@ t.test('links join one host at each end, also through a slave and after a change
   const master = await there.settled();
   const slave = there.nodes.find((node) => node !== master)!;
   const link = (localHost: string, host: string, login: string): object => {
-    return { name: host, uri: `tcp://127.0.0.1:${slave.stompPort}`, duplex: true, localHost, host, login, passcode: { secret: 'guest' } };
+    return {
+      name: host,
+      uri: `tcp://127.0.0.1:${slave.stompPort}`,
+      duplex: true,
+      localHost,
+      host,
+      login,
+      passcode: { secret: 'guest' },
+    };
   };
   process.env['LOCKSTEP_SECRETS_GUEST'] = 'guest';
   const links = [link('lab', 'shop', 'ann'), link('/', 'lab', 'bob')];
@@ -126,10 +150,21 @@ t.test('links join one host at each end, also through a slave and after a change
     return client;
   };
   const all = ['/queue/q', '/topic/>'];
-  const [shopThere, labThere, defaultThere] = [await open(slave, 'ann', 'shop', ...all), await open(slave, 'bob', 'lab', ...all), await open(slave, 'dee', '/', ...all)];
-  const [labHere, defaultHere, shopHere] = [await open(node, 'bob', 'lab'), await open(node, 'dee', '/'), await open(node, 'ann', 'shop')];
+  const [shopThere, labThere, defaultThere] = [
+    await open(slave, 'ann', 'shop', ...all),
+    await open(slave, 'bob', 'lab', ...all),
+    await open(slave, 'dee', '/', ...all),
+  ];
+  const [labHere, defaultHere, shopHere] = [
+    await open(node, 'bob', 'lab'),
+    await open(node, 'dee', '/'),
+    await open(node, 'ann', 'shop'),
+  ];
   await shopHere.send('/queue/q', 'unlinked');
-  for (const [from, to, body] of [[labHere, shopThere, 'one'], [defaultHere, labThere, 'two']] as const) {
+  for (const [from, to, body] of [
+    [labHere, shopThere, 'one'],
+    [defaultHere, labThere, 'two'],
+  ] as const) {
     await from.send('/queue/q', body, { 'reply-to': '/temp-queue/r' });
     const { headers } = await to.message(body);
     t.equal(headers['destination'], '/queue/q');
@@ -142,7 +177,15 @@ t.test('links join one host at each end, also through a slave and after a change
   await there.kill(master);
   await labHere.send('/queue/q', 'one again');
   await shopThere.message('one again');
-  const wordsOf = (client: HostClient): readonly string[] => [...new Set(client.bodies.map((body) => body.split(' ')[0]!))];
-  t.same([shopThere, labThere, defaultThere, labHere, defaultHere].map(wordsOf), [['one'], ['two'], [], ['one'], ['two']]);
+  const wordsOf = (client: HostClient): readonly string[] => [
+    ...new Set(client.bodies.map((body) => body.split(' ')[0]!)),
+  ];
+  t.same([shopThere, labThere, defaultThere, labHere, defaultHere].map(wordsOf), [
+    ['one'],
+    ['two'],
+    [],
+    ['one'],
+    ['two'],
+  ]);
   t.same(await depths(node, 'shop'), { '/queue/q': 1 });
 });

@@ -16,7 +16,7 @@ function connecting(host: string, outcome: string): Case {
     observe: async (context) => {
       const client = await context.openConnection();
       client.connect({ host });
-      return (await client.frame('an answer', () => true)).command;
+      return (await client.raw.frameWhere('an answer', () => true)).command;
     },
   };
 }
@@ -26,7 +26,10 @@ function sending(kind: 'queue' | 'topic', from: string, to: string, outcome: str
     id: `a message to a ${kind} in ${from}, for a subscriber in ${to}`,
     outcome,
     observe: async (context) => {
-      const [sender, subscriber] = [await context.client('1.2', { host: from }), await context.client('1.2', { host: to })];
+      const [sender, subscriber] = [
+        await context.client('1.2', { host: from }),
+        await context.client('1.2', { host: to }),
+      ];
       await subscriber.subscribe(context[kind]());
       await sender.send(context[kind](), 'sent');
       return listBodies(await subscriber.messages(1));
@@ -47,7 +50,10 @@ export const virtualHostCases: readonly Case[] = [
     id: 'STOMP 1.0 selects the host, too',
     outcome: 'sent',
     observe: async (context) => {
-      const [sender, subscriber] = [await context.client('1.0', { host: 'lab' }), await context.client('1.2', { host: 'lab' })];
+      const [sender, subscriber] = [
+        await context.client('1.0', { host: 'lab' }),
+        await context.client('1.2', { host: 'lab' }),
+      ];
       await subscriber.subscribe(context.queue());
       await sender.send(context.queue(), 'sent');
       return listBodies(await subscriber.messages(1));
@@ -67,7 +73,10 @@ export const virtualHostCases: readonly Case[] = [
     id: 'a reply from another host',
     outcome: 'nothing',
     observe: async (context) => {
-      const [asker, worker] = [await context.client('1.2', { host: 'shop' }), await context.client('1.2', { host: 'shop' })];
+      const [asker, worker] = [
+        await context.client('1.2', { host: 'shop' }),
+        await context.client('1.2', { host: 'shop' }),
+      ];
       await worker.subscribe(context.queue());
       await asker.send(context.queue(), 'request', { 'reply-to': '/temp-queue/r' });
       const stranger = await context.client('1.2', { host: 'lab' });

@@ -24,20 +24,26 @@ t.test('virtual hosts', async (t) => {
     const spies = [await context.client('1.2', { host: 'lab' }), await context.client('1.2', { host: '/' })];
     for (const spy of spies) for (const destination of everything) await spy.subscribe(destination);
     const seen = async (): Promise<readonly string[]> => {
-      for (const spy of spies) await spy.waitForSilence();
+      await server.passMarker!();
+      for (const spy of spies) await spy.ask('UNSUBSCRIBE', { id: 'none' });
       const messages = spies.flatMap(({ raw }) => raw.frames.splice(0).filter(({ command }) => command === 'MESSAGE'));
       return messages.map(({ headers }) => headers['destination']!);
     };
-    t.ok((await seen()).some((one) => one.includes('Advisory.Consumer')), 'the spies get the advisories of their own hosts');
+    t.ok(
+      (await seen()).some((one) => one.includes('Advisory.Consumer')),
+      'the spies get the advisories of their own hosts',
+    );
     // These leave the host by their CONNECT.
     const inside = behaviours.filter(({ id }) => !id.includes('host'));
     const outcomes = await observeAll(inside, server, written, () => undefined);
     for (const { id } of inside) t.equal(outcomes.get(id), written.get(id), id);
-    t.same(await seen(), []);
+    // Refused logins and a busy machine concern the broker, whose advisories go to the default host.
+    t.same((await seen()).filter((one) => !/Advisory\.(?:Audit|Alarm)$/.test(one)), []);
     context.end();
   });
 
   await t.test('hosts are selected and separated as in RabbitMQ', async (t) => {
-    for (const one of virtualHostCases) t.equal(await observe({ ...one, description: '' }, server), one.outcome, one.id);
+    for (const one of virtualHostCases)
+      t.equal(await observe({ ...one, description: '' }, server), one.outcome, one.id);
   });
 });

@@ -35,7 +35,13 @@ export class SimClient {
   /** Additional delay before the next connection attempt. */
   #awayMs = 0;
 
-  constructor(name: string, process: SimProcess, addresses: readonly Address[], script: ClientScript, host: string = 'sim') {
+  constructor(
+    name: string,
+    process: SimProcess,
+    addresses: readonly Address[],
+    script: ClientScript,
+    host: string = 'sim',
+  ) {
     this.#host = host;
     this.name = name;
     this.#process = process;

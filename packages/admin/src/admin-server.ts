@@ -156,14 +156,10 @@ export function adminServer(options: AdminOptions): TypedServer {
     return { ready, role: node?.status().role ?? null, ...rest };
   });
 
-  server.get(
-    '/api/v1/status',
-    { schema: status },
-    ({ hostScope }, reply) => {
-      const node = subject();
-      return node === null ? reply.code(503).send(STARTING) : visibleStatus(node, hostScope);
-    },
-  );
+  server.get('/api/v1/status', { schema: status }, ({ hostScope }, reply) => {
+    const node = subject();
+    return node === null ? reply.code(503).send(STARTING) : visibleStatus(node, hostScope);
+  });
 
   void server.register((nodeServer, _options, done) => {
     requireNode(nodeServer, subject);

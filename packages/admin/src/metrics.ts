@@ -4,7 +4,18 @@ import { z } from 'zod';
 import { leaveReasons } from '@lockstep/core';
 import type { QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
-import type { ConnectionView, DurationCounts, HostView, ListQuery, NodeStatus, Page, RunningNode, TopicView, TrafficCounts, TrafficTimes } from '@lockstep/node';
+import type {
+  ConnectionView,
+  DurationCounts,
+  HostView,
+  ListQuery,
+  NodeStatus,
+  Page,
+  RunningNode,
+  TopicView,
+  TrafficCounts,
+  TrafficTimes,
+} from '@lockstep/node';
 
 import { createProcessRegistry } from './process-metrics.ts';
 import type { DelayHistogram } from './process-metrics.ts';
@@ -65,7 +76,8 @@ class Metrics {
       const gauge = this.gauge(`${label}_${name}`, help, ...new Set([label, 'host']));
       for (const row of rows) {
         const value = valueOf(row);
-        if (value !== null) gauge.set(label === 'host' ? { host: labelOf(row) } : labelsOf(label, labelOf(row)), Number(value));
+        if (value !== null)
+          gauge.set(label === 'host' ? { host: labelOf(row) } : labelsOf(label, labelOf(row)), Number(value));
       }
     };
   }
@@ -260,7 +272,8 @@ function addQueueAccounts(metrics: Metrics, queues: readonly (QueueAccount & { r
   );
   for (const { name: queue, entered, left: counts } of queues) {
     enteredQueue.inc(labelsOf('queue', queue), entered);
-    for (const reason of leaveReasons) if (counts[reason] > 0) leftQueue.inc({ ...labelsOf('queue', queue), reason }, counts[reason]);
+    for (const reason of leaveReasons)
+      if (counts[reason] > 0) leftQueue.inc({ ...labelsOf('queue', queue), reason }, counts[reason]);
   }
 }
 
@@ -294,8 +307,16 @@ function addTopicDrops(metrics: Metrics, drops: RunningNode['services']['topicDr
   const help = 'Topic messages that this node dropped, once for each subscriber that missed them';
   const all = metrics.counter('messages_missed', `${help}.`, 'reason');
   for (const [reason, messages] of Object.entries(drops.totals)) all.inc({ reason }, messages);
-  const byTopic = metrics.counter('topic_missed', `${help}; for the latest topics.`, 'topic', 'host', 'reason', 'cause');
-  for (const { topic, reason, cause, messages } of drops.list()) byTopic.inc({ ...labelsOf('topic', topic), reason, cause }, messages);
+  const byTopic = metrics.counter(
+    'topic_missed',
+    `${help}; for the latest topics.`,
+    'topic',
+    'host',
+    'reason',
+    'cause',
+  );
+  for (const { topic, reason, cause, messages } of drops.list())
+    byTopic.inc({ ...labelsOf('topic', topic), reason, cause }, messages);
 }
 
 /** Times measured since the process started. */

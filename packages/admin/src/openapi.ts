@@ -58,7 +58,13 @@ const permissions: Readonly<Record<Right, string>> = {
   administer: "Requires admin permission for the whole broker (match: '>').",
 };
 
-const hostParameter = { name: 'host', in: 'query', required: false, description: 'Virtual host', schema: { type: 'string' } };
+const hostParameter = {
+  name: 'host',
+  in: 'query',
+  required: false,
+  description: 'Virtual host',
+  schema: { type: 'string' },
+};
 
 /** Returns the OpenAPI document of the routes. `cookie` is the name of the session cookie. */
 function openApiDocument(routes: readonly DescribedRoute[], cookie: string): object {
@@ -87,7 +93,11 @@ function openApiDocument(routes: readonly DescribedRoute[], cookie: string): obj
 function operationOf({ method, url, schema }: DescribedRoute, schemas: JsonSchemas): object {
   const { summary, description, params, querystring, body, answers = {} } = schema;
   const right = rightFor(method, url);
-  const parameters = [...parametersIn('path', params, schemas), ...parametersIn('query', querystring, schemas), ...(scopeOf(url) === 'broker' ? [] : [hostParameter])];
+  const parameters = [
+    ...parametersIn('path', params, schemas),
+    ...parametersIn('query', querystring, schemas),
+    ...(scopeOf(url) === 'broker' ? [] : [hostParameter]),
+  ];
   const responses = Object.entries(answers).map(([code, answer]) => {
     const { contentMediaType = 'application/json', ...responseSchema } = schemas.of(answer);
     return [
@@ -98,7 +108,14 @@ function operationOf({ method, url, schema }: DescribedRoute, schemas: JsonSchem
   const errorContent = { 'application/problem+json': { schema: schemas.of(problem) } };
   return {
     summary,
-    description: [description, right === 'administer' && scopeOf(url) === 'host' ? "Requires admin permission for '>' in the virtual host or the whole broker." : permissions[right]].filter(Boolean).join(' '),
+    description: [
+      description,
+      right === 'administer' && scopeOf(url) === 'host'
+        ? "Requires admin permission for '>' in the virtual host or the whole broker."
+        : permissions[right],
+    ]
+      .filter(Boolean)
+      .join(' '),
     ...(right === 'open' ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined

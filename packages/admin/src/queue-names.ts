@@ -1,6 +1,16 @@
 import { hasWildcard, isComposite } from '@lockstep/core';
 
-import { bareName, bareNameBytesMax, hasHostMark, isNamedQueue, isVirtualTopicQueue, topicNamed, virtualTopicPrefix, virtualTopicQueueName, withDefaultKind } from '@lockstep/kernel';
+import {
+  bareName,
+  bareNameBytesMax,
+  hasHostMark,
+  isNamedQueue,
+  isVirtualTopicQueue,
+  topicNamed,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+  withDefaultKind,
+} from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 
 /**

@@ -56,7 +56,9 @@ export async function visibleQueuesPage(
 /** Removes alarms about queues that the user may not see. */
 export function visibleAlarms(access: Access, alarms: readonly Alarm[]): readonly Alarm[] {
   if (seesAll(access)) return alarms;
-  return alarms.filter(({ about }) => about === null || !hasPrefix(about) || sees(access, about));
+  return alarms.filter(
+    ({ code, about }) => about === null || !hasPrefix(about) || code.startsWith('host-') || sees(access, about),
+  );
 }
 
 /** Removes the obstacles of destinations that the user may not see. */

@@ -55,7 +55,8 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
   const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   importing.end();
-  if (!quiet) printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
+  if (!quiet)
+    printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
   if (quiet) printText(jsonText({ file, messages, damages, settings: change }));
   else if (change !== undefined) printChange(change, flags);

@@ -8,7 +8,15 @@ import {
   Selector,
 } from '@lockstep/core';
 import type { z } from 'zod';
-import { bareName, isAdvisoryTopic, isNamedQueue, isNamedTopic, topicNamed, withDefaultKind } from '@lockstep/kernel';
+import {
+  bareName,
+  hasHostMark,
+  isAdvisoryTopic,
+  isNamedQueue,
+  isNamedTopic,
+  topicNamed,
+  withDefaultKind,
+} from '@lockstep/kernel';
 
 import {
   durationKey,
@@ -30,7 +38,7 @@ export const patternAllowed =
 /** A key whose value is a destination pattern. */
 export function patternKey(description: string): z.ZodType<string> {
   return valueKey(textKey(patternAllowed), patternAllowed, description, (given) =>
-    DestinationPattern.parse(String(given)) === undefined ? undefined : String(given),
+    DestinationPattern.parse(String(given)) === undefined || hasHostMark(String(given)) ? undefined : String(given),
   );
 }
 
@@ -61,7 +69,9 @@ const queueAllowed = 'a queue: /queue/NAME, or only NAME';
 function queue(description: string): z.ZodType<string> {
   return valueKey(textKey(queueAllowed), queueAllowed, description, (given) => {
     const name = withDefaultKind('queue', String(given));
-    return isNamedQueue(name) && /^[^/\s,*>][^\s,*>]{0,200}$/.test(bareName(name)) ? name : undefined;
+    return isNamedQueue(name) && !hasHostMark(name) && /^[^/\s,*>][^\s,*>]{0,200}$/.test(bareName(name))
+      ? name
+      : undefined;
   });
 }
 
@@ -75,7 +85,7 @@ const topicAllowed =
 
 const topic = valueKey(textKey(topicAllowed), topicAllowed, '', (given) => {
   const name = String(given);
-  const isTopic = isNamedTopic(name) && hasValidBareName(name) && !isAdvisoryTopic(name);
+  const isTopic = isNamedTopic(name) && !hasHostMark(name) && hasValidBareName(name) && !isAdvisoryTopic(name);
   return isTopic && !hasInnerMultiLevelWildcard(name) ? name : undefined;
 });
 

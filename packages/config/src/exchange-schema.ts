@@ -1,5 +1,24 @@
 import { DestinationPattern } from '@lockstep/core';
-import { bareName, bareNameBytesMax, builtInExchanges, coversExchange, defaultHost, ExchangeNames, exchangesByHost, exchangeTypes, isExchangePattern, isNamedTopic, parseExchangeAddress, patternOfKey, reservedTopicPrefixes, rootOfEntry, topicExchange, topicWithParents, withDefaultKind } from '@lockstep/kernel';
+import {
+  bareName,
+  bareNameBytesMax,
+  builtInExchanges,
+  coversExchange,
+  defaultHost,
+  ExchangeNames,
+  exchangesByHost,
+  exchangeTypes,
+  hasHostMark,
+  isExchangePattern,
+  isNamedTopic,
+  parseExchangeAddress,
+  patternOfKey,
+  reservedTopicPrefixes,
+  rootOfEntry,
+  topicExchange,
+  topicWithParents,
+  withDefaultKind,
+} from '@lockstep/kernel';
 import type { ExchangeEntry } from '@lockstep/kernel';
 import type { LinkedExchange } from '@lockstep/node';
 import type { z } from 'zod';
@@ -15,7 +34,7 @@ const topicAllowed = 'a topic without wildcards, such as /topic/chat';
 function isPlainTopic(name: string): boolean {
   const bare = bareName(name);
   const hasPlainLevels = bare.split('.').every((level) => !/^[*#>]?$|[,\p{Cc}]/u.test(level));
-  return isNamedTopic(name) && hasPlainLevels && Buffer.byteLength(bare) <= bareNameBytesMax;
+  return isNamedTopic(name) && !hasHostMark(name) && hasPlainLevels && Buffer.byteLength(bare) <= bareNameBytesMax;
 }
 
 export const exchangeKey: z.ZodObject = sectionKey('', {
@@ -46,7 +65,9 @@ interface Finding {
 
 interface Values {
   readonly exchanges?: readonly ExchangeEntry[] | undefined;
-  readonly links?: readonly { readonly peer: string; readonly localHost?: string | undefined; readonly include: readonly string[] }[] | undefined;
+  readonly links?:
+    | readonly { readonly peer: string; readonly localHost?: string | undefined; readonly include: readonly string[] }[]
+    | undefined;
 }
 
 const reservedTopics = reservedTopicPrefixes.map((prefix) => prefix.slice(0, -1));
@@ -98,7 +119,9 @@ function checkExchangesOfHost(exchanges: readonly ExchangeEntry[], placeOf: (ind
     const allowed = explainHidden(entry) ?? explainEntry(entry) ?? explainOverlap(entry);
     earlierNames.add(entry.name);
     if (isExchangePattern(entry.name)) patterns.push(entry);
-    return allowed === null ? [] : [{ path: ['exchanges', placeOf(index), 'name'], given: quoteValue(entry.name), allowed }];
+    return allowed === null
+      ? []
+      : [{ path: ['exchanges', placeOf(index), 'name'], given: quoteValue(entry.name), allowed }];
   });
 }
 

@@ -1,6 +1,18 @@
 import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
-import { allVirtualTopics, consumerPrefix, defaultHost, isConsumerQueue, isNamedQueue, parseExchangeAddress, queueNamed, topicNamed, virtualTopicOf, virtualTopicPrefix, virtualTopicQueueName } from '@lockstep/kernel';
+import {
+  allVirtualTopics,
+  consumerPrefix,
+  defaultHost,
+  isConsumerQueue,
+  isNamedQueue,
+  parseExchangeAddress,
+  queueNamed,
+  topicNamed,
+  virtualTopicOf,
+  virtualTopicPrefix,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
 import { hasLogins, isRabbitMqHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { formatProblem } from './config-error.ts';

@@ -9,7 +9,10 @@ const nameAllowed = '1 to 255 bytes without control characters, and neither / no
 
 /** The key with which an entry names its virtual host. `others`: allowed values that are no such name. */
 export function hostKey(description: string, others: readonly string[] = [defaultHost, everyHost]): z.ZodType<string> {
-  const allowed = others.length === 0 ? nameAllowed : `a name in \`virtualHosts\`, or ${others.map((one) => `'${one}'`).join(' or ')}`;
+  const allowed =
+    others.length === 0
+      ? nameAllowed
+      : `a name in \`virtualHosts\`, or ${others.map((one) => `'${one}'`).join(' or ')}`;
   return valueKey(textOrNumberKey(allowed), allowed, description, (given) =>
     [String(given)].find((name) => isHostName(name) || others.includes(name)),
   );
@@ -29,8 +32,11 @@ export const virtualHostKey: z.ZodObject = sectionKey('', {
     '[shop, ops]',
     'Groups whose users can use this host; `*` means every client. It has no effect while the broker has no users.',
   ).prefault([]),
-  maxConnections: valueKey(textOrNumberKey(countAllowed), countAllowed, 'Maximum number of its connections at each node.', (given) =>
-    /^\d{1,9}$/.test(String(given)) ? Number(given) : undefined,
+  maxConnections: valueKey(
+    textOrNumberKey(countAllowed),
+    countAllowed,
+    'Maximum number of its connections at each node.',
+    (given) => (/^\d{1,9}$/.test(String(given)) ? Number(given) : undefined),
   ).prefault(0),
   maxBytes: valueKey(
     textOrNumberKey(sizeAllowed),
@@ -52,10 +58,16 @@ export const hostedSections = ['permissions', 'destinations', 'exchanges'] as co
 export function checkHostNames({ virtualHosts = [], hosts = [] }: ConfigValues): Finding[] {
   const seen = new Set<string>();
   return virtualHosts.flatMap(({ name }, index) => {
-    const other = seen.has(name) ? 'another virtual host' : hosts.includes(name) ? 'the default host, in `hosts`' : null;
+    const other = seen.has(name)
+      ? 'another virtual host'
+      : hosts.includes(name)
+        ? 'the default host, in `hosts`'
+        : null;
     seen.add(name);
     if (other === null) return [];
-    return [{ path: ['virtualHosts', index, 'name'], given: quoteValue(name), allowed: `is already the name of ${other}` }];
+    return [
+      { path: ['virtualHosts', index, 'name'], given: quoteValue(name), allowed: `is already the name of ${other}` },
+    ];
   });
 }
 
@@ -81,6 +93,10 @@ export function forEachHost<Entry extends { readonly host?: string | undefined }
 ): Result[] {
   return [...new Set(entries.map(({ host = defaultHost }) => host))].flatMap((host) => {
     const places = entries.flatMap((entry, place) => (appliesToHost(entry, host) ? [place] : []));
-    return check(places.map((place) => entries[place]!), (index) => places[index]!, host);
+    return check(
+      places.map((place) => entries[place]!),
+      (index) => places[index]!,
+      host,
+    );
   });
 }

@@ -124,7 +124,9 @@ export const link: z.ZodObject = sectionKey('', {
   host: anyText(
     'Virtual host of the other broker, sent as `host` in CONNECT. Default: the host in `uri`, or `/` with `peer: stomp`.',
   ).optional(),
-  localHost: hostKey('The virtual host of this broker that the link serves. Default: the default host.', [defaultHost]).optional(),
+  localHost: hostKey('The virtual host of this broker that the link serves. Default: the default host.', [
+    defaultHost,
+  ]).optional(),
   tls: linkTls
     .meta({ description: 'Certificates for `ssl://` and `wss://`.', allowed: 'a map with the keys ca, cert, key' })
     .optional(),

@@ -285,7 +285,9 @@ function settle(
     destinations: values.destinations ?? [],
     exchanges,
     links: (values.links ?? []).map((link, i) =>
-      linkSettings(link, exchangeNames.of(link.localHost ?? defaultHost), (key, file) => absolute(['links', i, ...key], file)),
+      linkSettings(link, exchangeNames.of(link.localHost ?? defaultHost), (key, file) =>
+        absolute(['links', i, ...key], file),
+      ),
     ),
     duplicates: { idsMax: values.duplicates.ids, ageMs: values.duplicates.age },
     secretFile: cluster.secretFile === undefined ? null : absolute(['cluster', 'secretFile'], cluster.secretFile),

@@ -41,7 +41,10 @@ const entries: readonly ShownEntry[] = [
 export function Navigation(): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const { page: now } = route.value;
-  const permitted = entries.filter(({ isForAdministrators, isOfBroker }) => (isForAdministrators !== true || administers()) && (isOfBroker !== true || seesBroker()));
+  const permitted = entries.filter(
+    ({ isForAdministrators, isOfBroker }) =>
+      (isForAdministrators !== true || administers()) && (isOfBroker !== true || seesBroker()),
+  );
   return (
     <header class={isOpen ? 'side open' : 'side'}>
       <div class="brand">
@@ -128,7 +131,9 @@ function HostSwitch(): JSX.Element | null {
       Virtual host
       <select value={currentHost} onChange={(event) => location.assign(hostHref(event.currentTarget.value, hash))}>
         {hosts.map(({ name }) => (
-          <option key={name} value={name}>{name}</option>
+          <option key={name} value={name}>
+            {name}
+          </option>
         ))}
       </select>
     </label>

@@ -125,7 +125,19 @@ export {
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from './names/reserved-names.ts';
-export { appliesToHost, ByHost, defaultHost, everyHost, hasHostMark, hostOf, inHost, inHostOf, isHostName, plainName, withPlainNames } from './names/virtual-hosts.ts';
+export {
+  appliesToHost,
+  ByHost,
+  defaultHost,
+  everyHost,
+  hasHostMark,
+  hostOf,
+  inHost,
+  inHostOf,
+  isHostName,
+  plainName,
+  withPlainNames,
+} from './names/virtual-hosts.ts';
 export { artemisManagementQueue, parseStatisticsName, statisticsEndMarker } from './names/broker-requests.ts';
 export type { StatisticsName } from './names/broker-requests.ts';
 export { mayBeQualified, qualifiedTopicOf, splitQualifiedName, unqualifiedQueueOf } from './names/qualified-names.ts';

@@ -87,8 +87,17 @@ export class ClientSessions {
     return this.#outboxes.get(session)?.endpoint.mayRead(queue) ?? false;
   }
 
-  #adviseConnection(session: SessionId, { client, user, host = defaultHost }: SessionEndpoint, event: 'started' | 'stopped'): void {
+  #adviseConnection(
+    session: SessionId,
+    { client, user, host = defaultHost }: SessionEndpoint,
+    event: 'started' | 'stopped',
+  ): void {
     const details = { event, session, client, user };
-    this.#options.publishAdvisory({ kind: 'Connection', destination: null, ...(host !== defaultHost && { host }), details });
+    this.#options.publishAdvisory({
+      kind: 'Connection',
+      destination: null,
+      ...(host !== defaultHost && { host }),
+      details,
+    });
   }
 }

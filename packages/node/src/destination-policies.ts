@@ -1,6 +1,15 @@
 import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
-import { ByHost, defaultHost, hostOf, individualDeadLetterQueue, inHost, inHostOf, plainName, virtualTopicOf } from '@lockstep/kernel';
+import {
+  ByHost,
+  defaultHost,
+  hostOf,
+  individualDeadLetterQueue,
+  inHost,
+  inHostOf,
+  plainName,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 
 /** The configured policy for all destinations that match a pattern. Older nodes send none of the optional flags. */
 export interface DestinationRule {
@@ -101,7 +110,9 @@ export class DestinationPolicies {
   /** Whether a rule names this queue as its dead letter queue. */
   isForDeadLetters(queue: string): boolean {
     const plain = plainName(queue);
-    return this.#byHost.of(hostOf(queue)).some(({ rule }) => rule.deadLetter === 'shared' && rule.deadLetterQueue === plain);
+    return this.#byHost
+      .of(hostOf(queue))
+      .some(({ rule }) => rule.deadLetter === 'shared' && rule.deadLetterQueue === plain);
   }
 
   get rules(): readonly DestinationRule[] {

@@ -42,10 +42,12 @@ export class HostLimits {
   /** The default host comes first. */
   list(): readonly HostView[] {
     const { access, usageOf } = this.#ports;
-    return [[defaultHost, unlimited] as const, ...(access?.virtualHosts ?? [])].map(([name, { maxConnections, maxBytes }]) => {
-      const { messages, bytes } = usageOf(name);
-      return { name, messages, bytes, connections: this.#connections.get(name) ?? 0, maxConnections, maxBytes };
-    });
+    return [[defaultHost, unlimited] as const, ...(access?.virtualHosts ?? [])].map(
+      ([name, { maxConnections, maxBytes }]) => {
+        const { messages, bytes } = usageOf(name);
+        return { name, messages, bytes, connections: this.#connections.get(name) ?? 0, maxConnections, maxBytes };
+      },
+    );
   }
 
   /** See `SessionOptions.hostBytesLeft`. */

@@ -86,3 +86,4 @@ export { Traffic } from './watch/traffic.ts';
 export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 export type { TopicDropView } from './watch/topic-drops.ts';
 export type { HostView } from './host-limits.ts';
+export { hostOfAlarm } from './alarms/types.ts';

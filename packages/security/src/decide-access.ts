@@ -1,5 +1,21 @@
 import { splitComposite } from '@lockstep/core';
-import { allTopics, defaultHost, endsWithConsumers, hasPrefix, hostOf, inHost, isDurableQueue, isNamedDestination, isSharedSubscription, isTemporary, plainName, qualifiedTopicOf, temporaryOwnerOf, topicOfRetained, virtualTopicOf } from '@lockstep/kernel';
+import {
+  allTopics,
+  defaultHost,
+  endsWithConsumers,
+  hasPrefix,
+  hostOf,
+  inHost,
+  isDurableQueue,
+  isNamedDestination,
+  isSharedSubscription,
+  isTemporary,
+  plainName,
+  qualifiedTopicOf,
+  temporaryOwnerOf,
+  topicOfRetained,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 import type { Action, Denial } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
@@ -36,7 +52,10 @@ export function decideHostAccess(
   const rules = hosts.rulesOf(host);
   if (host === defaultHost) return decideAccess(requester, action, destination, { rules, directory });
   if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
-  return decideAccess(requester, action, plainName(destination), { rules, directory: directoryOfHost(directory, host) });
+  return decideAccess(requester, action, plainName(destination), {
+    rules,
+    directory: directoryOfHost(directory, host),
+  });
 }
 
 function directoryOfHost(all: DestinationDirectory, host: string): DestinationDirectory {

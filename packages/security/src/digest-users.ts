@@ -18,7 +18,13 @@ export function digestUsers(settings: Omit<SecuritySettings, 'hosts'>): string |
     return [name, isHashedHere === true ? true : password, sorted(groups), link];
   });
   const rules = permissions?.map(({ host, match, read, write, create, admin }) => {
-    return [host === undefined ? match : [host, match], sorted(read), sorted(write), create === null ? null : sorted(create), sorted(admin)];
+    return [
+      host === undefined ? match : [host, match],
+      sorted(read),
+      sorted(write),
+      create === null ? null : sorted(create),
+      sorted(admin),
+    ];
   });
   // The order of users has no effect. That of permissions has one.
   const text = JSON.stringify([listed.map((user) => JSON.stringify(user)).sort(), rules ?? null, ...realms]);

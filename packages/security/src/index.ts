@@ -19,7 +19,13 @@ export type { PermissionRule, UserView } from './permission-rules.ts';
 export { isToken, isUnchecked, tryAgainLater, withoutToken } from './refusals.ts';
 export { hashPassword, hashUnlessSame, ScryptHasher } from './scrypt-hasher.ts';
 export { ANONYMOUS_GROUP, hasLogins, isUserName } from './security-settings.ts';
-export type { LdapSettings, OidcSettings, SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
+export type {
+  LdapSettings,
+  OidcSettings,
+  SecuritySettings,
+  UserSettings,
+  VirtualHostSettings,
+} from './security-settings.ts';
 export { tryLogin } from './try-login.ts';
 export type { LoginTest, TriedSecurity } from './try-login.ts';
 export { hasUserWithinLevel, levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';

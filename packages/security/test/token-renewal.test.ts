@@ -30,7 +30,13 @@ async function startSession() {
     failures: new Map(),
   };
   const create = async (): Promise<LoginService> => service;
-  const permissions = { generation: 0, denies: () => null, grantedPrefixes: () => null, roleIn: () => 'user' as const, recheckSessions() {} };
+  const permissions = {
+    generation: 0,
+    denies: () => null,
+    grantedPrefixes: () => null,
+    roleIn: () => 'user' as const,
+    recheckSessions() {},
+  };
   const logins = new ExternalLogins({ ldap: create, oidc: create }, permissions, { fingerprint: () => '' }, clock);
   logins.configure({ users: [], permissions: null, hosts: null, oidc: {} as OidcSettings });
   const access = await new Promise<Access>((resolve) =>

@@ -72,7 +72,7 @@ export const connectingSection: Section = {
       id: 'connect-other-host',
       description: 'CONNECT with `host:elsewhere.example`',
       observe: async (context) => tryConnect(context, '1.2', { host: 'elsewhere.example' }),
-      note: 'In RabbitMQ, `host` selects a virtual host. In Lockstep, each virtual host becomes a logical broker, which checks `host` only if `hosts` is configured.',
+      note: 'In RabbitMQ, `host` selects a virtual host. Lockstep checks `host` only if `virtualHosts` or `hosts` is configured.',
     },
     {
       id: 'connect-line-ends',

@@ -48,7 +48,8 @@ export class VirtualHosts implements Feature {
     const start = context.random.pick([...kinds]);
     const startAtLevel = (): void => {
       if (this.#isClosed) return;
-      if (context.featureLevel() < featureLevels.virtualHosts) return void context.clients.clock.setTimer(levelCheckMs, startAtLevel);
+      if (context.featureLevel() < featureLevels.virtualHosts)
+        return void context.clients.clock.setTimer(levelCheckMs, startAtLevel);
       this.#features = hosts.map((host) => start({ ...context, host, random: context.random.fork(host) }));
     };
     startAtLevel();

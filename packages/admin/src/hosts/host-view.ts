@@ -1,8 +1,8 @@
 import { emptyAccount } from '@lockstep/core';
 import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 import type { QueueStatus } from '@lockstep/core';
-import { hasPrefix, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
-import { parseSubject } from '@lockstep/node';
+import { hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
+import { hostOfAlarm, parseSubject } from '@lockstep/node';
 import type { Alarm, Explanation, NodeStatus, OperatorServices, RunningNode } from '@lockstep/node';
 import type { HostScope } from './scopes.ts';
 
@@ -46,7 +46,17 @@ export function visibleStatus(node: AdminNode, scope: HostScope | null): NodeSta
   if (scope === null || scope.seesBroker()) return status;
   const { broker, node: id, role, master, term, commitIndex, lastIndex, members, version, failover, masters } = status;
   return {
-    broker, node: id, role, master, term, commitIndex, lastIndex, members, version, failover, masters,
+    broker,
+    node: id,
+    role,
+    master,
+    term,
+    commitIndex,
+    lastIndex,
+    members,
+    version,
+    failover,
+    masters,
     connections: sumUsage(node.services, scope).connections,
     producers: { held: 0, parkedBytes: 0, holds: 0, refused: {} },
     droppedReplies: 0,
@@ -80,7 +90,9 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
         return accounts && { total: emptyAccount(), queues: accounts.queues };
       },
     },
-    clients: { local: async (query) => ({ connections: [], topics: (await clients.local({ ...query, hosts })).topics }) },
+    clients: {
+      local: async (query) => ({ connections: [], topics: (await clients.local({ ...query, hosts })).topics }),
+    },
     events: {
       subscribe: (listener) =>
         events.subscribe((event, text) => {
@@ -106,11 +118,12 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
 /** Alarms about nodes and links are for administrators of the broker, who get all unless they name a host. */
 function alarmsOfHosts(alarms: readonly Alarm[], scope: HostScope): readonly Alarm[] {
   if (scope.seesBroker() && !scope.isNamed) return alarms;
-  return hostsIn(scope).flatMap((host) => {
-    const isOwn = ({ code, about }: Alarm): boolean =>
-      code.startsWith('host-') ? about === host : about !== null && hasPrefix(about) && hostOf(about) === host;
-    return withPlainTexts(host, alarms.filter(isOwn));
-  });
+  return hostsIn(scope).flatMap((host) =>
+    withPlainTexts(
+      host,
+      alarms.filter((alarm) => hostOfAlarm(alarm) === host),
+    ),
+  );
 }
 
 /** For answers that are made of names and sentences. Messages must not pass through it. */
@@ -165,7 +178,11 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
         return { items: items.map(plainClientRow), missing };
       },
       async list(what, query, isVisible) {
-        const { page, missing } = await clients.list(what, { ...query, hosts }, isVisible && ((row) => isVisible(plainClientRow(row))));
+        const { page, missing } = await clients.list(
+          what,
+          { ...query, hosts },
+          isVisible && ((row) => isVisible(plainClientRow(row))),
+        );
         return { page: { ...page, items: page.items.map(plainClientRow) }, missing };
       },
       async close(connection) {
@@ -176,7 +193,13 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
     topicDrops: {
       async list() {
         const { items, missing } = await topicDrops.list();
-        return { items: withPlainTexts(host, items.filter(({ topic }) => hostOf(topic) === host)), missing };
+        return {
+          items: withPlainTexts(
+            host,
+            items.filter(({ topic }) => hostOf(topic) === host),
+          ),
+          missing,
+        };
       },
     },
     jobs: {
@@ -191,7 +214,9 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
     },
     history: { ofQueue: (name, spanMs) => history.ofQueue(inHost(host, name), spanMs) },
     // Its session takes the host from the access.
-    publisher: { publish: (message, by, access) => publisher.publish(message, by, new HostAccess(access ?? fullAccess, host)) },
+    publisher: {
+      publish: (message, by, access) => publisher.publish(message, by, new HostAccess(access ?? fullAccess, host)),
+    },
   };
 }
 

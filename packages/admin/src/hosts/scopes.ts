@@ -57,7 +57,10 @@ interface ScopeRefusal {
 }
 
 /** Confines a request to its scope, by setting `hostScope` and `access`. Call it after the login. */
-export function enterScope(request: FastifyRequest, security: AdminAuthenticator['security'] | null): ScopeRefusal | null {
+export function enterScope(
+  request: FastifyRequest,
+  security: AdminAuthenticator['security'] | null,
+): ScopeRefusal | null {
   const { url = '' } = request.routeOptions;
   const query = request.query as Record<string, unknown>;
   if (Array.isArray(query['host'])) return { code: 400, reason: 'host: must be given once' };
@@ -91,7 +94,10 @@ export function enterScope(request: FastifyRequest, security: AdminAuthenticator
   }
   if (!mayEnter(host)) return refusal;
   if (scope === 'host') request.access = new HostAccess(access, host, !entersAll);
-  request.hostScope = scope === 'host' ? { kind: 'host', host, isNamed, seesBroker } : { kind: 'hosts', hosts: [host], isNamed, seesBroker };
+  request.hostScope =
+    scope === 'host'
+      ? { kind: 'host', host, isNamed, seesBroker }
+      : { kind: 'hosts', hosts: [host], isNamed, seesBroker };
   return null;
 }
 

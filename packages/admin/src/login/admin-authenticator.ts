@@ -27,7 +27,15 @@ const noDestinations: Access = {
 export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
-    'forListener' | 'situation' | 'settled' | 'failedLogins' | 'users' | 'acceptsTokens' | 'hosts' | 'virtualHosts' | 'permissions'
+    | 'forListener'
+    | 'situation'
+    | 'settled'
+    | 'failedLogins'
+    | 'users'
+    | 'acceptsTokens'
+    | 'hosts'
+    | 'virtualHosts'
+    | 'permissions'
   >;
   readonly port: AdminPort;
   /**
@@ -139,7 +147,8 @@ export class AdminAuthenticator {
   explainMissingRight(access: Access, right: Right, destination: string | null): string | null {
     if (right === 'open' || right === 'look') return null;
     // Only a route of one virtual host has an access with a host.
-    if (right === 'administer' && access.host !== undefined && access.roleIn?.(access.host) === 'administrator') return null;
+    if (right === 'administer' && access.host !== undefined && access.roleIn?.(access.host) === 'administrator')
+      return null;
     if (right === 'administer') return explainRefusal(access, 'manage', null);
     // The route itself refuses an invalid destination.
     return destination === null ? null : explainRefusal(access, right, destination);

@@ -14,7 +14,10 @@ export const alarm: z.ZodType<Alarm> = z
   .object({
     code: textSchema<AlarmCode>('Stable code for programs; see docs/operate/monitoring.md. New codes can be added'),
     severity: z.enum(['warning', 'critical']).meta({ description: 'critical: clients are blocked or refused' }),
-    about: z.string().nullable().meta({ description: 'Affected member, queue, link or virtual host; null: the node itself' }),
+    about: z
+      .string()
+      .nullable()
+      .meta({ description: 'Affected member, queue, link or virtual host; null: the node itself' }),
     reason: z.string().meta({ description: 'Explanation of the problem' }),
     remedy: z.string().meta({ description: 'Recommended action' }),
     node: nodeIdSchema('Node that raised the alarm'),

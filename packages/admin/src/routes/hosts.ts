@@ -20,6 +20,8 @@ const schema = { summary: 'The virtual hosts that the user may use', answers: { 
 export function addHostRoutes(server: TypedServer): void {
   server.get('/api/v1/hosts', { schema }, ({ node, access }) => {
     const ofBroker = access.denies('manage', null) === null;
-    return node.services.hosts.list().map((one) => ({ ...one, administers: ofBroker || access.roleIn?.(one.name) === 'administrator' }));
+    return node.services.hosts
+      .list()
+      .map((one) => ({ ...one, administers: ofBroker || access.roleIn?.(one.name) === 'administrator' }));
   });
 }

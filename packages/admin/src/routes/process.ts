@@ -71,7 +71,13 @@ export function addDiagnosisRoutes(
 }
 
 export const grantedPermissions: z.ZodType<UserView['permissions']> = z
-  .array(z.object({ host: z.string().exactOptional(), match: z.string(), may: z.array(z.enum(['read', 'write', 'create', 'admin'])) }))
+  .array(
+    z.object({
+      host: z.string().exactOptional(),
+      match: z.string(),
+      may: z.array(z.enum(['read', 'write', 'create', 'admin'])),
+    }),
+  )
   .meta({
     description: 'The first permission that matches a destination applies; without a match, the user has no rights',
   });

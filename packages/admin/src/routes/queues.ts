@@ -125,7 +125,10 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
   });
 
   server.get('/api/v1/queues/:name', { schema: queueSchema }, async (request, reply) => {
-    const { params: { name }, node } = request;
+    const {
+      params: { name },
+      node,
+    } = request;
     const view = await node.services.queueAdmin.queue(name);
     if (view === null) return reply.code(404).send({ reason: `there is no queue ${name}` });
     return reply.send({ ...view, policy: describeIn(request, name, view.topic) });

@@ -126,7 +126,10 @@ const edit = {
       error: 'must be users, permissions, destinations, exchanges, links or virtualHosts',
     }),
     name: z.string({ error: 'must be a string' }).meta({ description: '`name` or `match` of the entry' }),
-    host: z.string({ error: 'must be a string' }).optional().meta({ description: '`host` of a permission, policy or exchange' }),
+    host: z
+      .string({ error: 'must be a string' })
+      .optional()
+      .meta({ description: '`host` of a permission, policy or exchange' }),
     action: z
       .enum(['add', 'change', 'set', 'remove'], { error: 'must be add, change, set or remove' })
       .meta({ description: '`add` needs a new entry, `change` and `remove` an existing one; `set` takes either' }),

@@ -25,6 +25,11 @@ const bufferCharactersMax = 1024 * 1024;
  * @throws CommandError
  */
 export async function backup(file: string, flags: AdminFlags): Promise<void> {
+  if (flags.host !== undefined)
+    throw new CommandError(
+      exitCodes.usage,
+      '--host: a backup contains all virtual hosts; `lockstep import --host` restores one',
+    );
   if (isStandardOutput(file)) return backupToOutput(flags);
   const path = resolve(file);
   if (existsSync(path)) throw new CommandError(exitCodes.usage, `${path} already exists: name another file`);

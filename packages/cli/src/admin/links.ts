@@ -102,7 +102,7 @@ export async function controlLink(type: keyof typeof confirmations, link: string
 
 /** Returns whether the name, which may also be a queue's, is a link's. */
 export async function isLink(name: string, flags: AdminFlags): Promise<boolean> {
-  if (hasPrefix(name)) return false;
+  if (hasPrefix(name) || flags.host !== undefined) return false;
   try {
     const known = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/links')) as readonly LinkView[];
     return known.some((link) => link.name === name);

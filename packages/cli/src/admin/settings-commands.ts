@@ -113,7 +113,11 @@ function addUserCommands(program: Command): void {
 
 function addHostCommands(program: Command): void {
   const hosts = addJsonCommand(program, 'hosts', 'list, add or remove virtual hosts');
-  const group = ['--group <name>', 'a group whose users can use it, may be repeated', (value: string, before: string[] = []) => [...before, value]] as const;
+  const group = [
+    '--group <name>',
+    'a group whose users can use it, may be repeated',
+    (value: string, before: string[] = []) => [...before, value],
+  ] as const;
   const withGroups = (pairs: readonly string[], { group: groups }: SettingsFlags): readonly string[] =>
     groups === undefined ? pairs : [...pairs, `groups=${groups.join(',')}`];
   act(hosts, (commands, flags) => commands.listHosts(flags));
@@ -122,14 +126,20 @@ function addHostCommands(program: Command): void {
     addChange(hosts, 'add <name> [key=value...]', 'add a virtual host')
       .option(...group)
       .addHelpText('after', '\nExample: lockstep hosts add shop groups=shop,ops maxConnections=500 maxBytes=10GiB'),
-    (commands, flags, [name, ...pairs]) => commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'add'),
+    (commands, flags, [name, ...pairs]) =>
+      commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'add'),
   );
   act(
     addChange(hosts, 'set <name> [key=value...]', 'change the groups or limits of a virtual host').option(...group),
-    (commands, flags, [name, ...pairs]) => commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'change'),
+    (commands, flags, [name, ...pairs]) =>
+      commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'change'),
   );
   act(
-    addChange(hosts, 'remove <name>', 'remove a virtual host with its permissions, policies, exchanges and links, and close its connections')
+    addChange(
+      hosts,
+      'remove <name>',
+      'remove a virtual host with its permissions, policies, exchanges and links, and close its connections',
+    )
       .option(...force)
       .option(...allowOpen),
     (commands, flags, [name]) => commands.removeEntry('virtualHosts', name!, flags),

@@ -64,7 +64,9 @@ export async function listEntries(section: EntrySection, flags: SettingsFlags): 
   const { document, localKeys } = await readSettings(flags);
   const { host } = flags;
   const all = entriesOf(document, section);
-  const entries = all.filter((entry) => host === undefined || appliesToHost({ host: formatValue(entry['host'] ?? defaultHost) }, host));
+  const entries = all.filter(
+    (entry) => host === undefined || appliesToHost({ host: formatValue(entry['host'] ?? defaultHost) }, host),
+  );
   if (flags.json === true) return printText(jsonText(entries));
   const rows = entries.map((entry) => {
     const { [entryKeys[section]]: name, ...values } = entry;

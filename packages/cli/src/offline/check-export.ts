@@ -63,7 +63,10 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
     throw new CommandError(exitCodes.failed, `${file} has no message of ${flags.only}: nothing was imported`);
   }
   if (items === 0 && flags.host !== undefined)
-    throw new CommandError(exitCodes.failed, `${file} has no message of virtual host ${flags.host}: nothing was imported`);
+    throw new CommandError(
+      exitCodes.failed,
+      `${file} has no message of virtual host ${flags.host}: nothing was imported`,
+    );
   if (!quiet && count > 0) {
     for (const { message } of damages.slice(0, printedMax)) printText(`${file}, ${message}`);
     if (count > printedMax) printText(`${file}: ${formatCount(count - printedMax, 'more damaged line')}`);

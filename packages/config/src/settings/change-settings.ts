@@ -62,7 +62,9 @@ export async function changeSettings(
     if ('why' in latest) throw new SettingsRefusal(latest.why, latest.reason);
     if ((request.baseRevision ?? latest.revision) !== latest.revision)
       throw await describeConflict(node, request.baseRevision!, latest);
-    const { document, removedHosts, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(refuseInvalid);
+    const { document, removedHosts, ...plan } = await planChange(node, host, request, documentOf(latest)).catch(
+      refuseInvalid,
+    );
     if (request.dryRun || plan.differences.length === 0)
       return { done: true, revision: latest.revision, changed: false, ...plan, pending: [] };
     const revision = latest.revision + 1;
@@ -100,7 +102,12 @@ async function planChange(
   host: SettingsHost,
   request: ChangeRequest,
   old: SettingsDocument,
-): Promise<Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & { readonly document: string; readonly removedHosts: readonly string[] }> {
+): Promise<
+  Omit<ChangeResult, 'done' | 'revision' | 'changed' | 'pending'> & {
+    readonly document: string;
+    readonly removedHosts: readonly string[];
+  }
+> {
   const document = await request.edit(old);
   const text = JSON.stringify(document);
   if (text.length > documentCharactersMax)
@@ -131,13 +138,18 @@ async function planChange(
 }
 
 /** Returns warnings. @throws SettingsRefusal if messages would be deleted without `force` */
-async function checkRemovedHosts(node: SettingsNode, hosts: readonly string[], { force, dryRun }: ChangeRequest): Promise<string[]> {
+async function checkRemovedHosts(
+  node: SettingsNode,
+  hosts: readonly string[],
+  { force, dryRun }: ChangeRequest,
+): Promise<string[]> {
   const warnings: string[] = [];
   for (const host of hosts) {
     const messages = await countMessages(node.services, host);
     if (messages === 0) continue;
     const has = `virtual host ${host} has ${formatQuantity(messages, 'message')}`;
-    if (force !== true && !dryRun) throw new SettingsRefusal('busy', `${has}: consume them first, or delete them with --force`);
+    if (force !== true && !dryRun)
+      throw new SettingsRefusal('busy', `${has}: consume them first, or delete them with --force`);
     warnings.push(`${has}, which its removal deletes`);
   }
   return warnings;
@@ -163,8 +175,7 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
   );
   if (administrators.length === 0) {
     // Only the directory or the issuer knows the members of its groups.
-    const hasAdminGroup =
-      (permissions?.find(isRuleOfBroker)?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
+    const hasAdminGroup = (permissions?.find(isRuleOfBroker)?.admin.length ?? (permissions === null ? 1 : 0)) > 0;
     if (hasAdminGroup && hasLogins({ ...after, users: [] }))
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy = "a user with a password needs a group that has `admin` in the permission with match: '>'";

@@ -71,7 +71,10 @@ function indexEntries(
   const index = new Map<string, { name: string; values: SettingsEntry }>();
   const counts = new Map<string, number>();
   for (const { [entryKeys[section]]: key, ...values } of entriesOf(document, section)) {
-    const name = isHosted(section) && values['host'] !== undefined ? `${String(key)} (host ${formatValue(values['host'])})` : String(key);
+    const name =
+      isHosted(section) && values['host'] !== undefined
+        ? `${String(key)} (host ${formatValue(values['host'])})`
+        : String(key);
     counts.set(name, (counts.get(name) ?? 0) + 1);
     index.set(`${counts.get(name)} ${name}`, { name, values });
   }

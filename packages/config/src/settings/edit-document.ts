@@ -53,7 +53,9 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
   const key = entryKeys[section];
   const entries = [...entriesOf(document, section)];
   const host = isHosted(section) ? (edit.host ?? hostIn(values)) : undefined;
-  const index = entries.findIndex((entry) => String(entry[key]) === name && (!isHosted(section) || hostIn(entry) === host));
+  const index = entries.findIndex(
+    (entry) => String(entry[key]) === name && (!isHosted(section) || hostIn(entry) === host),
+  );
   const subject = `${nouns[section]} ${quoteValue(name)}${host === undefined ? '' : ` with host ${quoteValue(host)}`}`;
   if (index === -1 && (action === 'change' || action === 'remove'))
     throw new SettingsRefusal('not-found', `the settings of the broker have no ${subject}`);
@@ -63,7 +65,9 @@ export function editEntry(document: SettingsDocument, edit: EntryEdit): Settings
   if (action !== 'remove') {
     // A misspelt key stays, so that the validation reports it.
     const isSet = ([one, value]: [string, unknown]): boolean => value !== null || !knownKeys[section]!.includes(one);
-    const entry = Object.fromEntries(Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet));
+    const entry = Object.fromEntries(
+      Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet),
+    );
     entries.splice(position ?? (index === -1 ? findPlace(section, entries, name, host) : index), 0, entry);
   }
   const isHostRemoved = section === 'virtualHosts' && action === 'remove';
@@ -74,7 +78,11 @@ function hostIn(entry: SettingsEntry, key: string = 'host'): string | undefined 
   return (entry[key] ?? null) === null ? undefined : formatValue(entry[key]);
 }
 
-function withEntries(document: SettingsDocument, section: EntrySection, entries: readonly SettingsEntry[]): SettingsDocument {
+function withEntries(
+  document: SettingsDocument,
+  section: EntrySection,
+  entries: readonly SettingsEntry[],
+): SettingsDocument {
   if (entries.length > 0) return { ...document, [section]: entries };
   return Object.fromEntries(Object.entries(document).filter(([one]) => one !== section));
 }
@@ -96,7 +104,12 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 }
 
 /** The first matching entry applies, so a new pattern goes before the first one that covers it. */
-function findPlace(section: EntrySection, entries: readonly SettingsEntry[], pattern: string, host: string = defaultHost): number {
+function findPlace(
+  section: EntrySection,
+  entries: readonly SettingsEntry[],
+  pattern: string,
+  host: string = defaultHost,
+): number {
   const index = entries.findIndex((entry) => {
     const { name, match, glob } = entry;
     if (!appliesToHost({ host: hostIn(entry) }, host)) return false;

@@ -1,7 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { splitComposite } from '@lockstep/core';
-import { builtInExchanges, escapeControls, ExchangeNames, exchangesByHost, hostOf, isDurableQueue, plainName, runInTurns } from '@lockstep/kernel';
+import {
+  builtInExchanges,
+  escapeControls,
+  ExchangeNames,
+  exchangesByHost,
+  hostOf,
+  isDurableQueue,
+  plainName,
+  runInTurns,
+} from '@lockstep/kernel';
 import type { Clock, ExchangeEntry, Steps } from '@lockstep/kernel';
 import { formatList, formatQuantity } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
@@ -67,7 +76,11 @@ function* findAffected(
   before: Entries,
   after: Entries,
 ): Steps<ReadonlyMap<string, readonly string[]>> {
-  const [oldByHost, freshByHost, builtIn] = [exchangesByHost(before), exchangesByHost(after), new ExchangeNames(unlisted)];
+  const [oldByHost, freshByHost, builtIn] = [
+    exchangesByHost(before),
+    exchangesByHost(after),
+    new ExchangeNames(unlisted),
+  ];
   const affected = new Map<string, string[]>();
   for (const subscriber of subscribers) {
     const host = hostOf(subscriber.topics);

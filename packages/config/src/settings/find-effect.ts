@@ -126,7 +126,8 @@ class Side {
 
   may(user: string | null, action: 'read' | 'write', destination: string): boolean {
     const [who, host] = [{ user, groups: this.groupsOf(user) }, hostOf(destination)];
-    const missing = this.#hosts.rulesOf(host)?.missingPermission(who, action, plainName(destination), () => true) ?? null;
+    const missing =
+      this.#hosts.rulesOf(host)?.missingPermission(who, action, plainName(destination), () => true) ?? null;
     return missing === null && this.admits(user, host);
   }
 

@@ -27,8 +27,11 @@ export async function deleteContents({ queueAdmin, jobs }: Services, host: strin
     const queues: string[] = [];
     for await (const page of queuePages(queueAdmin, { hosts: [host] }))
       for (const { name, depth, paused, topic } of page) if (depth > 0 || paused || topic !== null) queues.push(name);
+    // The counts of empty queues would show their names to a later host.
+    if (round === 0)
+      queues.push(...((await queueAdmin.localAccounts(Infinity, [host]))?.queues ?? []).map(({ name }) => name));
     if (scheduled.length + queues.length === 0) return true;
-    for (const queue of queues) await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
+    for (const queue of new Set(queues)) await queueAdmin.carryOut({ type: 'delete', queue, forced: true });
   }
   return false;
 }

@@ -33,7 +33,11 @@ const newerValues: readonly NewerValue[] = [
   ],
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
-  ['virtualHosts', '`host` in an entry', (document) => hostedSections.some((key) => entriesOf(document, key).some((entry) => 'host' in entry))],
+  [
+    'virtualHosts',
+    '`host` in an entry',
+    (document) => hostedSections.some((key) => entriesOf(document, key).some((entry) => 'host' in entry)),
+  ],
   ['virtualHosts', '`localHost`', (document) => entriesOf(document, 'links').some((entry) => 'localHost' in entry)],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 
 import type { Alarm } from '@lockstep/admin/types';
-import { hasHostMark, hasPrefix, hostOf, plainName } from '@lockstep/kernel';
+import { hasHostMark, hostOf, kindOf, plainName } from '@lockstep/kernel';
 
 import { timeText } from '../format.ts';
 import { destinationHref } from '../route.ts';
@@ -43,10 +43,16 @@ function AlarmItem({ alarm }: { readonly alarm: Alarm }): JSX.Element {
       <Sentence text={remedy} />{' '}
       <small>
         node {node}, since {timeText(sinceMs)}
-        {about !== null && hasPrefix(about) && (
+        {about !== null && kindOf(about) !== null && (
           <>
             {' · '}
-            <a href={hasHostMark(about) ? hostHref(hostOf(about), destinationHref(plainName(about))) : destinationHref(about)}>{about}</a>
+            <a
+              href={
+                hasHostMark(about) ? hostHref(hostOf(about), destinationHref(plainName(about))) : destinationHref(about)
+              }
+            >
+              {about}
+            </a>
           </>
         )}
       </small>

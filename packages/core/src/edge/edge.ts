@@ -291,7 +291,8 @@ export class Edge {
   needsLiteralName(destination: string): boolean {
     const { options, state } = this.#parts;
     if (!hasFeature(options, 'qualifiedNames')) return true;
-    if (state.declarations.bindingOf(inHostOf(destination, queueNamed(bareName(destination)))) === undefined) return true;
+    if (state.declarations.bindingOf(inHostOf(destination, queueNamed(bareName(destination)))) === undefined)
+      return true;
     for (const { queue, topic } of state.declarations.matching(destination))
       if (isDurableQueue(queue) && splitComposite(topic).includes(destination)) return true;
     return false;

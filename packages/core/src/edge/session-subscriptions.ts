@@ -46,7 +46,10 @@ export class SessionSubscriptions {
    * Requests a client-id, which is answered by the master. The rest of the node handles it as a subscription that never
    * receives a message.
    */
-  claim(session: EdgeSession, { token, clientId, login, isGuest, host = defaultHost }: Extract<Request, { type: 'claim' }>): void {
+  claim(
+    session: EdgeSession,
+    { token, clientId, login, isGuest, host = defaultHost }: Extract<Request, { type: 'claim' }>,
+  ): void {
     const consumerRequest = {
       destination: inHost(host, clientDestination(clientId, isGuest)),
       prefetchMessages: 1,
@@ -181,7 +184,10 @@ export class SessionSubscriptions {
   }
 
   /** Deletes the durable subscription; the request is answered once the log contains the deletion. */
-  endDurable(session: EdgeSession, { token, durableName, host = defaultHost }: Extract<Request, { type: 'endDurable' }>): void {
+  endDurable(
+    session: EdgeSession,
+    { token, durableName, host = defaultHost }: Extract<Request, { type: 'endDurable' }>,
+  ): void {
     const queue = inHost(host, durableQueueName(durableName));
     this.#parts.unbindings.request(queue, this.#parts.state.declarations.get(queue), { session, token });
   }

@@ -39,7 +39,8 @@ export class JobRemoval {
         continue;
       }
       const holder = dispatcher.findHolder(list);
-      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, this.#queue, job)) settling.push(job);
+      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, this.#queue, job))
+        settling.push(job);
     }
     if (settling.length === 0) return this.#remaining.size === 0;
     const out = new ByteWriter(0);

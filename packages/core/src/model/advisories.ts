@@ -51,7 +51,11 @@ const kindsWithDestination: ReadonlySet<AdvisoryKind> = new Set([
 ]);
 
 /** Returns the topic of an advisory, in the virtual host that it concerns. */
-export function advisoryTopic({ kind, destination, host = defaultHost }: Pick<AdvisoryEvent, 'kind' | 'destination' | 'host'>): string {
+export function advisoryTopic({
+  kind,
+  destination,
+  host = defaultHost,
+}: Pick<AdvisoryEvent, 'kind' | 'destination' | 'host'>): string {
   const topic = advisoryTopicName(kind, kindsWithDestination.has(kind) ? destination : null);
   return inHost(destination === null ? host : hostOf(destination), topic);
 }

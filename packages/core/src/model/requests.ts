@@ -106,7 +106,13 @@ export type Request =
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */
-  | { readonly type: 'endDurable'; readonly session: SessionId; readonly token: number; readonly durableName: string; readonly host?: string }
+  | {
+      readonly type: 'endDurable';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly durableName: string;
+      readonly host?: string;
+    }
   /**
    * Messages that the subscription no longer holds (already settled, or delivered to another consumer) are ignored.
    * `canWait`: the client has not asked for a receipt.

@@ -82,7 +82,9 @@ export class QueueDirectory {
 
   #dropIfIdle(queue: Queue): boolean {
     const { name, list, listener, paused } = queue;
-    return list.length === 0 && listener === null && !paused && !this.#jobQueues.has(queue) && this.#byName.delete(name);
+    return (
+      list.length === 0 && listener === null && !paused && !this.#jobQueues.has(queue) && this.#byName.delete(name)
+    );
   }
 
   #dropIdle(): void {

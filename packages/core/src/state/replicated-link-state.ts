@@ -146,7 +146,9 @@ export class ReplicatedLinkState {
     if (this.#interestCount === 0) return noBrokers;
     if (!isTemporary(destination)) return this.interests.brokersFor(destination);
     const home = homeBrokerOf(destination);
-    return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined ? noBrokers : [home];
+    return this.interests.get(inHostOf(destination, temporaryDestinationDemand), home) === undefined
+      ? noBrokers
+      : [home];
   }
 
   setInterest({ destination, broker, interest }: InterestChange): void {

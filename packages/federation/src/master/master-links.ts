@@ -280,7 +280,9 @@ export class MasterLinks {
   /** These queues have no announced demand, so the dispatcher learns about them here, also about existing ones. */
   #announceStatics({ statics, filter }: BrokerLink): void {
     if (statics.length === 0) return;
-    this.#port.handleDemandChange(statics.map((one) => inHost(filter.host, one === '>' && filter.host !== defaultHost ? allQueues : one)));
+    this.#port.handleDemandChange(
+      statics.map((one) => inHost(filter.host, one === '>' && filter.host !== defaultHost ? allQueues : one)),
+    );
     this.#isFlushDue = true;
   }
 

@@ -81,9 +81,13 @@ export function plainName(name: string): string {
   return markStart(name) === -1 ? name : withMarks('', name);
 }
 
+const markedKinds = /(\/(?:(?:remote-temp-)?(?:queue|topic)|dsub|retained|client|scheduled))(@[\w-]+)(?=\/)/g;
+
 /** Makes the names of that host in a sentence plain. */
 export function withPlainNames(host: string, text: string): string {
-  return host === defaultHost ? text : text.replaceAll(`${markOf(host)}/`, '/');
+  if (host === defaultHost) return text;
+  const mark = markOf(host);
+  return text.replace(markedKinds, (whole, kind: string, found: string) => (found === mark ? kind : whole));
 }
 
 /** True if an entry of the settings with this `host` applies to the host. */

@@ -104,13 +104,19 @@ export class ClientService {
   }
 
   /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
-  async all<What extends ListKind>(what: What, search: string = '', hosts?: readonly string[]): Promise<NodeAnswers<RowTypes[What]>> {
+  async all<What extends ListKind>(
+    what: What,
+    search: string = '',
+    hosts?: readonly string[],
+  ): Promise<NodeAnswers<RowTypes[What]>> {
     const { node, members, clock } = this.#ports;
     const list = this.#lists[what];
     const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
     const asked = [{ id: node, alive: true }, ...others];
     const lists = await Promise.all(
-      asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, { search, ...(hosts && { hosts }) }) : null)),
+      asked.map(async ({ id, alive }) =>
+        alive ? this.#readPages(id, list, { search, ...(hosts && { hosts }) }) : null,
+      ),
     );
     const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
     return { items: await runInTurns(clock, list.merge(lists.flatMap((pages) => pages ?? []))), missing };
@@ -172,7 +178,11 @@ export class ClientService {
   }
 
   /** Returns the rows of all pages of one node; null if it has not answered. */
-  async #readPages<Row>(from: NodeId, list: ClientList<Row>, filter: Partial<ListQuery>): Promise<(readonly Row[])[] | null> {
+  async #readPages<Row>(
+    from: NodeId,
+    list: ClientList<Row>,
+    filter: Partial<ListQuery>,
+  ): Promise<(readonly Row[])[] | null> {
     const pages: (readonly Row[])[] = [];
     for (let after: string | null = null; ;) {
       const page: Page<Row> | undefined = (await list.request.ask(from, { ...allRows, ...filter, after })).reply?.[0];
@@ -205,7 +215,17 @@ export class ClientService {
       const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
       const more = groups.length > groupsMax ? { moreGroups: groups.length - groupsMax } : {};
       const hosted = host === defaultHost ? {} : { host };
-      yield { id: session, node, client, user, ...hosted, groups: groups.slice(0, groupsMax), ...more, ...totals, unsentBytes };
+      yield {
+        id: session,
+        node,
+        client,
+        user,
+        ...hosted,
+        groups: groups.slice(0, groupsMax),
+        ...more,
+        ...totals,
+        unsentBytes,
+      };
       yield rowCost;
     }
   }

@@ -179,7 +179,9 @@ export class ImportService {
       }
       if (one === null) continue;
       if (hasHostMark(one.queue) && this.#ports.level() < featureLevels.virtualHosts)
-        return refusal(`virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`);
+        return refusal(
+          `virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`,
+        );
       const failure = 'body' in one ? await this.#add(running, one) : this.#bind(running, one);
       if (failure !== null) return failure;
       await this.#yieldIfDue();

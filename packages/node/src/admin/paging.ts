@@ -73,7 +73,10 @@ export class PageMaker<Row extends object> {
     const { keyOf, textsOf } = this.#kind;
     if (this.#hosts?.has(this.#kind.hostOf?.(row) ?? hostOf(keyOf(row))) === false) return;
     if (this.#words.length > 0) {
-      const text = textsOf(row).map((one) => one && plainName(one)).join(' ').toLowerCase();
+      const text = textsOf(row)
+        .map((one) => one && plainName(one))
+        .join(' ')
+        .toLowerCase();
       if (!this.#words.every((word) => text.includes(word))) return;
     }
     this.#matched++;

@@ -1,7 +1,9 @@
+import { defaultHost } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '@lockstep/core';
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 
 import type { Alarm, AlarmCondition } from './types.ts';
+import { hostOfAlarm } from './types.ts';
 
 interface ActiveCondition {
   finding: AlarmCondition;
@@ -74,6 +76,7 @@ export class AlarmRegistry {
 
   #advise(event: 'started' | 'stopped', { code, severity, about, reason, remedy }: AlarmCondition): void {
     const details = { event, code, severity, about, reason, remedy, node: this.#ports.node };
-    this.#ports.publishAdvisory({ kind: 'Alarm', destination: null, details });
+    const host = hostOfAlarm({ code, about }) ?? defaultHost;
+    this.#ports.publishAdvisory({ kind: 'Alarm', destination: null, ...(host !== defaultHost && { host }), details });
   }
 }

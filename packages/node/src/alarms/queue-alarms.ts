@@ -1,3 +1,4 @@
+import { hostOf } from '@lockstep/kernel';
 import type { QueueStatus } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 
@@ -85,8 +86,15 @@ export class QueueAlarms {
   }
 }
 
+/** The limit applies to each virtual host, so that none displaces the alarms of another. */
 function deepest(queues: readonly QueueStatus[]): readonly QueueStatus[] {
-  return [...queues].sort((a, b) => b.depth - a.depth).slice(0, alarmsMax);
+  const counts = new Map<string, number>();
+  return queues
+    .toSorted((a, b) => b.depth - a.depth)
+    .filter(({ name }) => {
+      const host = hostOf(name);
+      return counts.set(host, (counts.get(host) ?? 0) + 1).get(host)! <= alarmsMax;
+    });
 }
 
 function noConsumerAlarm({ name, depth }: QueueStatus): AlarmCondition {

@@ -1,3 +1,4 @@
+import { hasPrefix, hostOf } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 /** Codes are stable. Programs must accept unknown ones. */
@@ -66,3 +67,9 @@ export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
 
 /** Checks for one kind of problem. */
 export type AlarmCheck = () => readonly AlarmCondition[];
+
+/** Returns the virtual host that an alarm concerns; null: it concerns the broker. */
+export function hostOfAlarm({ code, about }: Pick<AlarmCondition, 'code' | 'about'>): string | null {
+  if (code === 'host-full' || code === 'host-connections-full') return about;
+  return about !== null && hasPrefix(about) ? hostOf(about) : null;
+}

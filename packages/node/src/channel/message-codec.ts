@@ -298,7 +298,9 @@ function* readAttach(frame: ChannelFrameReader): Generator<void, Attach | null> 
 
 /** Uses JSON, because events are rare and have many forms. */
 function encodeEvent({ kind, destination, details, host }: AdvisoryEvent): Uint8Array {
-  return encodeText(JSON.stringify([kind, destination, Object.entries(details), ...(host === undefined ? [] : [host])]));
+  return encodeText(
+    JSON.stringify([kind, destination, Object.entries(details), ...(host === undefined ? [] : [host])]),
+  );
 }
 
 /** Returns undefined if the bytes are not a valid event. */

@@ -37,6 +37,8 @@ export interface Departure {
 }
 
 export interface KnownLinks {
+  /** The virtual host that a link serves. Absent: the default one. */
+  hostOf?(link: string): string;
   readonly details: readonly LinkDetails[];
   readonly obstacles?: readonly LinkObstacle[];
   remoteDemand(queue: string): readonly RemoteCapacity[];

@@ -1,3 +1,4 @@
+import { defaultHost, hostOf } from '@lockstep/kernel';
 import type { DispatchDetails, Replica } from '@lockstep/core';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
@@ -40,7 +41,9 @@ export function linkReasons(
       : `consumers of broker ${broker} want messages of ${queue} (through link ${link}) and ${capacity}`;
     return { code: 'far-consumers', text: text + standby, link, broker, room };
   });
-  const downLinks = links.details.filter(({ state }) => state !== 'open');
+  const downLinks = links.details.filter(
+    ({ name, state }) => state !== 'open' && (links.hostOf?.(name) ?? defaultHost) === hostOf(queue),
+  );
   const lostDemand = remoteDemand.length > 0 ? [] : links.lostDemand(queue);
   return [
     ...remoteDemand,

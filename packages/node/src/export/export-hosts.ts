@@ -8,7 +8,8 @@ function renameFields(fields: Fields, rename: (name: string) => string): Fields 
   const renamed = { ...fields };
   for (const key of nameFields) if (typeof fields[key] === 'string') renamed[key] = rename(fields[key]);
   const { deadLetter } = fields;
-  if (typeof deadLetter === 'object' && deadLetter !== null) renamed['deadLetter'] = renameFields(deadLetter as Fields, rename);
+  if (typeof deadLetter === 'object' && deadLetter !== null)
+    renamed['deadLetter'] = renameFields(deadLetter as Fields, rename);
   return renamed;
 }
 

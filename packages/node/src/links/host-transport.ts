@@ -23,7 +23,12 @@ export class HostTransport implements LinkTransport {
   #isClosed = false;
   #isBroken = false;
 
-  constructor(host: string, clock: Clock, events: LinkTransportEvents, open: (events: LinkTransportEvents) => LinkTransport) {
+  constructor(
+    host: string,
+    clock: Clock,
+    events: LinkTransportEvents,
+    open: (events: LinkTransportEvents) => LinkTransport,
+  ) {
     this.host = host;
     this.#clock = clock;
     this.#events = events;
@@ -95,7 +100,11 @@ function renameAll(message: Message, rename: Rename): Message {
       return { ...message, accounts: message.accounts.map(rename) };
     case 'handOver':
     case 'pass':
-      return { ...message, account: message.account && rename(message.account), message: renameCarried(message.message, rename) };
+      return {
+        ...message,
+        account: message.account && rename(message.account),
+        message: renameCarried(message.message, rename),
+      };
     case 'begin':
     case 'progress':
     case 'taken':

@@ -46,7 +46,9 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
     hasLinked: () => broker.replica.hasLinked,
     dial: async (link) => {
       if (link.localHost === undefined || node.log.level >= featureLevels.virtualHosts) return connector.connect(link);
-      throw new Error(`\`localHost\` needs feature level ${featureLevels.virtualHosts}: upgrade and start all members first`);
+      throw new Error(
+        `\`localHost\` needs feature level ${featureLevels.virtualHosts}: upgrade and start all members first`,
+      );
     },
     bridges: connector,
     advise: (advisoryEvent) => host.publishAdvisory(advisoryEvent),
@@ -70,6 +72,7 @@ function localStore(broker: Broker, link: string, host: string): LocalStore {
       const capacity = broker.master?.links?.capacityFor(inHost(host, queue));
       return capacity === undefined ? 0 : capacity.queueSpace - capacity.arriving;
     },
-    refusalOf: (destination, size) => broker.master?.links?.limits.refusalOfReceived({ destination: inHost(host, destination), size }) ?? null,
+    refusalOf: (destination, size) =>
+      broker.master?.links?.limits.refusalOfReceived({ destination: inHost(host, destination), size }) ?? null,
   };
 }

@@ -13,7 +13,7 @@ import type {
   LinkInput,
   MasterLinks,
 } from '@lockstep/federation';
-import { assert, defaultHost } from '@lockstep/kernel';
+import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
@@ -91,6 +91,7 @@ export class NodeLinks implements ConnectionHost {
   readonly #incomingDirections = new Map<string, string>();
   /** Incarnation of the broker that last opened each of these links. */
   readonly #incarnations = new Map<string, number>();
+  readonly #incomingHosts = new Map<string, string>();
   /** Attempts to connect, by link. Only the latest attempt counts. */
   readonly #attempts = new Map<string, number>();
   readonly #events: LinkTransportEvents = {
@@ -138,7 +139,15 @@ export class NodeLinks implements ConnectionHost {
   }
 
   get obstacles(): readonly LinkObstacle[] {
-    return this.#ports.bridges.obstacles;
+    return this.#ports.bridges.obstacles.map((one) => ({
+      ...one,
+      destination: inHost(this.hostOf(one.link), one.destination),
+    }));
+  }
+
+  /** The virtual host that the link serves here. */
+  hostOf(link: string): string {
+    return this.#settings.get(link)?.localHost ?? this.#incomingHosts.get(link) ?? defaultHost;
   }
 
   /** See `MasterLinks.awayBacklogs`. */
@@ -265,7 +274,10 @@ export class NodeLinks implements ConnectionHost {
       (reached) => {
         if (!isCurrent()) return reached.discard();
         const { localHost = defaultHost } = link;
-        this.#attach(name, new HostTransport(localHost, this.#ports.clock, this.#events, (events) => reached.open(events)));
+        this.#attach(
+          name,
+          new HostTransport(localHost, this.#ports.clock, this.#events, (events) => reached.open(events)),
+        );
       },
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
@@ -362,12 +374,16 @@ export class NodeLinks implements ConnectionHost {
     const name = incomingLinkName(hello);
     const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, hostOfLink(connection)]);
     const previous = this.#connections.get(name);
-    if (previous !== undefined && (this.#incarnations.get(name) !== hello.incarnation || hostOfLink(previous) !== hostOfLink(connection))) {
+    if (
+      previous !== undefined &&
+      (this.#incarnations.get(name) !== hello.incarnation || hostOfLink(previous) !== hostOfLink(connection))
+    ) {
       // Another broker with a copied configuration: it must not take the messages of the one that is connected.
       connection.close(faultTexts.twin);
       return;
     }
     this.#incarnations.set(name, hello.incarnation);
+    this.#incomingHosts.set(name, hostOfLink(connection));
     if (previous !== undefined) {
       this.#connections.delete(name);
       links.notify(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });

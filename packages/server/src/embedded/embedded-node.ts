@@ -75,7 +75,10 @@ export class EmbeddedNode implements EmbeddedBroker {
     return { name: plainName(canonical), messages: 0, unacknowledged: 0, consumers: 0, bytes: 0 };
   }
 
-  async messages(queue: string, { limit = Infinity, ...options }: HostOptions & { readonly limit?: number } = {}): Promise<QueuedMessage[]> {
+  async messages(
+    queue: string,
+    { limit = Infinity, ...options }: HostOptions & { readonly limit?: number } = {},
+  ): Promise<QueuedMessage[]> {
     this.#requireOpen();
     const name = inHost(this.#hostOf(options), queueName(queue));
     const messages: QueuedMessage[] = [];
@@ -97,7 +100,10 @@ export class EmbeddedNode implements EmbeddedBroker {
 
   async purge(queue: string, options: HostOptions = {}): Promise<number> {
     this.#requireOpen();
-    const result = await this.#node.services.queueAdmin.carryOut({ type: 'purge', queue: inHost(this.#hostOf(options), queueName(queue)) });
+    const result = await this.#node.services.queueAdmin.carryOut({
+      type: 'purge',
+      queue: inHost(this.#hostOf(options), queueName(queue)),
+    });
     if (result.done) return result.messages;
     if (result.why === 'not-found') return 0;
     throw new BrokerError(result.reason);

@@ -16,7 +16,11 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
     'versions, separated by commas',
     'The supported versions. The highest common one is used; 1.0 without this header.',
   ),
-  documented('host', 'text', 'The virtual host: one of `virtualHosts` or `hosts` in the configuration, if any are set.'),
+  documented(
+    'host',
+    'text',
+    'The virtual host: one of `virtualHosts` or `hosts` in the configuration, if any are set.',
+  ),
   documented('login', 'text', 'Name of the user. Empty counts as absent.'),
   documented('passcode', 'text', 'Password of the user.'),
   documented(

@@ -19,7 +19,9 @@ export function advisoryMessage(advisory: Advisory, broker: string): NewMessage 
   const { kind, destination, details, timestampMs, master } = advisory;
   const host = destination === null ? (advisory.host ?? defaultHost) : hostOf(destination);
   const fields = Object.entries({ advisory: kind, ...(destination === null ? {} : { destination }), ...details });
-  const body = Object.fromEntries(fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, value) : value]));
+  const body = Object.fromEntries(
+    fields.map(([name, value]) => [name, typeof value === 'string' ? withPlainNames(host, value) : value]),
+  );
   const headers = [
     ['content-type', 'application/json'],
     ['type', 'Advisory'],

@@ -1,5 +1,22 @@
 import { hasInnerMultiLevelWildcard, hasWildcard, joinComposite } from '@lockstep/core';
-import { bareName, bareNameBytesMax, destinationName, hasHostMark, hasPrefix, isAdvisoryTopic, isDurableQueue, isNamedTopic, isOwnTemporary, isReadableLength, isTemporary, kindOf, mentionsExchange, readableNameBytesMax, resolveAlias, withDefaultKind } from '@lockstep/kernel';
+import {
+  bareName,
+  bareNameBytesMax,
+  destinationName,
+  hasHostMark,
+  hasPrefix,
+  isAdvisoryTopic,
+  isDurableQueue,
+  isNamedTopic,
+  isOwnTemporary,
+  isReadableLength,
+  isTemporary,
+  kindOf,
+  mentionsExchange,
+  readableNameBytesMax,
+  resolveAlias,
+  withDefaultKind,
+} from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
 import { quoteForError, unsupportedFeature } from './frame-error.ts';

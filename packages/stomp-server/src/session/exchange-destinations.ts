@@ -1,4 +1,11 @@
-import { addressOfTopic, ExchangeNames, parseExchangeAddress, patternOfKey, plainName, topicOfKey } from '@lockstep/kernel';
+import {
+  addressOfTopic,
+  ExchangeNames,
+  parseExchangeAddress,
+  patternOfKey,
+  plainName,
+  topicOfKey,
+} from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
 import { quoteForError, quoteForShell } from './frame-error.ts';

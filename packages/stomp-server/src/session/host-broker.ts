@@ -64,7 +64,10 @@ export class HostBroker implements SessionBroker {
       case 'commit':
         return {
           ...request,
-          sends: request.sends.map(({ destination, message }) => ({ destination: this.toCanonical(destination), message })),
+          sends: request.sends.map(({ destination, message }) => ({
+            destination: this.toCanonical(destination),
+            message,
+          })),
         };
       case 'expireQueue':
         return { ...request, queue: this.toCanonical(request.queue) };

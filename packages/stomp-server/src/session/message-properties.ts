@@ -23,7 +23,10 @@ const BROKER_PROPERTIES = new Map<string, (delivery: Delivery) => Property>([
   ['message-id', messageId],
   ['JMSMessageID', messageId],
   ['destination', ({ message }) => plainName(message.destination)],
-  ['JMSDestination', ({ message }) => toActiveMqName(plainName(message.deadLetter?.originalDestination ?? message.destination))],
+  [
+    'JMSDestination',
+    ({ message }) => toActiveMqName(plainName(message.deadLetter?.originalDestination ?? message.destination)),
+  ],
   ['timestamp', shownTimestamp],
   ['JMSTimestamp', ({ message }) => message.timestampMs],
   ['priority', priority],

@@ -109,7 +109,8 @@ export class SendHandler {
     }
     const bytes = message.headerBlock.length + message.body.length;
     // A full host can still delete its jobs.
-    const full = this.#isJobCommand && jobsDeletedBy(message) !== null ? null : this.#context.findHostFull('SEND', bytes);
+    const full =
+      this.#isJobCommand && jobsDeletedBy(message) !== null ? null : this.#context.findHostFull('SEND', bytes);
     if (full !== null) return full;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {

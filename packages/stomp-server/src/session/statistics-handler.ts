@@ -79,7 +79,8 @@ export class StatisticsHandler {
   /** Null: there are too many replies. */
   async #collect({ subject, destination, hasEndMarker }: StatisticsRequest): Promise<(readonly MapEntry[])[] | null> {
     const { access, broker } = this.#context;
-    const isVisible = (name: string): boolean => hostOf(name) === broker.host && access.denies('see', plainName(name)) === null;
+    const isVisible = (name: string): boolean =>
+      hostOf(name) === broker.host && access.denies('see', plainName(name)) === null;
     if (subject === 'broker') {
       const total = await this.#source().total(isVisible, broker.host);
       const store = access.denies('see', null) === null ? this.#source().store() : { bytes: 0, bytesMax: 0 };

@@ -38,7 +38,9 @@ export class TransactionHandler {
       return { message, hint: 'The transaction had no effect.' };
     }
     if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}` };
-    const denied = this.#findForbidden(transaction) ?? (transaction.sends.length > 0 ? this.#context.findHostFull('COMMIT', transaction.bytes) : null);
+    const denied =
+      this.#findForbidden(transaction) ??
+      (transaction.sends.length > 0 ? this.#context.findHostFull('COMMIT', transaction.bytes) : null);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
       this.#context.transactions.end(transaction);
