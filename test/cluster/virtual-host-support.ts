@@ -67,15 +67,17 @@ export async function startWithHosts(
   more: object = {},
   flags: readonly string[] = [],
 ): Promise<ProcessCluster> {
-  const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\n`;
+  const config = `users: ${JSON.stringify(hostSettings.users.slice(0, 1))}\nduplicates: { ids: 3 }\nsecrets: { guest: guest }\n`;
   const cluster = await ProcessCluster.start({ nodes, config, flags, login: 'root:guest' });
   const master = await cluster.settled();
   const document = { ...hostSettings, ...more };
   // A new broker reaches its feature level just after its start.
-  await until(
-    'the settings',
-    async () => (await ask(master, 'root', 'POST', '/api/v1/settings', { document })).status === 200,
-  );
+  await until('the settings', async () => {
+    const { status, text } = await ask(master, 'root', 'POST', '/api/v1/settings', { document });
+    if (status !== 400 || text.includes('feature level')) return status === 200;
+    await cluster.stop();
+    throw new Error(text);
+  });
   return cluster;
 }
 
