@@ -2,7 +2,6 @@ import { appliesToHost, defaultHost, everyHost, isHostName } from '@lockstep/ker
 import type { z } from 'zod';
 import type { ConfigPath } from './config-error.ts';
 import { listKey, parseBytes, sectionKey, textKey, textOrNumberKey, valueKey } from './leaves.ts';
-import type { ConfigValues } from './schema.ts';
 import { quoteValue } from './config-error.ts';
 
 const nameAllowed = '1 to 255 bytes without control characters, and neither / nor *';
@@ -46,6 +45,12 @@ export const virtualHostKey: z.ZodObject = sectionKey('', {
   ).prefault(0),
 });
 
+interface HostValues extends Partial<Record<(typeof hostedSections)[number], readonly { readonly host?: string | undefined }[] | undefined>> {
+  readonly hosts?: readonly string[] | undefined;
+  readonly virtualHosts?: readonly { readonly name: string }[] | undefined;
+  readonly links?: readonly { readonly localHost?: string | undefined }[] | undefined;
+}
+
 interface Finding {
   readonly path: ConfigPath;
   readonly given: string;
@@ -55,7 +60,7 @@ interface Finding {
 /** The sections whose entries can have `host`. */
 export const hostedSections = ['permissions', 'destinations', 'exchanges'] as const;
 
-export function checkHostNames({ virtualHosts = [], hosts = [] }: ConfigValues): Finding[] {
+export function checkHostNames({ virtualHosts = [], hosts = [] }: HostValues): Finding[] {
   const seen = new Set<string>();
   return virtualHosts.flatMap(({ name }, index) => {
     const other = seen.has(name)
@@ -72,7 +77,7 @@ export function checkHostNames({ virtualHosts = [], hosts = [] }: ConfigValues):
 }
 
 /** A misspelt name would leave a host without its permissions or limits. */
-export function checkHostReferences(values: ConfigValues): Finding[] {
+export function checkHostReferences(values: HostValues): Finding[] {
   const known = new Set([undefined, defaultHost, everyHost, ...(values.virtualHosts ?? []).map(({ name }) => name)]);
   const allowed = 'must be a name in `virtualHosts`, in the same file or settings; `lockstep hosts add` adds one';
   const check = (path: ConfigPath, host: string | undefined): Finding[] =>

@@ -1,7 +1,11 @@
 import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
-import type { DurableChange, SubscribeRequest } from '../broker-port.ts';
-import type { SessionBroker } from './session-context.ts';
+import type { BrokerPort, DurableChange, SubscribeRequest } from '../broker-port.ts';
+
+export type SessionBroker = Pick<
+  BrokerPort,
+  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'policyOf' | 'sendStatusOf'
+>;
 
 /**
  * The broker as a session sees it. A session knows only plain names, and every name that it passes on is put into its

@@ -9,7 +9,6 @@ import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { ExchangeNames, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
-import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { InputBudget } from '../input-budget.ts';
@@ -20,6 +19,7 @@ import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscription.ts';
 import { HostBroker } from './host-broker.ts';
 import { quoteForError } from './frame-error.ts';
+import type { SessionBroker } from './host-broker.ts';
 
 export interface SessionOptions {
   /** Never reused in the logical broker (`SessionIds`). */
@@ -35,11 +35,6 @@ export interface SessionOptions {
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
 }
-
-export type SessionBroker = Pick<
-  BrokerPort,
-  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'policyOf' | 'sendStatusOf'
->;
 
 /** Tells a session's connection of the changes that need a socket or a timer. */
 export interface SessionEvents {

@@ -14,8 +14,9 @@ import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest, BrokerIdentity } from './connect.ts';
 import type { FrameError } from './frame-error.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
-import type { SessionBroker, SessionEvents, SessionOptions } from './session-context.ts';
+import type { SessionEvents, SessionOptions } from './session-context.ts';
 import type { WrittenMessages } from './subscription.ts';
+import type { SessionBroker } from './host-broker.ts';
 
 const CONNECTING = 0;
 /** The login or the client-id check has not finished yet. */
