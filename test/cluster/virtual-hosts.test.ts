@@ -139,7 +139,7 @@ t.test('links join one host at each end, also through a slave and after a change
       passcode: { secret: 'guest' },
     };
   };
-const links = [link('lab', 'shop', 'ann'), link('/', 'lab', 'bob')];
+  const links = [link('lab', 'shop', 'ann'), link('/', 'lab', 'bob')];
   const here = await startWithHosts(1, { links }, ['--broker', 'here']);
   t.teardown(() => here.stop());
   const node = here.nodes[0]!;

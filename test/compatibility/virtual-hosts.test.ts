@@ -38,7 +38,10 @@ t.test('virtual hosts', async (t) => {
     const outcomes = await observeAll(inside, server, written, () => undefined);
     for (const { id } of inside) t.equal(outcomes.get(id), written.get(id), id);
     // Refused logins and a busy machine concern the broker, whose advisories go to the default host.
-    t.same((await seen()).filter((one) => !/Advisory\.(?:Audit|Alarm)$/.test(one)), []);
+    t.same(
+      (await seen()).filter((one) => !/Advisory\.(?:Audit|Alarm)$/.test(one)),
+      [],
+    );
     context.end();
   });
 

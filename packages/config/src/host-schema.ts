@@ -45,7 +45,9 @@ export const virtualHostKey: z.ZodObject = sectionKey('', {
   ).prefault(0),
 });
 
-interface HostValues extends Partial<Record<(typeof hostedSections)[number], readonly { readonly host?: string | undefined }[] | undefined>> {
+interface HostValues extends Partial<
+  Record<(typeof hostedSections)[number], readonly { readonly host?: string | undefined }[] | undefined>
+> {
   readonly hosts?: readonly string[] | undefined;
   readonly virtualHosts?: readonly { readonly name: string }[] | undefined;
   readonly links?: readonly { readonly localHost?: string | undefined }[] | undefined;

@@ -26,7 +26,7 @@ export interface QueuedMessage {
 }
 
 /** Selects a virtual host. Default: `/`. */
-export interface HostOptions {
+export interface VirtualHostOptions {
   readonly host?: string;
 }
 
@@ -47,15 +47,18 @@ export interface EmbeddedBroker {
    */
   ready(signal?: AbortSignal): Promise<void>;
   /** Lists all queues of a virtual host by name. */
-  queues(options?: HostOptions): Promise<readonly QueueSummary[]>;
+  queues(options?: VirtualHostOptions): Promise<readonly QueueSummary[]>;
   /** Returns a queue by its name, with or without `/queue/`. A queue that does not exist is empty. */
-  queue(name: string, options?: HostOptions): Promise<QueueSummary>;
+  queue(name: string, options?: VirtualHostOptions): Promise<QueueSummary>;
   /**
    * Returns the messages of a queue in their order, without removing them. `limit`: the maximum number, by default all.
    */
-  messages(queue: string, options?: HostOptions & { readonly limit?: number }): Promise<readonly QueuedMessage[]>;
+  messages(
+    queue: string,
+    options?: VirtualHostOptions & { readonly limit?: number },
+  ): Promise<readonly QueuedMessage[]>;
   /** Deletes the messages of a queue that no consumer holds. Returns their number. */
-  purge(queue: string, options?: HostOptions): Promise<number>;
+  purge(queue: string, options?: VirtualHostOptions): Promise<number>;
   /**
    * Calls `listener` when the broker had to close because of a fault, such as a broken disk. Without a listener, the
    * error is thrown as an uncaught exception.

@@ -5,7 +5,7 @@ import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
 
 import type { HostedNode, NodeHost } from '../host/node-host.ts';
 import { BrokerError } from './api.ts';
-import type { EmbeddedBroker, HostOptions, QueuedMessage, QueueSummary } from './api.ts';
+import type { EmbeddedBroker, VirtualHostOptions, QueuedMessage, QueueSummary } from './api.ts';
 
 const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 
@@ -54,7 +54,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     }
   }
 
-  async queues(options: HostOptions = {}): Promise<readonly QueueSummary[]> {
+  async queues(options: VirtualHostOptions = {}): Promise<readonly QueueSummary[]> {
     this.#requireOpen();
     const query = { limit: queuesPerPage, search: '', sort: 'name', descending: false, hosts: [this.#hostOf(options)] };
     const queues: QueueSummary[] = [];
@@ -67,7 +67,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     return queues;
   }
 
-  async queue(name: string, options: HostOptions = {}): Promise<QueueSummary> {
+  async queue(name: string, options: VirtualHostOptions = {}): Promise<QueueSummary> {
     this.#requireOpen();
     const canonical = inHost(this.#hostOf(options), queueName(name));
     const found = await this.#node.services.queueAdmin.queue(canonical);
@@ -77,7 +77,7 @@ export class EmbeddedNode implements EmbeddedBroker {
 
   async messages(
     queue: string,
-    { limit = Infinity, ...options }: HostOptions & { readonly limit?: number } = {},
+    { limit = Infinity, ...options }: VirtualHostOptions & { readonly limit?: number } = {},
   ): Promise<QueuedMessage[]> {
     this.#requireOpen();
     const name = inHost(this.#hostOf(options), queueName(queue));
@@ -98,7 +98,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     return messages;
   }
 
-  async purge(queue: string, options: HostOptions = {}): Promise<number> {
+  async purge(queue: string, options: VirtualHostOptions = {}): Promise<number> {
     this.#requireOpen();
     const result = await this.#node.services.queueAdmin.carryOut({
       type: 'purge',
@@ -131,7 +131,7 @@ export class EmbeddedNode implements EmbeddedBroker {
   }
 
   /** @throws BrokerError */
-  #hostOf({ host = defaultHost }: HostOptions): string {
+  #hostOf({ host = defaultHost }: VirtualHostOptions): string {
     if (host === defaultHost || this.#node.services.hosts.list().some(({ name }) => name === host)) return host;
     throw new BrokerError(`there is no virtual host '${host}': add it to the option \`virtualHosts\``);
   }
