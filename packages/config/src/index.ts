@@ -12,7 +12,7 @@ export { idAllowed, idKey, idPattern, parseAddress, reachableAddressKey, textKey
 export { link } from './link-schema.ts';
 export { checkDocument, loadConfig } from './load-config.ts';
 export type { ListenerSettings, LoginFile, NodeSettings } from './load-config.ts';
-export { hostNameOf } from './login-schema.ts';
+export { hostOfUrl } from './login-schema.ts';
 export { isTrustedUrl } from './oidc-schema.ts';
 export {
   brokerHasUsers,

@@ -45,7 +45,7 @@ const server = matchingKey(
 );
 
 /** Without the brackets of an IPv6 address. */
-export function hostNameOf({ hostname }: URL): string {
+export function hostOfUrl({ hostname }: URL): string {
   return hostname.replace(/^\[|\]$/g, '');
 }
 

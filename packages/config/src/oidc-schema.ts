@@ -4,14 +4,14 @@ import { isLoopback } from '@lockstep/kernel';
 
 import type { ConfigPath } from './config-error.ts';
 import { durationKey, pathKey, sectionKey } from './leaves.ts';
-import { anyText, hostNameOf, matchingKey } from './login-schema.ts';
+import { anyText, hostOfUrl, matchingKey } from './login-schema.ts';
 import type { LoginValues } from './login-schema.ts';
 
 /** Anybody who can change the keys on their way can log in as anybody. */
 export function isTrustedUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const url = new URL(text);
-  const isEncrypted = url.protocol === 'https:' || (url.protocol === 'http:' && isLoopback(hostNameOf(url)));
+  const isEncrypted = url.protocol === 'https:' || (url.protocol === 'http:' && isLoopback(hostOfUrl(url)));
   return isEncrypted && url.username === '' && url.password === '';
 }
 

@@ -3,7 +3,7 @@ import { isIP } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 
 import type { HostLookups, ResolvedHost } from '@lockstep/client/connection';
-import { hostNameOf } from '@lockstep/config';
+import { hostOfUrl } from '@lockstep/config';
 
 type TlsOptions = Pick<ConnectionOptions, 'ca' | 'servername' | 'minVersion'> & { readonly host: string };
 
@@ -23,7 +23,7 @@ export async function connectionOptions(
   { ca, timeout }: { readonly ca?: string | undefined; readonly timeout: number },
   lookups: HostLookups,
 ): Promise<TlsOptions & ResolvedHost> {
-  const host = hostNameOf(url);
+  const host = hostOfUrl(url);
   return { ...(await lookups.resolve(host, timeout)), ...(await tlsOptions(host, ca)) };
 }
 

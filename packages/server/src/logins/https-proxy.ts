@@ -6,7 +6,7 @@ import { unescape } from 'node:querystring';
 import type { Duplex } from 'node:stream';
 
 import type { HostLookups } from '@lockstep/client/connection';
-import { hostNameOf } from '@lockstep/config';
+import { hostOfUrl } from '@lockstep/config';
 import type { Texts } from '@lockstep/config';
 import { isLoopback } from '@lockstep/kernel';
 
@@ -20,7 +20,7 @@ import type { KeepSocket } from './exchange.ts';
 export function findProxy(url: URL, environment: Texts): URL | null {
   const read = (name: string): string => (environment[name] || environment[name.toUpperCase()] || '').trim();
   const text = read('https_proxy');
-  if (text === '' || url.protocol !== 'https:' || isLoopback(hostNameOf(url))) return null;
+  if (text === '' || url.protocol !== 'https:' || isLoopback(hostOfUrl(url))) return null;
   const exceptions = read('no_proxy')
     .toLowerCase()
     .split(/[\s,]+/);
@@ -34,7 +34,7 @@ export function findProxy(url: URL, environment: Texts): URL | null {
 
 /** An entry of `no_proxy` is `*`, a range of addresses, or an address or a domain with an optional port. */
 function isExcepted(url: URL, exception: string): boolean {
-  const host = hostNameOf(url);
+  const host = hostOfUrl(url);
   const [, named = exception, port] = /^(\[.*\]|[^:]*)(?::(\d+))?$/.exec(exception) ?? [];
   if (port !== undefined && port !== portOf(url)) return false;
   if (named === '*') return true;

@@ -8,7 +8,7 @@ import { createLocalJWKSet } from 'jose';
 import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose';
 
 import type { HostLookups } from '@lockstep/client/connection';
-import { hostNameOf, isTrustedUrl } from '@lockstep/config';
+import { hostOfUrl, isTrustedUrl } from '@lockstep/config';
 import type { Texts } from '@lockstep/config';
 import type { OidcSettings } from '@lockstep/security';
 
@@ -79,7 +79,7 @@ class KeysFetch {
     const { lookups, environment } = this.#network;
     const proxy = findProxy(url, environment);
     if (proxy === null) return { ...(await connectionOptions(url, this.#settings, lookups)), agent: false };
-    const tls = await tlsOptions(hostNameOf(url), this.#settings.ca);
+    const tls = await tlsOptions(hostOfUrl(url), this.#settings.ca);
     const socket = await openTunnel(proxy, url, this.#settings, lookups, this.#keep);
     return { createConnection: () => this.#keep(connect({ ...tls, socket })), defaultPort: 443 };
   }
