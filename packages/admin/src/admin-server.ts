@@ -35,6 +35,8 @@ import { addSettingsRoutes } from './routes/settings.ts';
 import { addTimeRoutes } from './routes/time.ts';
 import { requireNode, stillStarting } from './typed-server.ts';
 import type { TypedServer, ZodTypes, AdminNode } from './typed-server.ts';
+import { visibleStatus } from './hosts/host-view.ts';
+import { addHostRoutes } from './routes/hosts.ts';
 
 export interface AdminOptions {
   /** Null until the node has started; until then only `/healthz` reports success. */
@@ -46,8 +48,8 @@ export interface AdminOptions {
   readonly page: ReadonlyMap<string, ConsoleFile>;
   /** If absent, all destinations have the default policy. */
   readonly policies?: DestinationPolicies;
-  /** Returns the exchanges of the settings in force; absent: there are none. */
-  readonly exchanges?: () => ExchangeNames;
+  /** Returns the exchanges of a virtual host in the settings in force; absent: there are none. */
+  readonly exchanges?: (host: string) => ExchangeNames;
   /** If absent, every client may do everything. */
   readonly gate?: AdminAuthenticator;
   /** Absent: the route that tests logins does not exist. */
@@ -157,11 +159,10 @@ export function adminServer(options: AdminOptions): TypedServer {
     return { ready, role: node?.status().role ?? null, ...rest };
   });
 
-  server.get(
-    '/api/v1/status',
-    { schema: status },
-    (_request, reply) => subject()?.status() ?? reply.code(503).send(STARTING),
-  );
+  server.get('/api/v1/status', { schema: status }, ({ hostScope }, reply) => {
+    const node = subject();
+    return node === null ? reply.code(503).send(STARTING) : visibleStatus(node, hostScope);
+  });
 
   void server.register((nodeServer, _options, done) => {
     requireNode(nodeServer, subject);
@@ -169,6 +170,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addMemberRoutes(nodeServer);
     addQueueRoutes(nodeServer, options.policies ?? new DestinationPolicies([]));
     addQueueAdminRoutes(nodeServer);
+    addHostRoutes(nodeServer);
     addClientRoutes(nodeServer);
     addBackupRoutes(nodeServer);
     addTimeRoutes(nodeServer);

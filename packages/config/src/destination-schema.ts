@@ -8,7 +8,15 @@ import {
   Selector,
 } from '@lockstep/core';
 import type { z } from 'zod';
-import { bareName, isAdvisoryTopic, isNamedQueue, isNamedTopic, topicNamed, withDefaultKind } from '@lockstep/kernel';
+import {
+  bareName,
+  hasHostMark,
+  isAdvisoryTopic,
+  isNamedQueue,
+  isNamedTopic,
+  topicNamed,
+  withDefaultKind,
+} from '@lockstep/kernel';
 
 import {
   durationKey,
@@ -22,6 +30,7 @@ import {
   listKey,
   sectionKey,
 } from './leaves.ts';
+import { entryHostKey } from './host-schema.ts';
 
 export const patternAllowed =
   "'>' for all destinations, or a pattern such as /queue/orders.> or /topic/*.prices; * matches one level, > all further levels";
@@ -29,7 +38,7 @@ export const patternAllowed =
 /** A key whose value is a destination pattern. */
 export function patternKey(description: string): z.ZodType<string> {
   return valueKey(textKey(patternAllowed), patternAllowed, description, (given) =>
-    DestinationPattern.parse(String(given)) === undefined ? undefined : String(given),
+    DestinationPattern.parse(String(given)) === undefined || hasHostMark(String(given)) ? undefined : String(given),
   );
 }
 
@@ -60,7 +69,9 @@ const queueAllowed = 'a queue: /queue/NAME, or only NAME';
 function queue(description: string): z.ZodType<string> {
   return valueKey(textKey(queueAllowed), queueAllowed, description, (given) => {
     const name = withDefaultKind('queue', String(given));
-    return isNamedQueue(name) && /^[^/\s,*>][^\s,*>]{0,200}$/.test(bareName(name)) ? name : undefined;
+    return isNamedQueue(name) && !hasHostMark(name) && /^[^/\s,*>][^\s,*>]{0,200}$/.test(bareName(name))
+      ? name
+      : undefined;
   });
 }
 
@@ -74,7 +85,7 @@ const topicAllowed =
 
 const topic = valueKey(textKey(topicAllowed), topicAllowed, '', (given) => {
   const name = String(given);
-  const isTopic = isNamedTopic(name) && hasValidBareName(name) && !isAdvisoryTopic(name);
+  const isTopic = isNamedTopic(name) && !hasHostMark(name) && hasValidBareName(name) && !isAdvisoryTopic(name);
   return isTopic && !hasInnerMultiLevelWildcard(name) ? name : undefined;
 });
 
@@ -93,6 +104,7 @@ const selector = textKey(selectorAllowed)
   });
 
 export const destinationKey: z.ZodObject = sectionKey('', {
+  host: entryHostKey,
   match: patternKey('The destinations to which this entry applies.'),
   glob: flagKey(
     'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
@@ -184,7 +196,7 @@ export const duplicatesKey: z.ZodObject = sectionKey(
   {
     ids: wholeNumber(
       'no detection',
-      'How many ids the broker remembers, for all queues together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
+      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 200 bytes of memory.',
     ).prefault(defaultBrokerOptions.duplicateIdsMax),
     age: durationKey('1s', 'How long the broker remembers an id. The time of an outage does not count.').prefault(
       defaultBrokerOptions.duplicateAgeMs,

@@ -75,7 +75,7 @@ export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy } from './model/destination-policy.ts';
+export { defaultPolicy, defaultPolicyOf } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,
@@ -143,6 +143,7 @@ export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
+export { emptyAccount } from './state/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
 export { forecastLosses, policyDestinationOf } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';

@@ -1,12 +1,16 @@
 import { splitComposite } from '@lockstep/core';
 import {
   allTopics,
+  defaultHost,
   endsWithConsumers,
   hasPrefix,
+  hostOf,
+  inHost,
   isDurableQueue,
   isNamedDestination,
   isSharedSubscription,
   isTemporary,
+  plainName,
   qualifiedTopicOf,
   temporaryOwnerOf,
   topicOfRetained,
@@ -17,6 +21,7 @@ import type { Action, Denial } from '@lockstep/stomp-server';
 import type { DestinationDirectory } from '@lockstep/node';
 import type { Grantee, PermissionRules } from './permission-rules.ts';
 import { levelOfUser } from './user-level.ts';
+import type { HostPermissions } from './host-permissions.ts';
 
 /** The user or client that requests access. */
 export interface Requester extends Grantee {
@@ -38,6 +43,35 @@ const noRules: Rules = {
   isWatcher: () => true,
   canWriteSomewhere: () => true,
 };
+
+/** Like `decideAccess`, for a canonical name of any virtual host. Administrators and watchers of the broker see all hosts. */
+export function decideHostAccess(
+  requester: Requester,
+  action: Action,
+  destination: string | null,
+  { hosts, directory }: { readonly hosts: HostPermissions; readonly directory: DestinationDirectory },
+): Denial | null {
+  if (action === 'see' && hosts.seesBroker(requester)) return null;
+  if (destination === null) return hosts.administersBroker(requester) ? null : { permission: 'admin', destination };
+  const host = hostOf(destination);
+  const rules = hosts.rulesOf(host);
+  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, directory });
+  if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
+  return decideAccess(requester, action, plainName(destination), {
+    rules,
+    directory: directoryOfHost(directory, host),
+  });
+}
+
+function directoryOfHost(all: DestinationDirectory, host: string): DestinationDirectory {
+  return {
+    exists: (queue) => all.exists(inHost(host, queue)),
+    topicOf: (queue) => plainName(all.topicOf(inHost(host, queue)) ?? '') || null,
+    ownerOf: (queue) => all.ownerOf(inHost(host, queue)),
+    exclusiveTo: (queue) => all.exclusiveTo(inHost(host, queue)),
+    collectsVirtualTopic: (queue) => all.collectsVirtualTopic(inHost(host, queue)),
+  };
+}
 
 /**
  * Decides whether a user may access a destination, for all protocols; null if so. The source of the data counts too: a

@@ -13,6 +13,15 @@ export interface UserSettings {
   readonly link: boolean;
 }
 
+/** An entry of `virtualHosts`. A limit of 0 is none. */
+export interface VirtualHostSettings {
+  readonly name: string;
+  /** The groups whose users may use it; `*`: every client. */
+  readonly groups: readonly string[];
+  readonly maxConnections: number;
+  readonly maxBytes: number;
+}
+
 /** The section `ldap` of the configuration. Times are in milliseconds. */
 export interface LdapSettings {
   readonly servers: readonly string[];
@@ -55,6 +64,8 @@ export interface SecuritySettings {
   readonly hosts: readonly string[] | null;
   /** Whether clients without a login are refused while `permissions` is null. */
   readonly anonymousNeedsPermissions?: boolean;
+  /** Absent: there is only the default host. */
+  readonly virtualHosts?: readonly VirtualHostSettings[] | undefined;
   /** Whether a node without users refuses clients: it listens beyond loopback, or has permissions. */
   readonly needsUsers?: boolean;
   /** Whether the node cannot use the broker's settings, so that these are only its local users. */

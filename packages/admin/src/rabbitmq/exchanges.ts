@@ -4,8 +4,10 @@ import {
   allTopics,
   bareName,
   builtInExchanges,
+  hostOf,
   isNamedQueue,
   parseExchangeAddress,
+  plainName,
   rootOfEntry,
   topicExchange,
 } from '@lockstep/kernel';
@@ -16,6 +18,7 @@ import type { DestinationPolicies } from '@lockstep/node';
 import type { Access } from '@lockstep/stomp-server';
 
 import { streamList } from '../answers.ts';
+import { hostOfRequest } from '../hosts/scopes.ts';
 import { parseQueueName } from '../queue-names.ts';
 import { sees, visibleQueues } from '../visible.ts';
 import { columnSelector, pathParameter, refuseCall, toRabbitName } from './requests.ts';
@@ -38,9 +41,9 @@ export function visibleExchanges(access: Access, { entries }: ExchangeNames): re
 }
 
 /** Adds the calls for exchanges and bindings. A binding is a topic that a queue or a durable subscription collects. */
-export function addExchangeCalls(get: AddCall, exchanges: () => ExchangeNames, policies: DestinationPolicies): void {
+export function addExchangeCalls(get: AddCall, exchanges: (host: string) => ExchangeNames, policies: DestinationPolicies): void {
   const describeAll = (request: FastifyRequest, vhost: string): readonly Row[] =>
-    visibleExchanges(request.access, exchanges()).map(({ name, type }) => {
+    visibleExchanges(request.access, exchanges(hostOfRequest(request))).map(({ name, type }) => {
       return { name, vhost, type, durable: true, auto_delete: false, internal: false, arguments: {} };
     });
   for (const path of ['exchanges', 'exchanges/:vhost'])
@@ -57,11 +60,13 @@ export function addExchangeCalls(get: AddCall, exchanges: () => ExchangeNames, p
     vhost: string,
   ): ((queue: Pick<QueueStatus, 'name' | 'topic'>) => Row[]) => {
     const collected = new Map<string, string[]>();
-    for (const { queue, topic } of policies.collectors) collected.set(queue, [...(collected.get(queue) ?? []), topic]);
+    const host = hostOfRequest(request);
+    for (const { queue, topic } of policies.collectors.filter((one) => hostOf(one.queue) === host))
+      collected.set(plainName(queue), [...(collected.get(plainName(queue)) ?? []), plainName(topic)]);
     const select = columnSelector(request);
     return ({ name, topic }) => {
       const topics = new Set([...(collected.get(name) ?? []), ...(topic === null ? [] : splitComposite(topic))]);
-      const ways = [...topics].map((one) => toBindingKey(one, exchanges()));
+      const ways = [...topics].map((one) => toBindingKey(one, exchanges(host)));
       const common = { vhost, destination: toRabbitName(name), destination_type: 'queue', arguments: {} };
       return [...(isNamedQueue(name) ? [{ source: '', routing_key: bareName(name) }] : []), ...ways].map((way) =>
         select({ ...way, ...common, properties_key: way.routing_key || '~' }),

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { bareName, isNamedQueue } from '@lockstep/kernel';
+import { bareName, isNamedQueue, plainName } from '@lockstep/kernel';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -23,7 +23,7 @@ export function nodeName(id: string): string {
 }
 
 export function toRabbitName(name: string): string {
-  return isNamedQueue(name) ? bareName(name) : name;
+  return isNamedQueue(name) ? bareName(name) : plainName(name);
 }
 
 export function refuseCall(statusCode: number, reason: string): never {

@@ -1,6 +1,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import { ExchangeNames } from '@lockstep/kernel';
+import { hostOfRequest } from '../hosts/scopes.ts';
+import { ExchangeNames, hasHostMark, hostOf } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
@@ -26,11 +27,11 @@ type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond' | 
 interface RabbitMqSources {
   readonly limits?: ProcessLimits;
   readonly policies?: DestinationPolicies;
-  readonly exchanges?: () => ExchangeNames;
+  readonly exchanges?: (host: string) => ExchangeNames;
 }
 
 /**
- * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. All virtual hosts are names of
+ * Adds the read-only calls of RabbitMQ's management API that checks and autoscalers use. Without `virtualHosts`, all virtual hosts are names of
  * this broker. `hosts` returns the accepted ones; null: any.
  */
 export function addRabbitMqRoutes(
@@ -43,9 +44,9 @@ export function addRabbitMqRoutes(
   const get: AddCall = (path, answer) =>
     void server.get(`/api/${path}`, async (request, reply) => {
       const vhost = pathParameter(request, 'vhost');
-      if (vhost && hosts()?.includes(vhost) === false)
+      if (request.hostScope === null && vhost && hosts()?.includes(vhost) === false)
         refuseCall(404, 'this virtual host is not in the setting `hosts`');
-      return answer(request, reply, vhost || (listedHosts()[0] ?? '/'));
+      return answer(request, reply, vhost || (request.hostScope === null ? (listedHosts()[0] ?? '/') : '/'));
     });
 
   for (const path of ['queues', 'queues/:vhost', 'queues/:vhost/']) {
@@ -54,8 +55,9 @@ export function addRabbitMqRoutes(
   get('queues/:vhost/:queue', showQueue);
   addExchangeCalls(get, exchanges, policies);
   addClientCalls(get);
-  get('overview', async (request) => selectColumns(request, await describeBroker(request, exchanges())));
+  get('overview', async (request) => selectColumns(request, await describeBroker(request, exchanges(hostOfRequest(request)))));
   get('vhosts', async (request) => {
+    if (request.hostScope !== null) return (await describeVirtualHosts(request)).map(columnSelector(request));
     const totals = messageFields(await sumQueues(request));
     return listedHosts().map((name) => selectColumns(request, { name, ...totals }));
   });
@@ -117,6 +119,7 @@ function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueF
   return (queue) => ({
     name: toRabbitName(queue.name),
     ...common,
+    ...(hasHostMark(queue.name) && { vhost: hostOf(queue.name) }),
     consumers: queue.consumers,
     message_bytes: queue.bytes,
     ...messageFields(queue),
@@ -207,6 +210,18 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record
     }
   }
   return sum;
+}
+
+async function describeVirtualHosts(request: FastifyRequest): Promise<Row[]> {
+  const sums = new Map(request.node.services.hosts.list().map(({ name }) => [name, { ...emptyQueue }]));
+  const keys = Object.keys(emptyQueue) as (keyof typeof emptyQueue)[];
+  for await (const queues of queueSlices(request)) {
+    for (const queue of queues) {
+      const sum = sums.get(hostOf(queue.name));
+      if (sum !== undefined) for (const key of keys) sum[key] += queue[key];
+    }
+  }
+  return [...sums].map(([name, sum]) => ({ name, ...messageFields(sum) }));
 }
 
 async function describeBroker(request: FastifyRequest, exchanges: ExchangeNames): Promise<Row> {

@@ -1,3 +1,4 @@
+import { hasPrefix, hostOf } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 /** Codes are stable. Programs must accept unknown ones. */
@@ -14,6 +15,8 @@ export type AlarmCode =
   | 'index-filling'
   | 'index-full'
   | 'connections-full'
+  | 'host-full'
+  | 'host-connections-full'
   | 'half-sent-full'
   | 'open-files'
   | 'admin-full'
@@ -43,7 +46,7 @@ export interface AlarmCondition {
   readonly code: AlarmCode;
   /** `critical` means that clients are refused or must wait, or that messages are at risk. */
   readonly severity: 'warning' | 'critical';
-  /** The member, queue or link concerned; null: the node itself. */
+  /** The member, queue, link or virtual host concerned; null: the node itself. */
   readonly about: string | null;
   /** The problem and the remedy, for operators. */
   readonly reason: string;
@@ -64,3 +67,9 @@ export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
 
 /** Checks for one kind of problem. */
 export type AlarmCheck = () => readonly AlarmCondition[];
+
+/** Returns the virtual host that an alarm concerns; null: it concerns the broker. */
+export function hostOfAlarm({ code, about }: Pick<AlarmCondition, 'code' | 'about'>): string | null {
+  if (code === 'host-full' || code === 'host-connections-full') return about;
+  return about !== null && hasPrefix(about) ? hostOf(about) : null;
+}

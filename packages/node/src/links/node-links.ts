@@ -13,7 +13,7 @@ import type {
   LinkInput,
   MasterLinks,
 } from '@lockstep/federation';
-import { assert } from '@lockstep/kernel';
+import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Clock, Connection, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
@@ -26,6 +26,7 @@ import { LinkLogger } from './link-logger.ts';
 import { MessageLocator } from './message-locator.ts';
 import type { MessageLocatorPorts } from './message-locator.ts';
 import { openLinkConnection } from './link-transport.ts';
+import { HostTransport } from './host-transport.ts';
 
 /** The public members of `MasterLinks`. */
 export type BrokerLinks = Pick<MasterLinks, keyof MasterLinks>;
@@ -90,6 +91,7 @@ export class NodeLinks implements ConnectionHost {
   readonly #incomingDirections = new Map<string, string>();
   /** Incarnation of the broker that last opened each of these links. */
   readonly #incarnations = new Map<string, number>();
+  readonly #incomingHosts = new Map<string, string>();
   /** Attempts to connect, by link. Only the latest attempt counts. */
   readonly #attempts = new Map<string, number>();
   readonly #events: LinkTransportEvents = {
@@ -137,7 +139,15 @@ export class NodeLinks implements ConnectionHost {
   }
 
   get obstacles(): readonly LinkObstacle[] {
-    return this.#ports.bridges.obstacles;
+    return this.#ports.bridges.obstacles.map((one) => ({
+      ...one,
+      destination: inHost(this.hostOf(one.link), one.destination),
+    }));
+  }
+
+  /** The virtual host that the link serves here. */
+  hostOf(link: string): string {
+    return this.#settings.get(link)?.localHost ?? this.#incomingHosts.get(link) ?? defaultHost;
   }
 
   /** See `MasterLinks.awayBacklogs`. */
@@ -183,9 +193,16 @@ export class NodeLinks implements ConnectionHost {
     this.#ports.wake();
   }
 
-  /** Accepts a connection from another broker, direct or relayed by a slave. It ends unless this node is the master. */
-  accept(connection: Connection): void {
-    const link = openLinkConnection(connection, false, this.#ports.clock, this.#events);
+  /**
+   * Accepts a connection from another broker, direct or relayed by a slave. It ends unless this node is the master.
+   * `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
+   */
+  accept(connection: Connection, host: string | null = defaultHost): void {
+    const { clock } = this.#ports;
+    const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
+    const link = new HostTransport(host ?? defaultHost, clock, this.#events, (events) =>
+      openLinkConnection(connection, false, clock, events, relayed),
+    );
     this.#unnamed.set(link, null);
     this.#ports.wake();
   }
@@ -255,8 +272,12 @@ export class NodeLinks implements ConnectionHost {
     const isCurrent = (): boolean => this.#links === links && this.#attempts.get(name) === attempt;
     dial(link).then(
       (reached) => {
-        if (isCurrent()) this.#attach(name, reached.open(this.#events));
-        else reached.discard();
+        if (!isCurrent()) return reached.discard();
+        const { localHost = defaultHost } = link;
+        this.#attach(
+          name,
+          new HostTransport(localHost, this.#ports.clock, this.#events, (events) => reached.open(events)),
+        );
       },
       (error: unknown) => {
         const reason = error instanceof Error ? error.message : String(error);
@@ -351,21 +372,25 @@ export class NodeLinks implements ConnectionHost {
   #openIncomingLink(connection: LinkTransport, hello: LinkHello, links: BrokerLinks): void {
     this.#unnamed.delete(connection);
     const name = incomingLinkName(hello);
-    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter]);
+    const directions = JSON.stringify([hello.sends, hello.takes, hello.filter, hostOfLink(connection)]);
     const previous = this.#connections.get(name);
-    if (previous !== undefined && this.#incarnations.get(name) !== hello.incarnation) {
+    if (
+      previous !== undefined &&
+      (this.#incarnations.get(name) !== hello.incarnation || hostOfLink(previous) !== hostOfLink(connection))
+    ) {
       // Another broker with a copied configuration: it must not take the messages of the one that is connected.
       connection.close(faultTexts.twin);
       return;
     }
     this.#incarnations.set(name, hello.incarnation);
+    this.#incomingHosts.set(name, hostOfLink(connection));
     if (previous !== undefined) {
       this.#connections.delete(name);
       links.notify(name, { type: 'disconnected', reason: 'replaced by a new connection', refused: null });
       previous.close('replaced by a new connection');
     }
     if (this.#incomingDirections.get(name) !== directions) {
-      this.#addLink(incomingLinkOptions(hello), links);
+      this.#addLink(incomingLinkOptions(hello, hostOfLink(connection)), links);
       this.#incomingDirections.set(name, directions);
     }
     this.#attach(name, connection);
@@ -393,6 +418,10 @@ export class NodeLinks implements ConnectionHost {
     const name = this.#linkNames.get(connection);
     return name !== undefined && this.#connections.get(name) === connection ? name : undefined;
   }
+}
+
+function hostOfLink(connection: LinkTransport): string {
+  return connection instanceof HostTransport ? connection.host : defaultHost;
 }
 
 function byName(settings: readonly LinkSettings[]): ReadonlyMap<string, LinkSettings> {

@@ -3,6 +3,7 @@ import {
   bareName,
   bareNameBytesMax,
   destinationName,
+  hasHostMark,
   hasPrefix,
   isAdvisoryTopic,
   isDurableQueue,
@@ -65,7 +66,7 @@ export function resolveDestination(
   if (ofExchange !== null && 'message' in ofExchange) return ofExchange;
   const text = ofExchange?.topic ?? resolveAlias(address);
   const kind = hasPrefix(text) ? kindOf(text) : unprefixed;
-  if (kind === null || !CLIENT_KINDS.has(kind)) {
+  if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(text)) {
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
     return unknownExchange(command, address) ?? { message, hint: FORMS };
   }
