@@ -96,7 +96,11 @@ function drawLoad(random: SimRandom, nodes: number): Load {
     fills,
     automatic: random.chance(0.4),
     sessions: random.fork('sessions').chance(0.6),
-    features: [...drawFeatures(random.fork('features')), ...(random.chance(0.5) ? ['plain subscribers' as const] : [])],
+    features: [
+      ...drawFeatures(random.fork('features')),
+      ...(random.chance(0.5) ? ['plain subscribers' as const] : []),
+      ...(random.fork('streams').chance(0.5) ? ['streams' as const] : []),
+    ],
   };
 }
 

@@ -155,10 +155,15 @@ export const destinationKey: z.ZodObject = sectionKey('', {
   subscribeByName: flagKey(
     'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: it needs the permissions for this queue, and consumes it if it has `topics`. Otherwise it gets a separate subscription.',
   ).prefault(false),
+  stream: flagKey(
+    'For queues: the queue is a stream, whose readers remove nothing. `retain`, `retainFor` and `retainBytes` limit it. See docs/clients/streams.md.',
+  ).prefault(defaultPolicy.isStream),
   retain: wholeNumber(
-    'none',
-    'For topics: how many of the last messages are retained for subscribers with `activemq.retroactive:true`.',
+    'no such limit',
+    'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
   ).prefault(defaultPolicy.retained),
+  retainFor: timeKey('no such limit', 'How long a topic or a stream keeps a message.').prefault(0),
+  retainBytes: size('no such limit', 'How many bytes of headers and bodies each topic or stream keeps.').prefault(0),
   slowSubscriber: choiceKey(
     ['disconnect', 'drop-oldest', 'drop-newest'],
     'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`. It is disconnected with an ERROR, or misses the oldest or the newest messages.',

@@ -1,5 +1,6 @@
-import { assert, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { assert, isRetainedQueue, isTopicBacklog, topicOfRetained } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { Edge } from './edge/edge.ts';
 import { ExpiredCounts } from './master/expired-counts.ts';
 import { Mastership } from './master/mastership.ts';
@@ -7,6 +8,7 @@ import type { MastershipOptions } from './master/mastership.ts';
 import type { CommandLog } from './master/proposer.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
 import { commandType } from './model/commands/format.ts';
+import { defaultPolicy } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import type { BrokerEffect } from './model/effects.ts';
@@ -60,7 +62,7 @@ export class Broker {
   #effects: BrokerEffect[] = [];
 
   constructor(options: BrokerOptions) {
-    const { monotonicMs, records } = options;
+    const { monotonicMs } = options;
     const names = new DestinationNames();
     const time = new BrokerTime(options);
     const replica = new Replica(names);
@@ -82,7 +84,7 @@ export class Broker {
     const timers = new Timers(monotonicMs);
     this.#masterOptions = { options: shared, names, timers, expired: new ExpiredCounts() };
     const isUpToDate = (): boolean => this.isMaster || this.edge.isAccepting;
-    this.status = new StatusReader({ state, master: () => this.#master, records, monotonicMs, isUpToDate });
+    this.status = new StatusReader({ ...shared, state, master: () => this.#master, isUpToDate });
     this.#options = options;
     this.#checks = options.checksInvariants ? new InvariantChecks() : null;
     this.#watchAccounts();
@@ -221,10 +223,26 @@ export class Broker {
   }
 }
 
-/** The backlog of a topic has the topic's policy. Retained messages are simply dropped at their limits. */
+/** The backlog of a topic has the topic's policy. A stream has limits of its own, and simply drops messages. */
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
-  if (!isTopicBacklog(destination)) return options.policyOf(destination);
-  const policy = options.policyOf(splitComposite(replica.topicOf(destination) ?? destination)[0]!);
-  if (!isRetainedQueue(destination)) return policy;
-  return { ...policy, deadLetterQueue: null, expired: 'discard', messagesMax: Infinity, bytesMax: Infinity };
+  const { declarations, messages } = replica.state;
+  const isDeclared = messages.streams.isDeclared(destination);
+  if (!isDeclared && !isTopicBacklog(destination)) return options.policyOf(destination);
+  const topic = isTopicBacklog(destination) ? (topicOfRetained(destination) ?? replica.topicOf(destination)) : null;
+  const policy = options.policyOf(splitComposite(topic ?? destination)[0]!);
+  if (!isDeclared && !isRetainedQueue(destination)) return policy;
+  const declared = isDeclared ? declarations.streamOf(destination) : undefined;
+  // The limits of a topic are for its own stream.
+  const limits = isDeclared && topic !== null ? defaultPolicy : policy;
+  return {
+    ...policy,
+    deadLetterQueue: null,
+    expired: 'discard',
+    messagesMax: Infinity,
+    bytesMax: Infinity,
+    deleteIdleMs: Infinity,
+    retained: limits.retained,
+    retainedMs: limits.retainedMs || (declared?.ageMs ?? 0),
+    retainedBytes: limits.retainedBytes || (declared?.bytesMax ?? 0),
+  };
 }

@@ -22,7 +22,7 @@ export {
 } from './model/attributes.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';
 export type { ConsumerAttributes } from './model/consumer-attributes.ts';
-export type { Binding, Collector, QueueDeclaration } from './model/declarations.ts';
+export type { Binding, Collector, Declaration, QueueDeclaration, StreamLimits } from './model/declarations.ts';
 export type { MessageAttributes, MessageSchedule } from './model/attributes.ts';
 export type { LiveRecords } from './model/live-records.ts';
 export { readMessage, toDelivery, readMessageOrigin } from './model/read-message.ts';
@@ -35,6 +35,7 @@ export type {
   Refusal,
   Request,
   Settlement,
+  StreamStart,
   SubscriptionOptions,
 } from './model/requests.ts';
 export { Broker } from './broker.ts';
@@ -53,6 +54,8 @@ export { notUnacknowledged, refusalCodeOf, refusalNumbers } from './model/refusa
 export { discardCommand, lostCommand } from './model/commands/encoder.ts';
 export { settingsCommand } from './state/settings-history.ts';
 export { countLostCommand } from './model/commands/queue-admin.ts';
+export { beginStreamsCommand } from './model/commands/streams.ts';
+export { retainShare, streamShare } from './master/stream-share.ts';
 export { featureLevels } from './model/features.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';
@@ -75,7 +78,7 @@ export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy } from './model/destination-policy.ts';
+export { defaultPolicy, retainsMessages } from './model/destination-policy.ts';
 export type { DestinationPolicy } from './model/destination-policy.ts';
 export {
   DestinationPattern,
@@ -109,6 +112,7 @@ export type {
   QueueDetails,
   QueueStatus,
   QueueCounters,
+  StreamStatus,
   SubscriptionDetails,
   TopicStatus,
 } from './model/status.ts';

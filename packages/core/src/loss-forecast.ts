@@ -1,7 +1,9 @@
-import { endsWithConsumers, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
+import { endsWithConsumers, isDurableQueue, isRetainedQueue, isTopicBacklog } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
+
 import type { Broker } from './broker.ts';
 import { idleLimitMs } from './master/idle-queues.ts';
+import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import { splitComposite } from './model/destinations/composite.ts';
 import type { Queue } from './state/queue.ts';
@@ -10,7 +12,15 @@ import type { QueueMessages } from './state/queue-messages.ts';
 /** What one key of a new policy does to the messages that are in a queue now. */
 export interface QueueLoss {
   readonly queue: string;
-  readonly key: 'maxMessages' | 'maxBytes' | 'retain' | 'deleteIdle' | 'expired' | 'maxDeliveries';
+  readonly key:
+    | 'maxMessages'
+    | 'maxBytes'
+    | 'retain'
+    | 'retainFor'
+    | 'retainBytes'
+    | 'deleteIdle'
+    | 'expired'
+    | 'maxDeliveries';
   /** The messages in the queue. */
   readonly present: number;
   readonly destroyed: number;
@@ -82,7 +92,7 @@ function sizeOf({ destroyed, deadLettered }: Counts): number {
   return destroyed + deadLettered;
 }
 
-function largestOf(losses: readonly QueueLoss[]): QueueLoss[] {
+function largestOf<Loss extends KeyLoss>(losses: readonly Loss[]): Loss[] {
   return losses
     .toSorted((a, b) => +a.isConditional - +b.isConditional || b.destroyed - a.destroyed || sizeOf(b) - sizeOf(a))
     .slice(0, listedMax);
@@ -103,7 +113,7 @@ function trimLimitsOf({ whenFull, messagesMax, bytesMax }: DestinationPolicy): r
   return whenFull === 'drop-oldest' || whenFull === 'dead-letter' ? [messagesMax, bytesMax] : [Infinity, Infinity];
 }
 
-/** Follows the rules of `QueueOverflow`, `TopicRetention`, the deletion of idle queues, `Expiry` and `SettlementWriter`. */
+/** Follows the rules of `QueueOverflow`, `StreamTrimmer`, the deletion of idle queues, `Expiry` and `SettlementWriter`. */
 class Forecaster {
   isEstimate = false;
   readonly #broker: Broker;
@@ -115,10 +125,7 @@ class Forecaster {
 
   *examine(queue: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
     const { name, list } = queue;
-    if (isRetainedQueue(name))
-      return fresh.retained < old.retained
-        ? [destroys('retain', Math.max(0, list.length - fresh.retained), false)]
-        : [];
+    if (queue.isStream || fresh.isStream) return isDurableQueue(name) ? [] : this.#trimStream(queue, old, fresh);
     const idleLeftMs = this.#idleLeftMs(queue, old, fresh);
     if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
     const trimmed = yield* this.#trim(queue, old, fresh);
@@ -129,6 +136,24 @@ class Forecaster {
       ...(yield* this.#redeliver(queue, old, fresh)),
     ];
     return [...trimmed, ...later];
+  }
+
+  #trimStream({ name, list, bytes, isStream }: Queue, old: DestinationPolicy, fresh: DestinationPolicy): KeyLoss[] {
+    if (isRetainedQueue(name) && !retainsMessages(fresh))
+      return retainsMessages(old) ? [destroys('retain', list.length, false)] : [];
+    const isLower = (key: 'retained' | 'retainedMs' | 'retainedBytes'): boolean =>
+      fresh[key] > 0 && (!isStream || fresh[key] < (old[key] || Infinity));
+    const nowMs = this.#broker.time.now();
+    const { times } = this.#broker.replica.state.messages.streams;
+    const first = isStream && isLower('retainedMs') && list.findFrom(0) ? list.position : null;
+    const newer = first === null ? 0 : times.firstNewer(first, nowMs - fresh.retainedMs, nowMs);
+    const bySize = isLower('retainedBytes') ? Math.ceil((1 - fresh.retainedBytes / bytes) * list.length) : 0;
+    const losses = [
+      destroys('retain', isLower('retained') ? list.length - fresh.retained : 0, false),
+      destroys('retainFor', list.length - (newer === Infinity ? 0 : list.countFrom(newer)), false),
+      destroys('retainBytes', Math.min(list.length - 1, bySize), false),
+    ];
+    return largestOf(losses.filter(({ destroyed }) => destroyed > 0)).slice(0, 1);
   }
 
   /** Infinity: the queue is in use, or no shorter `deleteIdle` applies to it. */

@@ -1,8 +1,9 @@
 import { jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
-import type { Binding, Collector } from './model/declarations.ts';
+import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
@@ -81,6 +82,12 @@ export class Replica {
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
     this.#commands.linkRecovery.lose(firstPosition - 1);
+  }
+
+  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
+  loseEnd(): void {
+    const { streams } = this.#state.messages;
+    streams.isEndLost = streams.isEnabled;
   }
 
   /** For a log that has lost entries, records or its end. */
@@ -171,6 +178,21 @@ export class Replica {
   /** Queues that clients have bound to topics, in no particular order. */
   bindings(): readonly Binding[] {
     return [...this.#state.declarations.all()].filter((one) => one.kind === 'binding');
+  }
+
+  /** The queues that are declared as streams, in no particular order. */
+  streams(): readonly Declaration<'stream'>[] {
+    return Array.from(this.#state.messages.streams.declared, (queue) => this.#state.declarations.streamOf(queue)!);
+  }
+
+  /** True for a declared stream, and for the queue that retains the messages of a topic. */
+  isStream(queue: string): boolean {
+    return this.#state.messages.streams.isStream(queue);
+  }
+
+  /** The share of `storeBytes` and `indexBytes` that streams take. */
+  get streamUsage(): { readonly storeBytes: number; readonly indexBytes: number } {
+    return this.#state.messages.streams;
   }
 
   /** All queues that receive the messages of a topic. */

@@ -1,5 +1,7 @@
 import { jobQueue } from '@lockstep/kernel';
+
 import type { Mastership } from './master/mastership.ts';
+import type { DestinationPolicy } from './model/destination-policy.ts';
 import { isClientDestination } from './model/destinations/client-id.ts';
 import { definesQueue } from './model/declarations.ts';
 import { isAuxiliaryKey } from './model/declaration-encoding.ts';
@@ -9,9 +11,10 @@ import type {
   DeadLetterCounts,
   MessageDetails,
   MessageTotals,
+  QueueCounters,
   QueueDetails,
   QueueStatus,
-  QueueCounters,
+  StreamStatus,
 } from './model/status.ts';
 import type { DeadLetter } from './model/effects.ts';
 import { describeDeadLetter } from './state/dead-letter-origins.ts';
@@ -28,6 +31,7 @@ export interface StatusReaderPorts {
   readonly master: () => Mastership | null;
   readonly records: RecordPort;
   readonly monotonicMs: () => number;
+  readonly policyOf: (destination: string) => DestinationPolicy;
   /** Whether this node has applied the log up to the present. */
   readonly isUpToDate: () => boolean;
 }
@@ -93,6 +97,8 @@ export class StatusReader {
     }
     for (const one of declarations.all()) if (definesQueue(one) && !queues.has(one.queue)) yield one.queue;
     for (const queue of declarations.collectors.keys()) if (!queues.has(queue) && !declarations.get(queue)) yield queue;
+    for (const queue of this.#ports.state().messages.streams.declared)
+      if (!queues.has(queue) && declarations.topicOf(queue) === null) yield queue;
   }
 
   /** Returns a function that describes a queue by name. It may be used for a short time. */
@@ -102,7 +108,7 @@ export class StatusReader {
     return (name) => {
       const queue = this.#ports.state().queues.get(name);
       const { consumers, inFlight } = this.#consumersOf(name);
-      const { depth, bytes, paused, topic, account = null } = this.#describe(name, bound);
+      const { depth, bytes, paused, topic, account = null, stream } = this.#describe(name, bound);
       const unsettled = depth - (queue?.list.length ?? 0) + inFlight;
       return {
         name,
@@ -113,6 +119,7 @@ export class StatusReader {
         paused,
         topic,
         account,
+        ...(stream && { stream }),
         ...(queue?.traffic.rates ?? noTraffic),
       };
     };
@@ -240,7 +247,7 @@ export class StatusReader {
     const boundMessages = bound.reduce((sum, { messages }) => sum + messages, 0);
     const boundBytes = bound.reduce((sum, one) => sum + one.bytes, 0);
     const topic = declarations.topicOf(name);
-    const known = queue !== undefined || topic !== null || accounts.all.has(name);
+    const known = queue !== undefined || declarations.keeps(name) || accounts.all.has(name);
     const { bytes, paused } = queue ?? { bytes: 0, paused: false };
     const rates = queue?.traffic.rates ?? noTraffic;
     return {
@@ -252,8 +259,26 @@ export class StatusReader {
       paused,
       topic,
       account: this.accountOf(name),
+      ...(this.#ports.state().messages.streams.isStream(name) && { stream: this.#describeStream(name) }),
       ...rates,
     };
+  }
+
+  #describeStream(name: string): StreamStatus {
+    const { queues, messages } = this.#ports.state();
+    const list = queues.get(name)?.list;
+    const { retained: retain, retainedMs: retainForMs, retainedBytes: retainBytes } = this.#ports.policyOf(name);
+    const limits = { retain, retainForMs, retainBytes };
+    if (list?.findFrom(0) !== true) return { firstOffset: null, lastOffset: null, oldestMs: null, ...limits };
+    const { position, lastPosition } = list;
+    const adopted = messages.streams.adopted.get(name);
+    const oldestMs = position <= (adopted?.through ?? 0) ? adopted!.timeMs : messages.streams.times.timeOf(position);
+    return { firstOffset: position, lastOffset: lastPosition, oldestMs, ...limits };
+  }
+
+  /** Returns the offset at which a reader of the stream starts for that time, in seconds since the epoch. */
+  offsetAt(queue: string, timestamp: number): number {
+    return this.#ports.state().messages.streams.offsetAt(queue, timestamp);
   }
 }
 

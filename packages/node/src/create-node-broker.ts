@@ -47,6 +47,8 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     },
     mayRead: (session, queue) => host().sessions.mayRead(session, queue),
     hasQueueLimits: () => destinations?.limitsQueues ?? false,
+    hasStreamPolicies: () => destinations?.hasStreams ?? false,
+    retainedTopics: () => destinations?.retainedTopics ?? [],
     deletesIdleQueues: () => destinations?.deletesIdleQueues ?? false,
     policyOf: (destination) => destinations?.policyOf(destination) ?? defaultPolicy,
     collectors: () => destinations?.collectors ?? [],
@@ -62,9 +64,9 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
   });
   if (destinations === undefined) return broker;
   destinations.onReload = () => {
-    if (!broker.isMaster) return;
+    broker.edge.handlePolicyChange();
     broker.master?.updateCollectors();
-    host().wake();
+    if (openedLog() !== null) host().wake();
   };
   return broker;
 }

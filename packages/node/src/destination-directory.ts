@@ -1,4 +1,6 @@
 import type { DestinationPolicy, Replica } from '@lockstep/core';
+import { isNamedQueue } from '@lockstep/kernel';
+
 /** The state of destinations that access decisions depend on. */
 export interface DestinationDirectory {
   /** Returns whether the queue exists. */
@@ -14,6 +16,8 @@ export interface DestinationDirectory {
   readonly exclusiveTo: (queue: string) => string | null;
   /** Returns whether the queue's policy has `collectVirtualTopic`. */
   readonly collectsVirtualTopic: (queue: string) => boolean;
+  /** Returns whether the queue is a stream. Absent: none is. */
+  readonly isStream?: (queue: string) => boolean;
 }
 
 /** Used before the node has started: all queues exist, and none is bound to a topic. */
@@ -27,12 +31,14 @@ export const noDirectory: DestinationDirectory = {
 
 /** Provides access control with this node's replicated knowledge of destinations. */
 export function createDestinationDirectory(
-  replica: Pick<Replica, 'hasQueue' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
+  replica: Pick<Replica, 'hasQueue' | 'isStream' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
   policyOf: (queue: string) => DestinationPolicy,
 ): DestinationDirectory {
   const topicOf = (queue: string): string | null => replica.topicOf(queue);
   return {
-    exists: (queue) => replica.hasQueue(queue) || topicOf(queue) !== null,
+    exists: (queue) =>
+      replica.hasQueue(queue) || topicOf(queue) !== null || (isNamedQueue(queue) && replica.isStream(queue)),
+    isStream: (queue) => replica.isStream(queue),
     topicOf,
     ownerOf: (queue) => replica.durableOwnerOf(queue),
     exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),

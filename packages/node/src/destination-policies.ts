@@ -1,6 +1,13 @@
 import { defaultPolicy, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
-import { individualDeadLetterQueue, virtualTopicOf } from '@lockstep/kernel';
+import {
+  allTopics,
+  bareName,
+  individualDeadLetterQueue,
+  isNamedTopic,
+  prefixOf,
+  virtualTopicOf,
+} from '@lockstep/kernel';
 
 /** The configured policy for all destinations that match a pattern. Older nodes send none of the optional flags. */
 export interface DestinationRule {
@@ -26,7 +33,10 @@ export interface DestinationRule {
   readonly deleteIdleQueues?: boolean;
   readonly collectVirtualTopic?: boolean;
   readonly subscribeByName?: boolean;
+  readonly stream?: boolean;
   readonly retain: number;
+  readonly retainFor?: number;
+  readonly retainBytes?: number;
   readonly slowSubscriber: DestinationPolicy['whenSlow'];
   readonly sharedSubscriptions: boolean;
   /** Topics or patterns whose messages the queue in `match` collects, if `selector` selects them. */
@@ -44,6 +54,7 @@ export class DestinationPolicies {
   #rules: readonly (readonly [Pattern, DestinationRule])[] = [];
   #limitsQueues = false;
   #deletesIdleQueues = false;
+  #hasStreams = false;
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
   readonly #cache = new Map<string, DestinationPolicy>();
@@ -58,6 +69,7 @@ export class DestinationPolicies {
     this.#rules = rules.map((rule) => [parsePattern(rule), rule]);
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
+    this.#hasStreams = rules.some(({ stream }) => stream === true);
     this.#cache.clear();
     this.onReload?.();
   }
@@ -68,6 +80,24 @@ export class DestinationPolicies {
       const virtual = topics.length > 0 || glob === true || hasWildcard(queue) ? null : virtualTopicOf(queue);
       const isDeclared = virtual !== null && this.ruleOf(queue)?.collectVirtualTopic === true;
       return (isDeclared ? [virtual] : topics).map((topic) => ({ queue, topic, selector }));
+    });
+  }
+
+  /** Whether any queue may be a stream by its policy. */
+  get hasStreams(): boolean {
+    return this.#hasStreams;
+  }
+
+  /** See `BrokerOptions.retainedTopics`. */
+  get retainedTopics(): readonly string[] {
+    return this.rules.flatMap(({ match, glob, retain, retainFor = 0, retainBytes = 0 }) => {
+      if (retain + retainFor + retainBytes === 0 || (match !== '>' && !isNamedTopic(match))) return [];
+      // Links know neither globs nor levels behind a `>`, so these become the pattern of their first levels.
+      const levels = bareName(match).split('.');
+      const open = levels.findIndex((level) => level === '>' || (glob === true && /[*?]/.test(level)));
+      return [
+        open === -1 ? match : (prefixOf(match) || prefixOf(allTopics)) + [...levels.slice(0, open), '>'].join('.'),
+      ];
     });
   }
 
@@ -142,7 +172,10 @@ function createPolicy(
     deletesIdleQueue: rule.deleteIdleQueues ?? false,
     collectsVirtualTopic: rule.collectVirtualTopic ?? false,
     subscribedTopics,
+    isStream: rule.stream ?? false,
     retained: rule.retain,
+    retainedMs: rule.retainFor ?? 0,
+    retainedBytes: rule.retainBytes ?? 0,
     whenSlow: rule.slowSubscriber,
     sharesDurable: rule.sharedSubscriptions,
   };

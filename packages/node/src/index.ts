@@ -39,6 +39,7 @@ export { exportBlocks } from './export/export-blocks.ts';
 export type { ExportBlock } from './export/export-blocks.ts';
 export { ExportFileError, ExportFileReader, headLine } from './export/export-file.ts';
 export type { ExportedBinding } from './export/export-file.ts';
+export type { ExportedStream } from './export/export-streams.ts';
 export { ExportRewriter, redirectMessage } from './export/export-rewriter.ts';
 export { readLines } from './export/decode-file.ts';
 export type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';

@@ -49,7 +49,14 @@ export interface BrokerNodeOptions {
   /** Absent: no destination has a policy of its own. */
   readonly destinations?: Pick<
     DestinationPolicies,
-    'policyOf' | 'limitsQueues' | 'deletesIdleQueues' | 'isForDeadLetters' | 'collectors' | 'onReload'
+    | 'policyOf'
+    | 'limitsQueues'
+    | 'deletesIdleQueues'
+    | 'hasStreams'
+    | 'retainedTopics'
+    | 'isForDeadLetters'
+    | 'collectors'
+    | 'onReload'
   >;
   /** Returns the exchanges of the settings in force. Absent: there are none. */
   readonly exchangeNames?: () => ExchangeNames;

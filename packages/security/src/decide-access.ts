@@ -91,6 +91,7 @@ class Decision {
   }
 
   of(action: Action, destination: string): Denial | null {
+    if (action === 'declare') return this.#checkDeclaration(destination);
     if (isTemporary(destination)) return this.#checkTemporary(action, destination);
     if (isDurableQueue(destination)) return this.#checkDurable(action, destination);
     const retained = topicOfRetained(destination);
@@ -109,6 +110,14 @@ class Decision {
   #virtualTopicOf(queue: string): string | null {
     const topic = virtualTopicOf(queue);
     return topic === null || this.#directory.collectsVirtualTopic(queue) ? null : topic;
+  }
+
+  /** An empty queue that becomes a stream is a new one. The action itself is checked separately. */
+  #checkDeclaration(destination: string): Denial | null {
+    if (this.#directory.isStream?.(destination) === true) return null;
+    const lacks = (wanted: 'read' | 'write'): boolean =>
+      this.#rules.missingPermission(this.#requester, wanted, destination, () => false) === 'create';
+    return lacks('read') || lacks('write') ? { permission: 'create', destination } : null;
   }
 
   /** The topic of a queue `A::Q` that a client has bound to it; null for any other queue. */
@@ -139,6 +148,7 @@ class Decision {
       case 'share':
       case 'end':
       case 'manage':
+      case 'declare':
         return this.#rules.isAdmin(who, destination) ? null : { permission: 'admin', destination };
     }
   }
@@ -199,6 +209,7 @@ class Decision {
         return this.#checkName('manage', queue) === null ? null : this.#checkAll('manage', topics);
       case 'write':
       case 'moveTo':
+      case 'declare':
         return this.#checkName(action, queue);
     }
   }

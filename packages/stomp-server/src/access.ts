@@ -7,9 +7,9 @@ export type Permission = 'read' | 'write' | 'create' | 'watch' | 'admin';
 /**
  * An action on a destination. `see`: learn that it exists, and its size. `share`: consume a durable subscription
  * together with other clients. `end`: delete or replace a durable subscription. `manage`: purge, pause or delete a
- * queue, or move messages out of it. `moveTo`: move messages into it.
+ * queue, or move messages out of it. `moveTo`: move messages into it. `declare`: make a queue a stream.
  */
-export type Action = 'see' | 'read' | 'write' | 'share' | 'end' | 'manage' | 'moveTo';
+export type Action = 'see' | 'read' | 'write' | 'share' | 'end' | 'manage' | 'moveTo' | 'declare';
 
 /** Why an action is refused. */
 export interface Denial {

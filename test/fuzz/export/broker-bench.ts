@@ -42,7 +42,9 @@ export class BrokerBench {
     const started = this.#broker.master!.queueAdmin!.beginImport(commandBytesMax)!;
     this.#apply();
     for (const item of items) {
-      if ('body' in item ? started.add(item) !== 'accepted' : !started.bind(item)) return false;
+      if ('kind' in item) {
+        if (started.declareStream(item) !== null) return false;
+      } else if ('body' in item ? started.add(item) !== 'accepted' : !started.bind(item)) return false;
     }
     this.#apply();
     if (typeof started.end() !== 'number') return false;

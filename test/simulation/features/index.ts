@@ -12,6 +12,7 @@ import { AckTimeouts } from './ack-timeouts.ts';
 import { PlainSubscribers } from './plain-subscribers.ts';
 import { RequestReply } from './request-reply.ts';
 import { Selectors } from './selectors.ts';
+import { Streams } from './streams.ts';
 
 /** Features by their names in scenarios. */
 export const features: Readonly<Record<FeatureName, (context: FeatureContext) => Feature>> = {
@@ -26,6 +27,7 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'request and reply': (context) => new RequestReply(context),
   'non-persistent messages': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
+  streams: (context) => new Streams(context),
   'full queues': (context) => new FullQueues(context),
   'plain subscribers': (context) => new PlainSubscribers(context),
 };

@@ -14,5 +14,5 @@ export const featureNames = [
   'full queues',
 ] as const;
 
-/** Half of all scenarios have `plain subscribers`, besides the others. */
-export type FeatureName = (typeof featureNames)[number] | 'plain subscribers';
+/** Half of all scenarios have `plain subscribers`, and half have `streams`, besides the others. */
+export type FeatureName = (typeof featureNames)[number] | 'plain subscribers' | 'streams';

@@ -7,6 +7,9 @@ import type { FeatureName } from './names.ts';
 const fullQueueMessagesMax = 4;
 /** The number of retained messages of the topic for retroactive subscribers. */
 export const retained = 5;
+/** The topics of the feature `streams`, and the only one of them that removes messages. */
+export const roomTopics = '/topic/room.*';
+export const shortRoom = '/topic/room.short';
 
 /**
  * The destination policies that the features need. Queues have limits only if the feature `full queues` is selected.
@@ -18,8 +21,12 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     isForDeadLetters: () => false,
     limitsQueues: features.includes('full queues'),
     deletesIdleQueues: false,
+    hasStreams: false,
+    retainedTopics: ['/topic/retained.news', roomTopics],
     policyOf: (destination) => {
       if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
+      if (destination === shortRoom) return { ...defaultPolicy, retained: 12 };
+      if (destination.startsWith('/topic/room.')) return { ...defaultPolicy, retainedMs: 86_400_000_000 };
       return destination === '/topic/retained.news' ? { ...defaultPolicy, retained } : defaultPolicy;
     },
   };

@@ -3,7 +3,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
 import type { ImportedMessage } from '@lockstep/core';
 import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
-import type { ExportedBinding } from '@lockstep/node';
+import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 import type { ProgressBar } from './progress-bar.ts';
@@ -20,7 +20,7 @@ export function readTargetQueue({ queue }: { readonly queue?: string }): string 
 }
 
 /** An item of an export; null: the line has none. */
-export type ExportedItem = ImportedMessage | ExportedBinding | null;
+export type ExportedItem = ImportedMessage | ExportedBinding | ExportedStream | null;
 
 /** Returns a filter for the queue that `--only` names; without this option, all items pass. @throws CommandError */
 export function readItemFilter({ only }: { readonly only?: string }): (item: ExportedItem) => boolean {

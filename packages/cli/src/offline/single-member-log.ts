@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { findDifferences, summarizeDifferences } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import {
+  beginStreamsCommand,
   countLostCommand,
   discardCommand,
   featureLevels,
@@ -12,10 +13,10 @@ import {
   storedFormats,
 } from '@lockstep/core';
 import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
-import { silentLogger } from '@lockstep/kernel';
+import { isRetainedQueue, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
 import { entryBytesMax } from '@lockstep/node';
-import type { ExportedBinding } from '@lockstep/node';
+import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
 import { ReplicatedLog } from '@lockstep/raft-log';
@@ -53,6 +54,7 @@ export class SingleMemberLog {
   #proposed = 0;
   #inFlightBytes = 0;
   #messages = 0;
+  #hasBegunStreams = false;
 
   private constructor(clock: Clock) {
     this.#clock = clock;
@@ -100,6 +102,7 @@ export class SingleMemberLog {
     const machine = singleLog.#createStateMachine();
     const snapshot = (): Iterable<Uint8Array> => {
       singleLog.#replica.linkRecovery.finish(clock.wallMs(), losses);
+      if (losses.isEndLost) singleLog.#replica.loseEnd();
       return machine.snapshot();
     };
     await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
@@ -122,7 +125,8 @@ export class SingleMemberLog {
    * Returns null when the caller can continue at once.
    * @throws CommandError when the queue is bound to another topic
    */
-  bind(binding: ExportedBinding): Promise<void> | null {
+  bind(binding: ExportedBinding | ExportedStream): Promise<void> | null {
+    if ('kind' in binding) return this.#declareStream(binding);
     const { queue, topic, selector, notFrom } = binding;
     const known = this.#replica.bindings().find((one) => one.queue === queue);
     if (known === undefined) return this.#createBinding(binding);
@@ -133,8 +137,24 @@ export class SingleMemberLog {
 
   async #createBinding({ owner, ...binding }: ExportedBinding): Promise<void> {
     const now = this.#clock.wallMs();
+    if (isRetainedQueue(binding.queue) && this.#log!.level >= featureLevels.streams) await this.#beginStreams();
     if (owner !== null) await this.#propose(this.#writer.owner(binding.queue, owner, now));
     await this.#propose(this.#writer.binding(binding, now));
+  }
+
+  async #declareStream(stream: ExportedStream): Promise<void> {
+    if (this.#replica.isStream(stream.queue)) return;
+    await this.#beginStreams();
+    await this.#propose(this.#writer.stream(stream, this.#clock.wallMs()));
+  }
+
+  /** From here on, the state notes the times of the messages in streams. */
+  async #beginStreams(): Promise<void> {
+    if (this.#hasBegunStreams) return;
+    this.#hasBegunStreams = true;
+    // The log raises its feature level by itself, and tells nobody.
+    while (this.#log!.level < featureLevels.streams && this.#failure === null) await sleep(10);
+    await this.#propose(beginStreamsCommand());
   }
 
   /** Returns null when the caller can continue at once. */

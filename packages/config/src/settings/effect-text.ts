@@ -26,7 +26,9 @@ function formatCounts({ destroyed, deadLettered }: Counts): readonly string[] {
 const causes: Readonly<Record<QueueLoss['key'], string>> = {
   maxMessages: 'to meet maxMessages',
   maxBytes: 'to meet maxBytes',
-  retain: 'to meet retain, when the topic gets its next message',
+  retain: 'to meet retain',
+  retainFor: 'to meet retainFor',
+  retainBytes: 'to meet retainBytes',
   deleteIdle: 'with the queue, which has been unused for longer than deleteIdle',
   expired: 'on expiry, and not kept as dead letters',
   maxDeliveries: 'if one more delivery fails (maxDeliveries)',

@@ -28,6 +28,7 @@ const newerValues: readonly NewerValue[] = [
     (document) => entriesOf(document, 'users').some(({ password }) => isArtemisHash(String(password))),
   ],
   policyKey('accounts', 'countLostConnections'),
+  ...['stream', 'retainFor', 'retainBytes'].map((key) => policyKey('streams', key)),
   ...['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'].map((key) =>
     policyKey('foreignPolicies', key),
   ),

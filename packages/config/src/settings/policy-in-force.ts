@@ -49,13 +49,20 @@ type Key = Exclude<keyof DestinationRule, 'match' | 'topics' | 'selector'>;
 
 export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as Required<DestinationRule>;
 export const policyKeys = Object.keys(defaultRule).filter((key) => key !== 'match') as readonly Key[];
-const topicKeys: ReadonlySet<Key> = new Set(['retain', 'slowSubscriber', 'sharedSubscriptions'] as const);
-const queueKeys: ReadonlySet<Key> = new Set(['deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'] as const);
+const topicKeys: ReadonlySet<Key> = new Set(['slowSubscriber', 'sharedSubscriptions'] as const);
+const streamKeys: ReadonlySet<Key> = new Set(['retain', 'retainFor', 'retainBytes'] as const);
+const queueKeys: ReadonlySet<Key> = new Set([
+  'deleteIdleQueues',
+  'collectVirtualTopic',
+  'subscribeByName',
+  'stream',
+] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
   'redeliveryDelay',
   'redeliveryDelayMax',
   'timeToLive',
   'deleteIdle',
+  'retainFor',
 ] as const);
 const timeUnits = [
   ['d', 86_400_000],
@@ -68,8 +75,8 @@ const timeUnits = [
 function formatValue(key: Key, value: string | number | boolean): string {
   if (typeof value !== 'number') return String(value);
   if (value === 0)
-    return key === 'deleteIdle' ? 'never' : key === 'redeliveryDelay' || key === 'retain' ? 'none' : 'no limit';
-  if (!timeKeys.has(key)) return key === 'maxBytes' ? formatByteCount(value) : String(value);
+    return key === 'deleteIdle' ? 'never' : key === 'redeliveryDelay' || streamKeys.has(key) ? 'none' : 'no limit';
+  if (!timeKeys.has(key)) return key === 'maxBytes' || key === 'retainBytes' ? formatByteCount(value) : String(value);
   const [unit, ms] = timeUnits.find(([, length]) => value % length === 0)!;
   return `${value / ms}${unit}`;
 }
@@ -85,7 +92,7 @@ export function formatWithUnit(key: Key, value: string | number | boolean): stri
   if (typeof value !== 'number' || value === 0) return formatValue(key, value);
   if (key === 'maxMessages' || key === 'retain') return formatQuantity(value, 'message');
   if (key === 'maxDeliveries') return formatQuantity(value, 'delivery', 'deliveries');
-  if (key !== 'maxBytes') return formatValue(key, value);
+  if (key !== 'maxBytes' && key !== 'retainBytes') return formatValue(key, value);
   const unit = byteUnits.find(([, bytes]) => value % bytes === 0);
   return unit === undefined ? formatQuantity(value, 'byte') : `${value / unit[1]} ${unit[0]}`;
 }
@@ -99,6 +106,7 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
   const entry = rule === undefined ? null : entryOf(rule);
   const keys = policyKeys
     .filter((key) => key !== 'glob' && !(isNamedTopic(destination) ? queueKeys : topicKeys).has(key))
+    .filter((key) => !streamKeys.has(key) || isNamedTopic(destination) || (rule?.[key] ?? 0) !== 0)
     .map((key) => {
       const value = rule?.[key] ?? defaultRule[key];
       return { key, value, text: formatValue(key, value), entry: value === defaultRule[key] ? null : entry };

@@ -1,8 +1,6 @@
-import { compareNames, isRetainedQueue, sortInSteps } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
-import { DestinationPattern } from '../model/destinations/destination-pattern.ts';
-import { splitComposite } from '../model/destinations/composite.ts';
-import type { Message, MessageReference } from '../model/effects.ts';
+
+import type { MessageReference } from '../model/effects.ts';
 import { priorityMax } from '../model/attributes.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
 import type { EdgeContext } from './edge-context.ts';
@@ -18,16 +16,15 @@ export class BrowsedQueues implements CopySource {
   /** The messages, and between them the costs of steps that found none. */
   readonly #messages: Generator<CopiedMessage | number, void>;
 
-  /** `namesOf` finds the queues to browse; it is called once, at the start. `newestMax`: how many messages of a queue. */
+  /** `namesOf` finds the queues to browse; it is called once, at the start. */
   constructor(
     context: EdgeContext,
     namesOf: (state: ReplicatedState) => Steps<Iterable<string>>,
     isAllowed: (queue: string) => boolean = () => true,
-    newestMax: (queue: string) => number = () => Infinity,
   ) {
     this.#context = context;
     this.#isAllowed = isAllowed;
-    this.#messages = this.#browse(namesOf, newestMax);
+    this.#messages = this.#browse(namesOf);
   }
 
   next(): CopiedMessage | number | null {
@@ -39,30 +36,17 @@ export class BrowsedQueues implements CopySource {
     return this.#context.state.queues.get(destination)?.list.find(position) === true;
   }
 
-  *#browse(
-    namesOf: (state: ReplicatedState) => Steps<Iterable<string>>,
-    newestMax: (queue: string) => number,
-  ): Generator<CopiedMessage | number, void> {
+  *#browse(namesOf: (state: ReplicatedState) => Steps<Iterable<string>>): Generator<CopiedMessage | number, void> {
     const lastPosition = this.#context.state.applied;
     for (const name of yield* namesOf(this.#context.state)) {
       yield priorityMax;
       if (!this.#isAllowed(name)) continue;
-      const list = this.#context.state.queues.get(name)?.list;
-      let first = 0;
-      for (let excess = (list?.length ?? 0) - newestMax(name); excess > 0 && list!.findFrom(first); excess--)
-        first = list!.position + 1;
-      for (let priority = priorityMax; priority >= 0; priority--)
-        yield* this.#messagesOf(name, priority, first, lastPosition);
+      for (let priority = priorityMax; priority >= 0; priority--) yield* this.#messagesOf(name, priority, lastPosition);
     }
   }
 
-  *#messagesOf(
-    destination: string,
-    priority: number,
-    first: number,
-    lastPosition: number,
-  ): Generator<CopiedMessage | number, void> {
-    for (let from = first; ;) {
+  *#messagesOf(destination: string, priority: number, lastPosition: number): Generator<CopiedMessage | number, void> {
+    for (let from = 0; ;) {
       const queue = this.#context.state.queues.get(destination);
       if (queue?.list.findFromOf(priority, from) !== true || queue.list.position > lastPosition) return;
       const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;
@@ -73,52 +57,4 @@ export class BrowsedQueues implements CopySource {
       yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
     }
   }
-}
-
-/**
- * Replays the retained messages of a topic to a subscriber that asked for them (`retroactive`). New messages wait until
- * the replay has ended. A message that is both retained and new is delivered once.
- */
-export class RetainedReplay implements CopySource {
-  readonly #retained: CopySource;
-  /** Positions of replayed and new messages. New ones are added only during the replay. */
-  readonly #seen = new Set<number>();
-  #hasEnded = false;
-
-  constructor(retained: CopySource) {
-    this.#retained = retained;
-  }
-
-  next(): CopiedMessage | number | null {
-    const message = this.#retained.next();
-    if (message === null) this.#hasEnded = true;
-    if (message === null || typeof message === 'number') return message;
-    if (this.#seen.has(message.position)) return 1;
-    this.#seen.add(message.position);
-    return message;
-  }
-
-  has(message: MessageReference): boolean {
-    return this.#retained.has(message);
-  }
-
-  /** True if a new message of the topic has to be delivered; false: the replay delivers it. */
-  admits({ position }: Message): boolean {
-    if (position === 0) return true;
-    if (this.#seen.has(position)) return false;
-    if (!this.#hasEnded) this.#seen.add(position);
-    return true;
-  }
-}
-
-/** Returns the queues that retain messages of these topics. `topics`: a name, a pattern or a composite. */
-export function* findRetainedQueues(topics: string, { declarations }: ReplicatedState): Steps<readonly string[]> {
-  const patterns = splitComposite(topics).flatMap((topic) => DestinationPattern.parse(topic) ?? []);
-  const queues: string[] = [];
-  for (const one of declarations.all()) {
-    const isRetaining = one.kind === 'binding' && isRetainedQueue(one.queue);
-    if (isRetaining && patterns.some((pattern) => pattern.covers(one.topic))) queues.push(one.queue);
-    yield patterns.length;
-  }
-  return yield* sortInSteps(queues, compareNames);
 }

@@ -1,4 +1,5 @@
 import { TurnBudget, TurnList } from '@lockstep/kernel';
+
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerEffect } from '../model/effects.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -13,6 +14,7 @@ import { PendingTopicRequests } from './pending-topic-requests.ts';
 import { ProposalStream } from './proposal-stream.ts';
 import { QueueSubscriptions } from './queue-subscriptions.ts';
 import { SettlementBatch } from './settlement-batch.ts';
+import { StreamReaders } from './stream-readers.ts';
 import { TopicFanOut } from './topic-fan-out.ts';
 import { TopicMessages } from './topic-messages.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
@@ -33,6 +35,7 @@ export class EdgeParts implements EdgeContext {
   readonly settlements: SettlementBatch = new SettlementBatch(this, this.stream);
   readonly consumers: QueueSubscriptions = new QueueSubscriptions(this, this.settlements);
   readonly localCopies: LocalCopySubscriptions = new LocalCopySubscriptions(this);
+  readonly readers: StreamReaders;
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
   readonly bare: BareSubscriptions = new BareSubscriptions(this);
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.stream);
@@ -54,6 +57,8 @@ export class EdgeParts implements EdgeContext {
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
     this.topics = new TopicFanOut(this, closeSlow);
+    this.readers = new StreamReaders(this);
+    this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);
     this.topicMessages = new TopicMessages(this, this.topics, this.stream);
   }
 }

@@ -10,6 +10,8 @@ import type { SessionKey } from '../stream/messages.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
 
+type Reply = Extract<BrokerEffect, { type: 'reply' }>;
+
 /** A topic message that waits for its turn, with its own copy of the bytes. */
 export interface PendingTopicSend {
   /** The session that sends the message. */
@@ -87,6 +89,10 @@ export class EdgeSession {
   unloggedSince = 0;
   /** Requests that are handled only when all earlier ones are complete, in order. Usually null: there are none. */
   held: Request[] | null = null;
+  /** True while the `StreamGate` holds its requests. */
+  isGated = false;
+  /** Sees each reply first; false: it is not for the session. */
+  onReply: ((token: number, refusal: Refusal | null) => boolean) | null = null;
   readonly #requests = new Fifo<PendingRequest>();
   /** This many of the first requests are early SENDs that the master has accepted. */
   #accepted = 0;
@@ -195,9 +201,11 @@ export class EdgeSession {
   }
 
   /** Sends nothing for the token null, or after the end of the session. */
-  reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[]): void {
+  reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[], start?: Reply['start']): void {
     const explained = refusal === null ? null : this.#explain(refusal);
-    if (token !== null && !this.hasEnded) effects.push({ type: 'reply', session: this.id, token, refusal: explained });
+    if (token === null || this.onReply?.(token, refusal) === false || this.hasEnded) return;
+    const reply: Reply = { type: 'reply', session: this.id, token, refusal: explained };
+    effects.push(start === undefined ? reply : { ...reply, start });
   }
 
   /** The first refused message may have no reply of its own, so the refusals of later ones name its cause. */
@@ -211,7 +219,8 @@ export class EdgeSession {
   }
 }
 
-function copyRequest(request: Request): Request {
+/** Returns a request that does not share the bytes of the session's frames. */
+export function copyRequest(request: Request): Request {
   if (request.type === 'send') return { ...request, message: copyMessage(request.message) };
   if (request.type === 'settle')
     return { ...request, settlement: { ...request.settlement, tags: [...request.settlement.tags] } };

@@ -1,4 +1,5 @@
 import type { SessionId } from '@lockstep/kernel';
+
 import type { BrokerEffect } from '../model/effects.ts';
 import { RecentSet } from '../model/recent-set.ts';
 import { predecessorRefused, notUnacknowledged, overloaded } from '../model/refusals.ts';
@@ -15,6 +16,7 @@ import { RequestLimits } from './request-limits.ts';
 import { isStoredTopic, splitSends, storedTopicsVersion } from './send-routing.ts';
 import type { Sent, TopicPublication } from './send-routing.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
+import { StreamGate } from './stream-gate.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 import { hasFeature } from '../model/features.ts';
 
@@ -32,6 +34,7 @@ export class EdgeSessions {
   readonly #stream: ProposalStream;
   readonly #subscriptions: SessionSubscriptions;
   readonly #limits: RequestLimits;
+  readonly gate: StreamGate;
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
@@ -42,6 +45,8 @@ export class EdgeSessions {
     this.#stream = parts.stream;
     this.#subscriptions = new SessionSubscriptions(parts);
     this.#limits = new RequestLimits(parts);
+    this.gate = new StreamGate(parts, { handle: this.#handle.bind(this), refuse: this.#refuse.bind(this) });
+    parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 
   handle(request: Request, effects: BrokerEffect[]): void {
@@ -51,7 +56,9 @@ export class EdgeSessions {
       session = new EdgeSession(request.session, ++this.#lastKey);
       this.#sessions.set(session.id, session);
     }
-    this.#handle(session, request, effects);
+    const isPlain = !session.isGated && (request.type === 'settle' || (request.type === 'send' && !request.stream));
+    if (isPlain) this.#handle(session, request, effects);
+    else this.gate.pass(session, request, effects);
   }
 
   #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
@@ -99,6 +106,8 @@ export class EdgeSessions {
         return this.#subscriptions.claim(session, request);
       case 'expireQueue':
         return this.#subscriptions.expireQueue(session, request);
+      case 'declareStream':
+        return session.reply(request.token, null, effects);
       case 'cancelDelayed':
         return this.#parts.cancellations.start(session, request);
       case 'confirmClient':

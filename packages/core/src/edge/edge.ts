@@ -47,6 +47,8 @@ export class Edge {
       this.#attachment,
       this.#parts.bare,
       multiQueue,
+      this.#parts.readers,
+      this.#sessions.gate,
       localCopies,
       topics,
       settlements,
@@ -158,6 +160,11 @@ export class Edge {
     return this.#options.policyOf(destination);
   }
 
+  /** The policies have changed. Another turn must follow. */
+  handlePolicyChange(): void {
+    this.#parts.readers.checkAll();
+  }
+
   /** See `BrokerOptions.hasQueueLimits`. */
   get hasQueueLimits(): boolean {
     return this.#options.hasQueueLimits();
@@ -263,6 +270,7 @@ export class Edge {
     const { multiQueue, stream: proposals } = this.#parts;
     this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
+    this.#parts.readers.handleRestored();
     const stream = state.streams.get(this.#options.node);
     this.#attachment.setEpoch(stream?.run === this.#options.run ? stream.epoch : 0, effects);
     if (stream !== undefined && stream.epoch === proposals.epoch) this.#sessions.abandonSkipped(stream.number, effects);
@@ -281,6 +289,8 @@ export class Edge {
     const bound = boundQueueOf(request, { client, declared: null });
     const known = bound === null ? undefined : this.#parts.state.declarations.get(bound.destination);
     if (bound === null || known === undefined) return 'new';
+    // The readers of a stream have selectors of their own.
+    if (this.#parts.readers.sourcesOf(request) !== null) return 'none';
     return isSameDeclaration(known, requestedDeclaration(bound)!) ? 'none' : 'replaced';
   }
 
@@ -306,6 +316,7 @@ export class Edge {
   *eachSubscription(destination: string | null): Generator<SubscriptionDetails, void> {
     yield* this.#parts.consumers.describe(destination);
     yield* this.#parts.topics.describe(destination);
+    yield* this.#parts.readers.describe(destination);
   }
 
   /** Describes the topics with subscriptions on this node, in no particular order. */

@@ -22,12 +22,20 @@ export interface CopiedMessage extends MessageReference {
   readonly deliveryCount: number;
 }
 
+/** What has become of a delivery. `skipped`: the message is gone, or the selector does not match it. */
+export type CopyOutcome = 'delivered' | 'skipped' | 'unreadable';
+
 /** Source of the messages for a local copy subscription. It reads the node's current state at each call. */
 export interface CopySource {
-  /** A number: the cost of a step that has found no message yet (`Steps`). Null: there are no more messages. */
-  next(): CopiedMessage | number | null;
+  /**
+   * A number: the cost of a step that has found no message yet (`Steps`). Null: there are no more messages.
+   * `wait`: more may come, and the source's owner then wakes the subscription.
+   */
+  next(): CopiedMessage | number | 'wait' | null;
   /** True if the message is still stored. */
-  has(message: MessageReference): boolean;
+  has(message: CopiedMessage): boolean;
+  /** Learns the outcome of each delivery, in order. */
+  pass?(delivery: StoredDelivery, outcome: CopyOutcome): void;
 }
 
 interface CopyRequest {
@@ -81,6 +89,7 @@ export class LocalCopySubscription {
       if (share.isSpent) return false;
       // The end is reported even if the client has not settled any message yet.
       const message = this.#next ?? source.next();
+      if (message === 'wait') break;
       if (typeof message === 'number') {
         share.spend(message / deliveryCost);
         continue;
@@ -97,11 +106,41 @@ export class LocalCopySubscription {
       const tag = ++this.#lastTag;
       this.#window.add(message.size);
       this.#unsettled.set(tag, message.size);
-      const { key: consumer, session, subscription } = this;
-      const recipient = { session: session.id, subscription, tag, consumer, attachment: localAttachment };
-      effects.push({ type: 'deliverStored', ...recipient, ...message });
+      effects.push(this.#toDelivery(message, tag));
     }
     return true;
+  }
+
+  #toDelivery(message: CopiedMessage, tag: number): StoredDelivery {
+    const { position, destination, deadLetter, size, priority, expiresAtMs, redelivered, deliveryCount } = message;
+    const { key: consumer, session, subscription } = this;
+    return {
+      type: 'deliverStored',
+      session: session.id,
+      subscription,
+      tag,
+      consumer,
+      attachment: localAttachment,
+      position,
+      destination,
+      size,
+      priority,
+      deadLetter,
+      expiresAtMs,
+      redelivered,
+      deliveryCount,
+      isGap: undefined,
+    };
+  }
+
+  /** Delivered, unsettled messages. */
+  get unsettled(): number {
+    return this.#window.messages;
+  }
+
+  /** The record of that delivery cannot be read. */
+  handleUnreadable(delivery: StoredDelivery): void {
+    this.#request.source.pass?.(delivery, 'unreadable');
   }
 
   /**
@@ -109,10 +148,12 @@ export class LocalCopySubscription {
    * removed.
    */
   isDeliverable(delivery: StoredDelivery, record: Uint8Array): boolean {
-    if (this.isGone || !this.#request.source.has(delivery)) return false;
-    const { filter } = this.#request;
-    if (filter === null) return true;
-    return filter.matches(readMessage(record, delivery), delivery.redelivered, delivery.deliveryCount);
+    const { source, filter } = this.#request;
+    const { redelivered, deliveryCount } = delivery;
+    const isThere = !this.isGone && source.has(delivery);
+    const isSelected = isThere && (filter?.matches(readMessage(record, delivery), redelivered, deliveryCount) ?? true);
+    source.pass?.(delivery, isSelected ? 'delivered' : 'skipped');
+    return isSelected;
   }
 
   /** Returns the window space of that delivery. Unknown or settled tags have no effect. */

@@ -15,6 +15,8 @@ export class LocalCopySubscriptions {
   #waiting: { readonly key: number; readonly callback: (effects: BrokerEffect[]) => void }[] = [];
   #awake: LocalCopySubscription[] = [];
   #lastKey = 0;
+  /** Is told of each subscription that ends. */
+  onRemoved: (subscription: LocalCopySubscription) => void = () => {};
 
   constructor(context: EdgeContext) {
     this.#context = context;
@@ -38,7 +40,7 @@ export class LocalCopySubscriptions {
     this.whenSynced((effects) => {
       session.reply(token, null, effects);
       subscription.isStarted = true;
-      if (!subscription.isGone) this.#wake(subscription);
+      if (!subscription.isGone) this.wake(subscription);
     });
     return subscription;
   }
@@ -53,11 +55,11 @@ export class LocalCopySubscriptions {
   remove(subscription: LocalCopySubscription): void {
     subscription.isGone = true;
     this.#byKey.delete(subscription.key);
+    this.onRemoved(subscription);
   }
 
   clear(): void {
-    for (const subscription of this.#byKey.values()) subscription.isGone = true;
-    this.#byKey.clear();
+    for (const subscription of this.#byKey.values()) this.remove(subscription);
     this.#waiting = [];
   }
 
@@ -69,7 +71,7 @@ export class LocalCopySubscriptions {
   /** Returns the window space of these deliveries. */
   settle(subscription: LocalCopySubscription, tags: readonly number[]): void {
     for (const tag of tags) subscription.settle(tag);
-    if (subscription.isStarted) this.#wake(subscription);
+    this.wake(subscription);
   }
 
   /** See `Edge.confirmDelivery`. */
@@ -82,9 +84,11 @@ export class LocalCopySubscriptions {
   }
 
   /** Skips a message whose record can't be read. */
-  skip({ consumer, tag }: StoredDelivery): void {
-    const subscription = this.#byKey.get(consumer);
-    if (subscription !== undefined) this.settle(subscription, [tag]);
+  skip(delivery: StoredDelivery): void {
+    const subscription = this.#byKey.get(delivery.consumer);
+    if (subscription === undefined) return;
+    subscription.handleUnreadable(delivery);
+    this.settle(subscription, [delivery.tag]);
   }
 
   /** Fills the windows of all waiting subscriptions until the turn's share is spent. */
@@ -98,12 +102,13 @@ export class LocalCopySubscriptions {
         return;
       }
       subscription.isAwake = false;
-      if (!subscription.isGone && !subscription.dispatch(effects, share)) this.#wake(subscription);
+      if (!subscription.isGone && !subscription.dispatch(effects, share)) this.wake(subscription);
     }
   }
 
-  #wake(subscription: LocalCopySubscription): void {
-    if (subscription.isAwake) return;
+  /** The subscription's source may have more messages. */
+  wake(subscription: LocalCopySubscription): void {
+    if (subscription.isAwake || !subscription.isStarted) return;
     subscription.isAwake = true;
     this.#awake.push(subscription);
     this.#context.turns.add(this);

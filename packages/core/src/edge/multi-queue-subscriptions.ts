@@ -279,6 +279,7 @@ export class MultiQueueSubscriptions {
     if (!subscription.isOpen || consumers.has(queue)) return 1;
     if (!this.#mayConsume(subscription, queue)) return checkCost;
     if (this.#context.state.declarations.isLockedFor(session.owner, queue)) return checkCost;
+    if (this.#context.state.messages.streams.isDeclared(queue)) return checkCost;
     const part = { ...request, destination: queue };
     const consumerRequest = { binding: null, window, ...part, ...boundQueueOf(part, session) };
     const consumer = this.#consumers.add(session, consumerRequest, request.subscription);

@@ -64,6 +64,11 @@ export class QueueSubscriptions {
     );
   }
 
+  /** The open subscriptions to the selected queues. */
+  openOf(isSelected: (queue: string) => boolean): readonly QueueSubscription[] {
+    return [...this.#byKey.values()].filter(({ isOpen, destination }) => isOpen && isSelected(destination));
+  }
+
   get(key: ConsumerKey): QueueSubscription | undefined {
     return this.#byKey.get(key);
   }

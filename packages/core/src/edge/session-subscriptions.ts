@@ -1,14 +1,16 @@
 import { durableQueueName, isTopic } from '@lockstep/kernel';
+
 import { clientDestination, ownerAttributes } from '../model/destinations/client-id.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import { consumerDeclaration } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
-import { badDestination, queueExists, queueLocked, subscriptionInUse } from '../model/refusals.ts';
+import { badDestination, queueExists, queueLocked, streamRefusal, subscriptionInUse } from '../model/refusals.ts';
 import type { Refusal, Request, Settlement } from '../model/requests.ts';
 import { boundQueueOf } from './bound-queue.ts';
-import { BrowsedQueues, findRetainedQueues, RetainedReplay } from './browsed-queues.ts';
+import { BrowsedQueues } from './browsed-queues.ts';
+import { RetainedReplay } from './retained-replay.ts';
 import { isDestination } from './request-limits.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { MultiQueueSubscription, PendingSettlements, QueueSubscription } from './queue-subscription.ts';
@@ -93,6 +95,10 @@ export class SessionSubscriptions {
       this.of(session).set(subscription, this.#browse(session, request, queues));
       return null;
     }
+    const sources = this.#parts.readers.sourcesOf(request);
+    if (sources !== null) return this.#read(session, request, sources);
+    const stream = parts.length > 1 ? queues.find((queue) => this.#parts.readers.isStream(queue)) : undefined;
+    if (stream !== undefined) return streamRefusal(stream, 'a stream needs a subscription of its own');
     const refusal = this.#declare(session, request);
     if (refusal !== null) return refusal;
     const bound = boundQueueOf(request, session);
@@ -111,6 +117,13 @@ export class SessionSubscriptions {
     this.of(session).set(subscription, consumer);
     if (request.isBare === true && bound === null)
       this.#parts.bare.add(consumer, (more) => this.#extend(consumer, request, more));
+    return null;
+  }
+
+  #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): null {
+    const owner = request.options?.owner;
+    if (owner !== undefined && request.stream !== undefined) this.#registerOwner(session, sources[0]!, owner);
+    this.of(session).set(request.subscription, this.#parts.readers.subscribe(session, request, sources));
     return null;
   }
 
@@ -271,16 +284,14 @@ export class SessionSubscriptions {
 
   /** The master learns of the interest first, so that no message is lost between the retained and the new ones. */
   #replayRetained(session: EdgeSession, request: SessionSubscribeRequest, consumer: TopicSubscription): void {
-    const { localCopies, topics } = this.#parts;
-    // The master removes the oldest messages after their successors have their receipts.
-    const retainedBy = (queue: string): number => this.#parts.options.policyOf(queue).retained || Infinity;
-    const source = new RetainedReplay(
-      new BrowsedQueues(this.#parts, (state) => findRetainedQueues(request.destination, state), undefined, retainedBy),
-    );
+    const { localCopies, topics, readers } = this.#parts;
+    const source = new RetainedReplay(this.#parts, request.destination);
     const replay = localCopies.add(session, null, request, source, () => {
+      readers.remove(replay);
       consumer.goLive();
       topics.wake(consumer);
     });
+    readers.follow(source.cursor, replay);
     consumer.startReplay(source, replay);
   }
 

@@ -84,7 +84,7 @@ export class TopicFanOut {
       if (ownNumber <= consumer.after || (isAdvisory && !splitComposite(consumer.destination).some(matchesAdvisories)))
         continue;
       if (!consumer.accepts(message, from, this.#round)) continue;
-      consumer.publish(message);
+      consumer.publish(message, this.#context.options.topicBacklogBytesMax);
       this.wake(consumer);
     }
   }

@@ -8,7 +8,7 @@ import type { TopicDropListener } from '../model/topic-drops.ts';
 import { memoryBytesOf } from '../state/costs.ts';
 import type { SessionKey } from '../stream/messages.ts';
 import type { LocalCopySubscription } from './local-copy-subscription.ts';
-import type { RetainedReplay } from './browsed-queues.ts';
+import type { RetainedReplay } from './retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
 
@@ -177,10 +177,18 @@ export class TopicSubscription {
     this.#backlogBytes = 0;
   }
 
-  publish(message: Message): void {
+  /** `bytesMax`: the limit of the backlog. */
+  publish(message: Message, bytesMax: number): void {
     if (this.#replay !== null && !this.#replay.source.admits(message)) return;
     this.#backlog.push(message);
     this.#backlogBytes += memoryBytesOf(message);
+    // Stored messages need not wait in memory.
+    const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
+    for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
+      const waiting = this.#backlog.shift()!;
+      if (isReplayed!(waiting)) this.#backlogBytes -= memoryBytesOf(waiting);
+      else this.#backlog.push(waiting);
+    }
   }
 
   /**

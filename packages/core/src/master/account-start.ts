@@ -1,4 +1,6 @@
+import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeBeginAccounts } from '../model/commands/queue-admin.ts';
+import { writeStreamTime } from '../model/commands/streams.ts';
 import { hasFeature } from '../model/features.ts';
 import type { MasterPorts } from './master-ports.ts';
 
@@ -17,8 +19,14 @@ export class AccountStart {
   }
 
   flush(): void {
-    const { options, proposer } = this.#ports;
-    if (this.hasWork && hasFeature(options, 'accounts'))
-      this.#isProposed = proposer.proposeOne(writeBeginAccounts) !== null;
+    const { options, proposer, state, now } = this.#ports;
+    if (!this.hasWork || !hasFeature(options, 'accounts')) return;
+    const [begin, time] = [new ByteWriter(0), new ByteWriter(0)];
+    writeBeginAccounts(begin);
+    writeStreamTime(time, now());
+    // The age of the messages that topics have retained so far begins now.
+    const commands =
+      state.messages.streams.filled.size > 0 && !state.messages.streams.isEnabled ? [begin, time] : [begin];
+    this.#isProposed = proposer.propose(commands.map((out) => out.view(0, out.length))) !== null;
   }
 }

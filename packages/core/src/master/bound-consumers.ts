@@ -41,6 +41,8 @@ interface Pending {
   cancelGrace: Cancel;
   /** The node of the exclusive queue's owner was detached when the request was last checked. */
   waitsForNode: boolean;
+  /** The end of the log when the request arrived. */
+  readonly arrivedAt: number;
 }
 
 /**
@@ -109,6 +111,7 @@ export class BoundConsumers {
     const declared = this.#declared;
     if (declared.isDeclared(destination, wanted)) return declared.decide(destination, wanted, true) === 'take';
     if (wanted === null) return true;
+    if (wanted.kind === 'stream') return false;
     const existing = this.#context.state.declarations.get(destination);
     return existing !== undefined && isSameDeclaration(existing, wanted);
   }
@@ -137,6 +140,7 @@ export class BoundConsumers {
       isOverdue: false,
       cancelGrace() {},
       waitsForNode: false,
+      arrivedAt: this.#context.proposer.position,
     };
     if (this.#isOver(pending)) return;
     this.#pending.push(pending);
@@ -169,6 +173,7 @@ export class BoundConsumers {
     const declared = this.#declared;
     if (changes.isInFlight(queue)) return false;
     const wanted = requestedDeclaration(consumerRequest);
+    if (wanted?.kind === 'stream') return this.#isStream(pending, consumerRequest, wanted);
     const isDeclared = declared.isDeclared(queue, wanted);
     if (wanted !== null && !isDeclared) return this.#isBound(pending, consumerRequest, wanted);
     const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
@@ -186,6 +191,23 @@ export class BoundConsumers {
     }
     this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
     return true;
+  }
+
+  /** Handles a consumer that only declares a stream. */
+  #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
+    const { changes, state } = this.#context;
+    const { queue, topic } = wanted;
+    // Messages in flight count as messages of the queue.
+    if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
+    const answer = this.#declared.decideStream(wanted);
+    if (answer === 'declare') changes.declare(wanted);
+    else if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
+      changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    else if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {
+      this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
+      return true;
+    }
+    return false;
   }
 
   /** Handles a consumer of a queue that is bound to a topic, or one that only stores an owner or an expiry. */

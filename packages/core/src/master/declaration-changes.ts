@@ -1,4 +1,5 @@
 import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { writeDropEmpty } from '../model/commands/streams.ts';
 import { definesQueue, isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { isSameDeclaration, declarationKey } from '../model/declaration-encoding.ts';
@@ -76,6 +77,13 @@ export class DeclarationChanges {
     return true;
   }
 
+  /** Removes the stream of a topic, unless it has a message when the command is applied. */
+  removeIfEmpty(stored: Stored): void {
+    const out = new ByteWriter(0);
+    writeDropEmpty(out, this.#ports.names.bytesOf(stored.queue));
+    this.#propose(stored, [out]);
+  }
+
   get hasWork(): boolean {
     return this.#inFlight.size > 0 || this.#emptying.size > 0;
   }
@@ -103,11 +111,13 @@ export class DeclarationChanges {
     this.#settlements.propose(queue, oldest, 'deleted');
   }
 
-  /** A queue that is deleted also loses its owner and its expiry. */
+  /** A queue that is deleted also loses its other declarations. */
   #proposeRemoval(stored: Stored): boolean {
     const { declarations } = this.#ports.state;
     const { queue } = stored;
-    const attached = definesQueue(stored) ? [...declarations.ownersOf(queue), declarations.expiryOf(queue)] : [];
+    const attached = definesQueue(stored)
+      ? [...declarations.ownersOf(queue), declarations.expiryOf(queue), declarations.streamOf(queue)]
+      : [];
     const commands = [stored, ...attached.filter((one) => one !== undefined)].map(({ key, position }) => {
       const out = new ByteWriter(0);
       writeUnbind(out, key, position);

@@ -1,11 +1,16 @@
 import { isDeclaredByConsumer } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
+import { hasFeature } from '../model/features.ts';
 import type { Refusal } from '../model/requests.ts';
-import { queueExists, queueLocked } from '../model/refusals.ts';
+import { queueExists, queueLocked, streamRefusal, streamsUnavailable } from '../model/refusals.ts';
+import { findConflict, isStreamByPolicy } from '../model/stream-rules.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** Queues deleted in one turn. */
 const deletedAtOnceMax = 1000;
+
+const notForever = 'an exclusive or auto-delete queue cannot become a stream: use another name';
+const inUse = 'it has messages or consumers, and cannot become a stream: use another name';
 
 /**
  * Handles queues that their consumers declare as exclusive or auto-delete. It decides which consumers may use them, and
@@ -87,7 +92,25 @@ export class DeclaredQueues {
     if (remaining === 0) this.#checkedChanges = changeCount;
   }
 
+  /**
+   * Decides about the declaration of a stream. `declare`: the log must hold it first. A refusal may be outdated soon,
+   * while a consumer leaves.
+   */
+  decideStream(wanted: Declaration<'stream'>): 'take' | 'declare' | Refusal {
+    const { state, options } = this.#context;
+    const { queue } = wanted;
+    if (!hasFeature(options, 'streams')) return streamsUnavailable(queue);
+    const existing = state.declarations.streamOf(queue);
+    if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
+    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, notForever);
+    if (isStreamByPolicy(options, queue)) return 'declare';
+    if (wanted.isByPolicy)
+      return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
+    return this.#isFree(queue) ? 'declare' : streamRefusal(queue, inUse);
+  }
+
   #isFree(queue: string): boolean {
+    if (this.#context.state.messages.streams.isDeclared(queue)) return false;
     return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.attachments.isUsed(queue);
   }
 }

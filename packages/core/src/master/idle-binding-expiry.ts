@@ -1,4 +1,6 @@
 import { endsWithConsumers, isRetainedQueue } from '@lockstep/kernel';
+
+import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { Stored } from '../state/declarations.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 import type { Timekeeping } from './timekeeping.ts';
@@ -99,6 +101,7 @@ export class IdleBindingExpiry {
         if (this.#context.state.declarations.get(stored.queue) === undefined) this.#removeUnused(stored, before);
         return;
       case 'collector':
+      case 'stream':
         return;
     }
   }
@@ -108,6 +111,8 @@ export class IdleBindingExpiry {
     const { state, changes, attachments, now } = this.#context;
     const { key, queue, unusedMs } = expiry;
     if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return false;
+    // The master does not know the readers of a stream.
+    if (state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#context.options, queue)) return false;
     const seenMs = this.#seen.get(key) ?? -Infinity;
     if (!attachments.isUsed(queue) && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
       return now() - seenMs >= unusedMs && !changes.isInFlight(queue);

@@ -14,7 +14,8 @@ const proposalCost = 50;
 
 /** Returns the time after which a queue without a binding is deleted if it is unused; Infinity: never. */
 export function idleLimitMs(declarations: Declarations, { name, paused }: Queue, policy: DestinationPolicy): number {
-  const applies = policy.deletesIdleQueue && isNamedQueue(name) && !paused && !declarations.keeps(name);
+  const applies =
+    policy.deletesIdleQueue && !policy.isStream && isNamedQueue(name) && !paused && !declarations.keeps(name);
   return applies ? policy.deleteIdleMs : Infinity;
 }
 

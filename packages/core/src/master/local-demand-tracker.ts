@@ -15,6 +15,8 @@ export class LocalDemandTracker {
   readonly #context: MasterContext;
   readonly #incoming: IncomingLinkMessages;
   #changed = new Set<string>();
+  /** See `BrokerOptions.retainedTopics`. */
+  #retained: ReadonlySet<string> = new Set();
   /** For each pattern with subscribers, the matching queues that may still hold messages from other brokers. */
   readonly #matchingQueues = new Map<
     string,
@@ -30,7 +32,15 @@ export class LocalDemandTracker {
     for (const one of state.declarations.all())
       if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
+    this.updateRetained();
     this.#noteChanges();
+  }
+
+  /** A policy that retains messages asks for them, like a durable subscription. */
+  updateRetained(): void {
+    const retained = new Set(this.#context.options.retainedTopics());
+    for (const topic of [...this.#retained, ...retained]) this.#changed.add(topic);
+    this.#retained = retained;
   }
 
   close(): void {
@@ -52,9 +62,11 @@ export class LocalDemandTracker {
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
     if (isNamedTopic(destination)) {
-      const bound = [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
-        splitComposite(topic).includes(destination),
-      );
+      const bound =
+        this.#retained.has(destination) ||
+        [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
+          splitComposite(topic).includes(destination),
+        );
       const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
         formerTopics.has(destination),
       );

@@ -1,3 +1,4 @@
+import { isStreamByPolicy } from '../model/stream-rules.ts';
 import { Advisories } from './advisories.ts';
 import { Attachments } from './attachments.ts';
 import { DeclarationChanges } from './declaration-changes.ts';
@@ -7,11 +8,11 @@ import { EarlyPublications } from './early-publications.ts';
 import { LeaseExpiry } from './lease-expiry.ts';
 import { MasterSettlements } from './master-settlements.ts';
 import { MastershipStarts } from './mastership-starts.ts';
+import { RecordCopier } from './record-copier.ts';
 import { SettlementWriter } from './settlement-writer.ts';
 import { TopicCollectors } from './topic-collectors.ts';
 import { TopicDispatcher } from './topic-dispatcher.ts';
 import { TopicDistribution } from './topic-distribution.ts';
-import { TopicRetention } from './topic-retention.ts';
 import { TopicRouter } from './topic-router.ts';
 import type { ExpiredCounts } from './expired-counts.ts';
 import type { MasterPorts } from './master-ports.ts';
@@ -32,7 +33,7 @@ export interface MasterContext extends MasterPorts {
   readonly changes: DeclarationChanges;
   readonly collectors: TopicCollectors;
   readonly router: TopicRouter;
-  readonly retention: TopicRetention;
+  readonly copier: RecordCopier;
 }
 
 export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts): MasterContext {
@@ -47,6 +48,7 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     timers,
     advisories,
     canDispatch: (queue) => attachments.canDispatch(queue),
+    isStreamByPolicy: (queue) => isStreamByPolicy(options, queue),
     onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
   });
   const writer = new SettlementWriter(ports);
@@ -71,6 +73,6 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     collectors,
     leaseExpiry: new LeaseExpiry(ports),
     router: new TopicRouter(ports, changes, collectors),
-    retention: new TopicRetention(ports, changes, settlements),
+    copier: new RecordCopier(ports),
   };
 }

@@ -1,5 +1,6 @@
 import { assert, isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { enqueueCommand } from '../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../model/commands/links.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
@@ -28,6 +29,7 @@ import { LinkProposer } from './link-proposer.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 import { RemoteBacklogs } from './forward-removal.ts';
+import { retainUnstored } from './retain-unstored.ts';
 import type { StoreLimits } from './store-limits.ts';
 import type { MasterContext } from './master-context.ts';
 import { hasFeature } from '../model/features.ts';
@@ -94,6 +96,10 @@ export class MasterLinkPort implements LinkPort {
     this.#context.dispatcher.changedCapacity = null;
     this.#linkConsumers?.close();
     this.#linkConsumers = null;
+  }
+
+  handlePolicyChange(): void {
+    this.#localDemand.updateRetained();
   }
 
   identify(broker: string): LinkedBroker | null {
@@ -214,6 +220,8 @@ export class MasterLinkPort implements LinkPort {
       route = router.route(destination, toTopicDelivery(0, 0, published), '') ?? encodeEmptyRoute(destination);
       if (this.#refusedTopics.refuses(command, route)) command = { ...command, refusal: 'destination' };
     }
+    // See `RecordCopier.holdsBackMessages`.
+    if (this.#context.copier.holdsBackMessages) return false;
     const keepsHistory = hasFeature(this.#context.options, 'linkHistory');
     let bytes = receiveMessageCommand(command, route, this.now(), keepsHistory);
     // The command also contains the message's path and the queues of its topic.
@@ -296,6 +304,7 @@ export class MasterLinkPort implements LinkPort {
     if (distribution.isConfirmed) distribution.add(publication, this.#lastStored);
     else topicDispatcher.publish(publication, false);
     this.#lastUnstored = distribution.last;
+    retainUnstored(this.#context, destination, timestampMs, message);
   }
 
   enqueueUnnumbered(message: ForwardedMessage): boolean {

@@ -1,5 +1,6 @@
 import { TurnList } from '@lockstep/kernel';
 import type { LogPosition, TurnBudget } from '@lockstep/kernel';
+
 import type { LinkPort } from '../links/link-port.ts';
 import type { DispatchDetails } from '../model/status.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
@@ -17,8 +18,9 @@ import { NodeMessageHandler } from './node-message-handler.ts';
 import { Proposer } from './proposer.ts';
 import { QueueAdmin } from './queue-admin.ts';
 import { QueueOverflow } from './queue-overflow.ts';
-import { RecordCopier } from './record-copier.ts';
+import type { RecordCopier } from './record-copier.ts';
 import { StoreLimits } from './store-limits.ts';
+import { StreamTrimmer } from './stream-trimmer.ts';
 import { Timekeeping } from './timekeeping.ts';
 import type { ProposalAcceptance } from './stream-proposals.ts';
 import { AccountStart } from './account-start.ts';
@@ -49,6 +51,7 @@ export class Mastership {
   readonly #queueAdmin: QueueAdmin;
   readonly #copier: RecordCopier;
   readonly #overflow: QueueOverflow;
+  readonly #trimmer: StreamTrimmer;
   readonly #handler: NodeMessageHandler;
   /** Starts of masterships up to this position are earlier ones or its own. */
   #checkedPosition: number;
@@ -70,7 +73,7 @@ export class Mastership {
     const connections = new EdgeConnections();
     const ports = { state, options, names, timers, proposer, limits, connections, turns, now: options.wallMs };
     const context = createMasterContext(ports, expired);
-    const { dispatcher, router, attachments, leaseExpiry, collectors, retention, changes, marks } = context;
+    const { dispatcher, router, attachments, leaseExpiry, collectors, changes, marks } = context;
     const timekeeping = new Timekeeping(context, gap);
     this.proposer = proposer;
     this.dispatcher = dispatcher;
@@ -79,8 +82,9 @@ export class Mastership {
     this.#context = context;
     this.#handler = new NodeMessageHandler(context, timekeeping);
     this.#queueAdmin = new QueueAdmin(context);
-    this.#copier = new RecordCopier(context);
+    this.#copier = context.copier;
     this.#overflow = new QueueOverflow(context);
+    this.#trimmer = new StreamTrimmer(context);
     this.#checkedPosition = state.applied;
     const { receiver, declared, consumers, clientIds } = this.#handler;
     const idle = new IdleBindingExpiry(context, timekeeping, this.#queueAdmin);
@@ -93,7 +97,7 @@ export class Mastership {
     turns.setOrder(
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
-        [collectors, receiver, retention, changes, declared, consumers, idle, this.idleQueues],
+        [collectors, receiver, this.#trimmer, changes, declared, consumers, idle, this.idleQueues],
         [clientIds, marks, timekeeping, timekeeping.expiry, timekeeping.schedules],
       ].flat(),
     );
@@ -107,6 +111,7 @@ export class Mastership {
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
+    this.#trimmer.close();
     this.#context.collectors.close();
   }
 
@@ -182,6 +187,8 @@ export class Mastership {
     this.#overflow.checkAll();
     this.#context.collectors.invalidate();
     this.#context.turns.add(this.idleQueues);
+    this.#context.turns.add(this.#trimmer);
+    this.#links?.handlePolicyChange();
   }
 
   /** False: another master has started, so this mastership is over, even if its node has not been notified. */
@@ -288,7 +295,11 @@ export class Mastership {
   }
 
   #process(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
-    return this.#context.starts.startPosition === null ? 'later' : this.#handler.handle(connection, message);
+    if (this.#context.starts.startPosition === null) return 'later';
+    const { type } = message;
+    if (this.#copier.holdsBackMessages && (type === 'propose' || type === 'commit' || type === 'publish'))
+      return 'later';
+    return this.#handler.handle(connection, message);
   }
 
   /** Returns false if the log does not accept commands at present. */

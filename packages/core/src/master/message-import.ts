@@ -1,8 +1,13 @@
+import { isRetainedQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { ImportWriter } from '../model/commands/import-writer.ts';
 import type { ImportedMessage } from '../model/commands/import-writer.ts';
 import type { Binding, Declaration } from '../model/declarations.ts';
 import { isSameDeclaration } from '../model/declaration-encoding.ts';
+import { hasFeature } from '../model/features.ts';
+import { streamsUnavailable } from '../model/refusals.ts';
+import { isStreamByPolicy } from '../model/stream-rules.ts';
 import type { MasterContext } from './master-context.ts';
 
 /** A queue with its binding to topics. */
@@ -65,10 +70,25 @@ export class MessageImport {
   bind({ queue, topic, selector, notFrom, owner }: ImportedBinding): boolean {
     const binding: Declaration = { kind: 'binding', queue, topic, selector, notFrom };
     const known = this.#context.state.declarations.get(queue);
-    if (known !== undefined) return isSameDeclaration(known, binding);
+    if (known !== undefined && !isSameDeclaration(known, binding)) return false;
+    // The empty stream of a topic may be deleted before the import ends.
+    if (known !== undefined && !isRetainedQueue(queue)) return true;
     if (owner !== null) this.#declarations.push({ kind: 'durable-owner', queue, login: owner });
     this.#declarations.push(binding);
     return true;
+  }
+
+  /** Like `bind`, for a stream. One that exists keeps its limits. Returns the reason if the queue cannot become one. */
+  declareStream(stream: Declaration<'stream'>): string | null {
+    const { state, options, attachments } = this.#context;
+    const { queue } = stream;
+    if (!hasFeature(options, 'streams')) return streamsUnavailable(queue).message;
+    if (state.messages.streams.isDeclared(queue)) return null;
+    const isUsed = (state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue);
+    if (isUsed && !isStreamByPolicy(options, queue))
+      return `${queue} is a stream in the export, but a queue in use here`;
+    this.#declarations.push(stream);
+    return null;
   }
 
   /**

@@ -186,7 +186,7 @@ export class QueueAdmin {
    */
   forget(queue: string): ProposedAdminWork | null {
     const { declarations } = this.#context.state;
-    const stored = declarations.get(queue) ?? declarations.expiryOf(queue);
+    const stored = declarations.get(queue) ?? declarations.streamOf(queue) ?? declarations.expiryOf(queue);
     const hasConsumers = this.#context.dispatcher.countConsumers(queue).consumers > 0;
     if (stored !== undefined && !hasConsumers && !this.#context.changes.remove(stored)) return null;
     const out = new ByteWriter(0);

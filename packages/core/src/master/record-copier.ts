@@ -1,6 +1,8 @@
 import type { LogPosition } from '@lockstep/kernel';
+
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeEnableCopies, writeRecordCopy } from '../model/commands/queue-admin.ts';
+import { writeStreamTime } from '../model/commands/streams.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
@@ -28,6 +30,13 @@ export class RecordCopier {
     return this.#ports.state.messages.hasSharedRecords || this.#ports.state.copies.size > 0;
   }
 
+  /** True while new messages must wait: those for streams would need copies, too, and the copying would never end. */
+  get holdsBackMessages(): boolean {
+    const { ordered } = this.#ports.state.messages.streams;
+    if (ordered.size > 0) for (const position of ordered) if (!this.#unreadable.has(position)) return true;
+    return false;
+  }
+
   /** Runs before messages are dispatched or expire. */
   flush(): void {
     const { copies, messages, applied } = this.#ports.state;
@@ -51,20 +60,31 @@ export class RecordCopier {
       messages.counts.storeBytes >= this.#ports.options.storeBytesMax || this.#ports.options.sendsRefused() !== null;
     const records = new Map<LogPosition, Uint8Array | null | undefined>();
     const commands: ByteWriter[] = [];
+    const add = (): ByteWriter => commands[commands.push(new ByteWriter(0)) - 1]!;
     let [count, bytes] = [0, 0];
+    let stream: 'none' | 'copying' | 'waiting' = 'none';
     for (const { destination, position, size } of copies.all()) {
       if (this.#unreadable.has(position)) continue;
-      if (++count > batchMessagesMax || bytes >= batchBytesMax) break;
+      const isStream = messages.streams.isEnabled && messages.streams.isStream(destination);
       // A full store grows only for an empty queue: waiting messages can't be consumed, and so would keep it full.
-      if (isFull && (queues.get(destination)?.list.length ?? 0) > 0) break;
+      if (isFull && !isStream && (queues.get(destination)?.list.length ?? 0) > 0) {
+        if (messages.streams.ordered.size === 0) break;
+        continue;
+      }
+      if (++count > batchMessagesMax || bytes >= batchBytesMax) break;
       bytes += size;
-      if (!records.has(position)) records.set(position, this.#reader.take(position));
+      // Messages enter streams in their order, so those behind a record on the disk wait for it.
+      const mustWait = isStream && stream === 'waiting';
+      if (!records.has(position)) records.set(position, mustWait ? null : this.#reader.take(position));
       const record = records.get(position);
       if (record === undefined) this.#unreadable.add(position);
-      else if (record !== null) {
-        const out = new ByteWriter(0);
-        writeRecordCopy(out, position, record);
-        commands.push(out);
+      else if (record === null || mustWait) stream = isStream ? 'waiting' : stream;
+      else {
+        if (isStream && stream === 'none') {
+          stream = 'copying';
+          writeStreamTime(add(), this.#ports.now());
+        }
+        writeRecordCopy(add(), position, record);
       }
     }
     this.#reader.request([...records.keys()].filter((position) => records.get(position) === null));

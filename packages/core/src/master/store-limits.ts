@@ -1,4 +1,5 @@
 import { isReadableLength } from '@lockstep/kernel';
+
 import { isTakeOver } from '../model/commands/format.ts';
 import { isProposedByNode } from '../model/commands/streamed.ts';
 import type { BrokerOptions } from '../model/options.ts';
@@ -12,6 +13,7 @@ import { badDestination, storeFull, tooLarge } from '../model/refusals.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { StreamedMessageReader } from '../model/commands/streamed-message-reader.ts';
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
+import { StreamShare } from './stream-share.ts';
 
 const storeLimit = 'waiting messages take all of journal.hardLimitBytes';
 const indexLimit = 'the index of waiting messages takes all of limits.indexBytes';
@@ -29,6 +31,7 @@ export class StoreLimits {
   readonly #options: BrokerOptions;
   readonly #reader: StreamedMessageReader;
   readonly #queues: QueueLimits;
+  readonly #streams: StreamShare;
   /** Messages in flight, and their size in the log. */
   #messages = 0;
   #bytes = 0;
@@ -43,6 +46,7 @@ export class StoreLimits {
     this.#options = options;
     this.#reader = new StreamedMessageReader(names);
     this.#queues = new QueueLimits(state, options, consumers);
+    this.#streams = new StreamShare(state, options);
   }
 
   /** Returns true if all of these commands may enter the log. Otherwise each must be checked individually. */
@@ -55,6 +59,8 @@ export class StoreLimits {
       bytes += command.length;
     }
     const indexBytes = this.#state.messages.counts.indexBytes + indexBytesOf(this.#messages + commands.length, 0);
+    const added = bytes - this.#state.messages.counts.storeBytes;
+    if (!this.#streams.admits(this.#messages + commands.length, added)) return false;
     return bytes <= storeBytesMax && indexBytes <= indexBytesMax && sendsRefused() === null;
   }
 
@@ -95,6 +101,9 @@ export class StoreLimits {
     if (indexBytes > indexBytesMax) return storeFull(message.destination, indexLimit);
     const refused = sendsRefused();
     if (refused !== null) return storeFull(message.destination, refused);
+    const inFlightBytes = this.#bytes + before.bytes + bytes;
+    const beyondShare = this.#streams.refusalOf(message, this.#messages + before.messages + 1, inFlightBytes);
+    if (beyondShare !== null) return beyondShare;
     const full = this.#options.hasQueueLimits() ? this.#queues.refusalOf(message, before.queues) : null;
     if (full !== null) return full;
     before.messages++;

@@ -43,7 +43,6 @@ export class TopicReceiver {
     const { number, destination, timestampMs, message } = received;
     if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
     else if (isTopic(destination)) {
-      this.#context.retention.applyPolicy(destination);
       this.#add(attachedNode, number, { ...received, message: copyMessage(message) });
     } else {
       // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
@@ -143,17 +142,15 @@ export class TopicReceiver {
   }
 
   #completeWaiting(attachedNode: AttachedNode): void {
-    const { distribution, retention } = this.#context;
+    const { distribution } = this.#context;
     const { publisher } = attachedNode;
     const { waiting } = publisher;
     while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
-      const { number, message, position, refusal, unstored } = waiting.shift()!;
+      const { number, message, refusal, unstored } = waiting.shift()!;
       publisher.decidedCount--;
       if (refusal !== null) publisher.noteRefused(number, refusal, distribution.isConfirmed);
       else publisher.noteCompleted(number);
-      if (message === null) continue;
-      if (position > 0) retention.noteGrowth(message.destination);
-      else if (unstored !== null) unstored.isComplete = true;
+      if (message !== null && unstored !== null) unstored.isComplete = true;
     }
     if (waiting.size === 0) this.#waiting.delete(attachedNode);
   }

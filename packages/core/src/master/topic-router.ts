@@ -1,9 +1,11 @@
-import { isRetainedQueue, isTopic, retainedQueueName, TurnBudget } from '@lockstep/kernel';
+import { isNamedTopic, isTopic, retainedQueueName, TurnBudget } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeStoredMessage } from '../model/commands/encoder.ts';
 import { commandType } from '../model/commands/format.ts';
 import { writeStreamedHead } from '../model/commands/stream-encoder.ts';
+import { retainsMessages } from '../model/destination-policy.ts';
 import type { TopicSource } from '../state/declarations.ts';
 import { encodeTopicRoute, encodeEmptyRoute, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { Message } from '../model/effects.ts';
@@ -52,7 +54,22 @@ export class TopicRouter {
 
   /** See `DeclarationChanges.affectsTopic`. */
   isRouteUncertain(topic: string): boolean {
-    return !this.#collectors.update() || this.#changes.affectsTopic(topic);
+    return !this.#collectors.update() || !this.applyRetention(topic) || this.#changes.affectsTopic(topic);
+  }
+
+  /**
+   * Gives the topic its stream, or deletes it, as its policy says. Call it when a message arrives. False: the log does
+   * not accept commands at present.
+   */
+  applyRetention(topic: string): boolean {
+    const { options, state } = this.#ports;
+    const retains = retainsMessages(options.policyOf(topic)) && isNamedTopic(topic);
+    if (!retains && state.declarations.size === 0) return true;
+    const queue = retainedQueueName(topic);
+    const bound = state.declarations.bindingOf(queue);
+    if (retains === (bound !== undefined) || this.#changes.isInFlight(queue)) return true;
+    if (bound === undefined) return this.#changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+    return bound.topic !== topic || this.#changes.remove(bound);
   }
 
   /**
@@ -100,7 +117,8 @@ export class TopicRouter {
   /** Returns the parts of a transaction, with routes for topics; null: a later turn must decide. */
   routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
     if (this.#missed.length > 0) this.#missed = [];
-    if (this.#ports.state.declarations.size === 0 && !this.#changes.hasAny) return commands;
+    const { declarations, links } = this.#ports.state;
+    if (declarations.size === 0 && !this.#changes.hasAny && !links.hasLinked) return commands;
     if (this.turnBudget.isSpent) return null;
     const routedParts: Uint8Array[] = [];
     for (const [i, command] of commands.entries()) {
@@ -125,12 +143,7 @@ export class TopicRouter {
   }
 
   #selects(source: TopicSource, message: Message, sender: string): boolean {
-    if (source.kind === 'binding') {
-      if (source.notFrom !== '' && source.notFrom === sender) return false;
-      // `TopicRetention` removes old messages from these queues.
-      if (isRetainedQueue(source.queue) && source.queue === retainedQueueName(source.topic))
-        return message.attributes?.persistence !== 'no';
-    }
+    if (source.kind === 'binding' && source.notFrom !== '' && source.notFrom === sender) return false;
     if (source.selector === '') return true;
     let filter = this.#filters.get(source);
     if (filter === undefined) this.#filters.set(source, (filter = this.#ports.options.filterOf(source.selector)));

@@ -21,6 +21,8 @@ export interface EncodedDeclaration extends DeclarationTexts {
 const ownerPrefix = '/owner/';
 const collectorPrefix = '/collector/';
 const expiryPrefix = '/expiry/';
+const streamPrefix = '/stream/';
+const auxiliaryPrefixes = [ownerPrefix, collectorPrefix, expiryPrefix, streamPrefix];
 
 // These names take the place of the topic. No client can send to them.
 const exclusive = '/exclusive/';
@@ -45,6 +47,10 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
     }
     case 'expiry':
       return { key: expiryKey(queue), topic: expiryPrefix, selector: '', notFrom: String(declaration.unusedMs) };
+    case 'stream': {
+      const notFrom = `${declaration.ageMs} ${declaration.bytesMax} ${declaration.isByPolicy}`;
+      return { key: streamKey(queue), topic: streamPrefix, selector: declaration.topic, notFrom };
+    }
     case 'durable-owner': {
       // JSON can hold half a surrogate pair, for which `encodeURIComponent` throws.
       const login = decodeText(encodeText(declaration.login));
@@ -67,6 +73,17 @@ function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationT
     return { kind: 'collector', queue: key.slice(collectorPrefix.length, key.indexOf('\n')), topic, selector };
   if (key.startsWith(expiryPrefix))
     return { kind: 'expiry', queue: key.slice(expiryPrefix.length), unusedMs: Number(notFrom) };
+  if (key.startsWith(streamPrefix)) {
+    const [ageMs, bytesMax, isByPolicy] = notFrom.split(' ');
+    const limits = { ageMs: Number(ageMs), bytesMax: Number(bytesMax) };
+    return {
+      kind: 'stream',
+      queue: key.slice(streamPrefix.length),
+      ...limits,
+      isByPolicy: isByPolicy === 'true',
+      topic: selector,
+    };
+  }
   if (topic === exclusive || topic === exclusiveAutoDelete)
     return { kind: 'exclusive', queue: key, owner: notFrom, isAutoDelete: topic === exclusiveAutoDelete };
   return topic === autoDelete ? { kind: 'auto-delete', queue: key } : null;
@@ -93,9 +110,13 @@ export function expiryKey(queue: string): string {
   return expiryPrefix + queue;
 }
 
+export function streamKey(queue: string): string {
+  return streamPrefix + queue;
+}
+
 /** True for the key of a declaration that does not define its queue. Such a key is no destination. */
 export function isAuxiliaryKey(name: string): boolean {
-  return name.startsWith(ownerPrefix) || name.startsWith(collectorPrefix) || name.startsWith(expiryPrefix);
+  return auxiliaryPrefixes.some((prefix) => name.startsWith(prefix));
 }
 
 /** The fields of a `ConsumerRequest` with which a node asks the master to store a declaration. */

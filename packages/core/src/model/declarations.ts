@@ -26,6 +26,12 @@ export interface QueueDeclaration {
   readonly isAutoDelete: boolean;
 }
 
+/** The limits with which a client declares a stream; 0: none. Those of a policy take precedence. */
+export interface StreamLimits {
+  readonly ageMs: number;
+  readonly bytesMax: number;
+}
+
 /** The fields of each kind of declaration, besides its queue. */
 interface FieldsByKind {
   readonly binding: Binding;
@@ -35,6 +41,11 @@ interface FieldsByKind {
   readonly collector: Collector;
   /** `x-expires`: the queue is deleted after this time without consumers. */
   readonly expiry: { readonly unusedMs: number };
+  /**
+   * `isByPolicy`: no client has declared it, so it becomes an ordinary queue when its policy says so. `topic`: the
+   * topics to which the master binds it; empty: none.
+   */
+  readonly stream: StreamLimits & { readonly isByPolicy: boolean; readonly topic: string };
   /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
   readonly 'durable-owner': { readonly login: string };
 }

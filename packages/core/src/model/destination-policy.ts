@@ -47,8 +47,12 @@ export interface DestinationPolicy {
   readonly collectsVirtualTopic: boolean;
   /** Subscribers of these topics or patterns consume the queue if they name it. Null: no `subscribeByName`. */
   readonly subscribedTopics: readonly string[] | null;
-  /** Topics: number of last messages retained for subscribers with `activemq.retroactive:true`. */
+  /** Queues: the queue is a stream. */
+  readonly isStream: boolean;
+  /** Limits of a stream: its messages, their age and their size; 0: none. A topic with any of them retains messages. */
   readonly retained: number;
+  readonly retainedMs: number;
+  readonly retainedBytes: number;
   /** Topics: what happens to a subscriber whose backlog is too large. */
   readonly whenSlow: 'disconnect' | 'drop-oldest' | 'drop-newest';
   /** Topics: several subscribers may use a durable subscription at the same time and share its messages. */
@@ -74,7 +78,15 @@ export const defaultPolicy: DestinationPolicy = {
   deletesIdleQueue: false,
   collectsVirtualTopic: false,
   subscribedTopics: null,
+  isStream: false,
   retained: 0,
+  retainedMs: 0,
+  retainedBytes: 0,
   whenSlow: 'disconnect',
   sharesDurable: false,
 };
+
+/** True if a topic with this policy retains messages. */
+export function retainsMessages({ retained, retainedMs, retainedBytes }: DestinationPolicy): boolean {
+  return retained > 0 || retainedMs > 0 || retainedBytes > 0;
+}

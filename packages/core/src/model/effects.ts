@@ -49,7 +49,14 @@ export interface MessageReference {
  * as they are referenced.
  */
 export type Effect =
-  | { readonly type: 'reply'; readonly session: SessionId; readonly token: number; readonly refusal: Refusal | null }
+  | {
+      readonly type: 'reply';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly refusal: Refusal | null;
+      /** For a reader of a stream: its first offset, and whether messages from there on were removed. */
+      readonly start?: { readonly offset: number; readonly isGap: boolean };
+    }
   | {
       readonly type: 'deliver';
       readonly session: SessionId;
@@ -64,6 +71,8 @@ export type Effect =
       readonly redelivered: boolean;
       /** Number of this delivery: the counted deliveries before it plus one. */
       readonly deliveryCount: number;
+      /** Present for a reader of a stream. True: messages that it has not read were removed. */
+      readonly isGap?: boolean;
     }
   /** The subscription has browsed all messages that were present (`SubscriptionOptions.browser`). */
   | {
@@ -112,6 +121,8 @@ export interface StoredDelivery extends MessageReference {
   readonly expiresAtMs: number;
   readonly redelivered: boolean;
   readonly deliveryCount: number;
+  /** See `deliver`. `Edge.confirmDelivery` sets it. */
+  isGap?: boolean | undefined;
 }
 
 /**

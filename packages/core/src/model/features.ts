@@ -27,6 +27,8 @@ export const featureLevels = {
 
   /** Queues count the messages that enter and leave them, and settlements name the reason. */
   accounts: 5,
+  /** Queues can be streams, and the state knows the times and the removed positions of all streams. */
+  streams: 5,
   /** An attaching node names the SENDs that have their RECEIPT, and the master stores them beyond its limits. */
   receiptedSends: 5,
   /** A dead letter from a link keeps the broker, the queue and the topic of its subscription. */

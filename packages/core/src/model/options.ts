@@ -38,6 +38,10 @@ export interface BrokerOptions {
   readonly mayRead: (session: SessionId, queue: string) => boolean;
   /** True if any queue may have a limit (`messagesMax`, `bytesMax`); otherwise limits are not checked. */
   readonly hasQueueLimits: () => boolean;
+  /** True if any queue may have `isStream`. After a change of this or the next, call `Mastership.updateCollectors`. */
+  readonly hasStreamPolicies: () => boolean;
+  /** Names and patterns that cover all topics whose policy retains messages. */
+  readonly retainedTopics: () => readonly string[];
   /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
   readonly deletesIdleQueues: () => boolean;
   /**
@@ -105,6 +109,8 @@ export const defaultBrokerOptions: BrokerOptions = {
   collectors: () => [],
   mayRead: () => true,
   hasQueueLimits: () => false,
+  hasStreamPolicies: () => false,
+  retainedTopics: () => [],
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   jobsEndedBy: () => null,

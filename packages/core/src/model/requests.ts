@@ -1,7 +1,8 @@
 import type { SessionId } from '@lockstep/kernel';
+
 import type { MessageAttributes } from './attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
-import type { QueueDeclaration } from './declarations.ts';
+import type { QueueDeclaration, StreamLimits } from './declarations.ts';
 
 /** How the messages of a subscription are settled. `auto`: the protocol side settles each message after writing it. */
 export type AckMode = 'auto' | 'client' | 'client-individual';
@@ -25,6 +26,9 @@ export interface NewMessage {
   /** The requests to the broker in those lines; usually null: there are none. */
   readonly attributes: MessageAttributes | null;
 }
+
+/** Where a reader of a stream begins. `timestamp`: seconds since the epoch. */
+export type StreamStart = 'next' | 'first' | 'last' | { readonly offset: number } | { readonly timestamp: number };
 
 /** Options of a subscription besides those of an ordinary consumer. */
 export interface SubscriptionOptions {
@@ -50,6 +54,8 @@ export interface SubscriptionOptions {
    * Absent: ownership is not checked.
    */
   readonly owner?: string;
+  /** The subscription reads a stream. Absent: it reads from `next` if its queue is a stream. */
+  readonly start?: StreamStart;
 }
 
 export interface Settlement {
@@ -79,6 +85,8 @@ export type Request =
       readonly message: NewMessage;
       /** The client has not asked for a receipt. */
       readonly canWait?: boolean;
+      /** Declares the named queues of the destination as streams first. */
+      readonly stream?: StreamLimits;
     }
   | {
       readonly type: 'subscribe';
@@ -96,6 +104,16 @@ export type Request =
       readonly options: SubscriptionOptions | null;
       /** The client has named one queue `Q` without a prefix, and so also consumes each `/queue/A::Q`. */
       readonly isBare?: boolean;
+      /** Declares the queue, or that of the durable subscription, as a stream first. */
+      readonly stream?: StreamLimits;
+    }
+  /** Declares the named queues of the destination as streams, for a SEND in a transaction. */
+  | {
+      readonly type: 'declareStream';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly destination: string;
+      readonly stream: StreamLimits;
     }
   /**
    * Registers the owner of the session's temporary queues, whose names contain `owner` (`temporaryName`). They accept

@@ -19,6 +19,20 @@ export interface QueueStatus extends TrafficRates {
   readonly topic: string | null;
   /** The messages that have entered and left it; null below feature level 5, absent in replies of older nodes. */
   readonly account?: QueueAccount | null;
+  /** Present if the queue is a stream. */
+  readonly stream?: StreamStatus;
+}
+
+export interface StreamStatus {
+  /** The offsets of the oldest and the newest message; null: it has none. */
+  readonly firstOffset: number | null;
+  readonly lastOffset: number | null;
+  /** The approximate time of the oldest message, milliseconds since the epoch; null: it has none. */
+  readonly oldestMs: number | null;
+  /** The limits in force: messages, milliseconds and bytes; 0: none. */
+  readonly retain: number;
+  readonly retainForMs: number;
+  readonly retainBytes: number;
 }
 
 /** Number and total size of messages, in bytes. */
@@ -76,6 +90,8 @@ export interface QueueDetails extends TrafficRates {
   readonly topic: string | null;
   /** The messages that have entered and left it; null below feature level 5, absent in replies of older nodes. */
   readonly account?: QueueAccount | null;
+  /** Present if the queue is a stream. */
+  readonly stream?: StreamStatus;
   /** Null on a replica that is not the master. */
   readonly dispatch: DispatchDetails | null;
 }
@@ -198,7 +214,9 @@ export interface SubscriptionDetails {
   readonly consumer: number | null;
   /** Delivered to the client and not settled. */
   readonly unsettled: number;
-  /** Topics: messages that wait because the window is full. */
+  /** Readers of streams: the offset from which they continue. */
+  readonly offset?: number;
+  /** Topics: messages that wait because the window is full. Readers of streams: stored messages that they have not got. */
   readonly waitingMessages: number;
   readonly waitingBytes: number;
   /**

@@ -10,6 +10,8 @@ import type { MastershipStart, ReplicatedState } from '../state/replicated-state
 import { captureLinkState } from './links.ts';
 import { captureAccounts } from './accounts.ts';
 import type { CapturedAccount } from './accounts.ts';
+import { captureStreams } from './stream-store.ts';
+import type { StreamItem } from './stream-store.ts';
 
 export interface CapturedList {
   readonly priority: number;
@@ -39,6 +41,7 @@ export interface CapturedState {
   /** Null: copies are not enabled. */
   readonly copies: readonly PendingCopy[] | null;
   readonly accounts: readonly CapturedAccount[];
+  readonly streamStore: Iterable<StreamItem>;
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly streams: readonly ProposalStreamView[];
@@ -82,6 +85,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     settings: state.settings.revisions,
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     accounts: captureAccounts(state.accounts),
+    streamStore: captureStreams(state.messages.streams),
     parts: parts.slice(),
     streams,
     bins,

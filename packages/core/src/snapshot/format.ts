@@ -32,6 +32,8 @@ export const sectionType = {
   settingsEnd: 71,
   /** Present once messages are counted, after the streams: see `QueueAccounts`. From feature level 5. */
   accounts: 80,
+  /** Present once streams are enabled: see `StreamStore`. From feature level 5. */
+  streams: 85,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

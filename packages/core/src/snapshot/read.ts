@@ -1,5 +1,6 @@
 import { assert, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { readDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
@@ -16,6 +17,7 @@ import { ProposalStreamState } from '../state/proposal-stream-state.ts';
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
+import { readStreamItem } from './stream-store.ts';
 
 /** Builds a new state from the chunks of a snapshot, divided anywhere. Invalid bytes cause an AssertionError. */
 export class StateSnapshotReader {
@@ -119,22 +121,21 @@ export class StateSnapshotReader {
       case sectionType.streamPart:
         this.#part(this.#openStream, input);
         break;
-      case sectionType.marks: {
-        const { marks } = this.#openStream;
-        while (input.at < input.end) marks.add(this.#names.read(input));
+      case sectionType.marks:
+        while (input.at < input.end) this.#openStream.marks.add(this.#names.read(input));
         break;
-      }
-      case sectionType.refused: {
-        const { refused } = this.#openStream;
-        while (input.at < input.end) refused.set(input.number(), input.number());
+      case sectionType.refused:
+        while (input.at < input.end) this.#openStream.refused.set(input.number(), input.number());
         break;
-      }
       case sectionType.owners:
         while (input.at < input.end)
           this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
         break;
       case sectionType.accounts:
         while (input.at < input.end) readAccount(input, this.#names, this.#state);
+        break;
+      case sectionType.streams:
+        while (input.at < input.end) readStreamItem(input, this.#names, this.#state.messages.streams);
         break;
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
@@ -214,7 +215,9 @@ export class StateSnapshotReader {
   #declarations(input: ByteReader): void {
     while (input.at < input.end) {
       const [position, usedMs] = [input.number(), input.number()];
-      this.#state.declarations.set(readDeclaration(input, this.#names), position, usedMs);
+      const declaration = readDeclaration(input, this.#names);
+      this.#state.declarations.set(declaration, position, usedMs);
+      if (declaration.kind === 'stream') this.#state.messages.streams.declared.add(declaration.queue);
     }
   }
 

@@ -1,4 +1,5 @@
 import { encodeText } from '@lockstep/kernel';
+
 import { writeDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { writeAttributes } from '../model/commands/attributes.ts';
@@ -19,6 +20,7 @@ import type { CapturedState, CapturedList, CapturedQueue } from './capture-state
 import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './format.ts';
 import { writeLinkItem, writePlace } from './links.ts';
 import { writeAccount } from './accounts.ts';
+import { writeStreamItem } from './stream-store.ts';
 
 /** A section exceeds this size by at most one message. */
 const sectionBytes = 8 * 1024;
@@ -68,6 +70,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     const streams = [...this.#capture.streams].sort((a, b) => a.epoch - b.epoch);
     for (const stream of streams) yield* this.#stream(stream);
     yield* this.#runs(sectionType.accounts, this.#capture.accounts, (account) => writeAccount(this.#section, account));
+    yield* this.#runs(sectionType.streams, this.#capture.streamStore, (item) => writeStreamItem(this.#section, item));
     for (const bin of this.#capture.bins) for (const queue of sortByHash(bin)) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);

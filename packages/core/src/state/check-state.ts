@@ -35,6 +35,7 @@ export function checkState(state: ReplicatedState): void {
   const recount = new Recount();
   for (const queue of state.queues.values()) checkQueue(state, queue, recount);
   checkCopies(state, recount);
+  checkStreamStore(state);
   for (const { position, size } of state.links.forwards.values()) recount.addReference(position, size, true);
   for (const { series } of state.links.bound.values())
     for (const { position, size } of series.items()) recount.addReference(position, size, true);
@@ -90,6 +91,20 @@ function checkChunk(chunk: MessageChunk, after: number, positions: Set<number>, 
   }
   assert(live === chunk.live, 'a chunk miscounts its messages');
   return bytes;
+}
+
+function checkStreamStore({ queues, messages: { streams }, copies }: ReplicatedState): void {
+  let [messages, bytes, filled] = [0, 0, 0];
+  for (const queue of queues.values()) {
+    assert(queue.isStream === streams.isStream(queue.name), 'a queue does not know whether it is a stream');
+    if (!queue.isStream || queue.list.length === 0) continue;
+    assert(streams.filled.has(queue), 'a stream with messages is not listed');
+    assert(!streams.isEnabled || queue.list.lastPosition <= streams.end, 'a stream has a message beyond the end');
+    [messages, bytes, filled] = [messages + queue.list.length, bytes + queue.bytes, filled + 1];
+  }
+  assert(streams.indexBytes === indexBytesOf(messages, filled), 'the index of the streams is miscounted');
+  assert(streams.storeBytes === bytes + messages * recordOverheadBytes, 'the size of the streams is miscounted');
+  assert(streams.ordered.size <= copies.size, 'messages wait behind a copy that is done');
 }
 
 function checkCopies({ copies }: ReplicatedState, recount: Recount): void {

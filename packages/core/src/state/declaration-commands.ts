@@ -1,12 +1,16 @@
+import { assert, isRetainedQueue } from '@lockstep/kernel';
+
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { readDeclaration } from '../model/commands/declarations.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
+import { streamChange } from '../model/commands/streams.ts';
 import { endedTopicOf, isSameDeclaration, declarationKey } from '../model/declaration-encoding.ts';
 import { definesQueue, isTopicSource } from '../model/declarations.ts';
 import type { Declaration } from '../model/declarations.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import type { Stored } from './declarations.ts';
 import type { ReplicatedState } from './replicated-state.ts';
+import { addStream, beginStreams, endRetention, removeStream, trimStream } from './stream-changes.ts';
 
 /** Applies `bind`, whose type has been read. */
 export function applyBind(state: ReplicatedState, names: DestinationNames, position: number, input: ByteReader): void {
@@ -15,20 +19,24 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
   const known = state.declarations.get(declarationKey(declaration));
   if (known !== undefined) {
     if (isSameDeclaration(known, declaration)) return state.declarations.set(declaration, known.position, usedMs);
-    remove(state, known);
+    removeDeclaration(state, known);
   }
   noteChangedDemand(state, declaration);
   state.declarations.set(declaration, position, usedMs);
+  if (declaration.kind === 'stream') addStream(state, declaration.queue, usedMs);
 }
 
 /** Applies `unbind`, whose type has been read. */
 export function applyUnbind(state: ReplicatedState, names: DestinationNames, input: ByteReader): void {
   const declaredAt = input.number();
   const known = state.declarations.get(names.read(input));
-  if (known?.position === declaredAt) remove(state, known);
+  if (known?.position !== declaredAt) return;
+  removeDeclaration(state, known);
+  if (known.kind === 'stream') removeStream(state, known.queue);
+  else if (known.kind === 'binding' && isRetainedQueue(known.queue)) endRetention(state, known.queue);
 }
 
-function remove(state: ReplicatedState, stored: Stored): void {
+function removeDeclaration(state: ReplicatedState, stored: Stored): void {
   const { declarations, links } = state;
   declarations.delete(stored.key);
   noteChangedDemand(state, stored);
@@ -44,4 +52,38 @@ function remove(state: ReplicatedState, stored: Stored): void {
 function noteChangedDemand({ links }: ReplicatedState, declaration: Declaration): void {
   const topics = isTopicSource(declaration) ? splitComposite(declaration.topic) : [];
   for (const name of [...topics, declaration.queue]) links.changes?.topics.add(name);
+}
+
+/** Applies a `streams` command, whose type has been read. */
+export function applyStreamChange(
+  state: ReplicatedState,
+  names: DestinationNames,
+  position: number,
+  input: ByteReader,
+): void {
+  const change = input.byte();
+  switch (change) {
+    case streamChange.begin:
+      return beginStreams(state);
+    case streamChange.time:
+      return state.messages.streams.advance(position, input.number());
+    case streamChange.trim:
+      return trimStream(state, names.read(input), input.number(), input.byte() === 1 ? 'expired' : 'displaced');
+    case streamChange.dropEmpty:
+      return dropEmpty(state, names.read(input));
+    default:
+      assert(false, `the command at ${position} has the unknown change ${change} of a stream`);
+  }
+}
+
+function dropEmpty(state: ReplicatedState, name: string): void {
+  const { declarations, messages, copies, transactions } = state;
+  const queue = state.queues.get(name);
+  const binding = declarations.bindingOf(name);
+  if (binding === undefined || (queue?.list.length ?? 0) > 0 || copies.countFor(name) > 0) return;
+  // The messages of an incomplete transaction have their route already.
+  if (transactions.unstreamed.length > 0 || [...state.streams.values()].some(({ parts }) => parts.length > 0)) return;
+  removeDeclaration(state, binding);
+  messages.streams.forget(name);
+  if (queue !== undefined) messages.directory.drop(queue);
 }

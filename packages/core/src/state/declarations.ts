@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
-import { endedTopicOf, expiryKey, declarationKey } from '../model/declaration-encoding.ts';
+
+import { declarationKey, endedTopicOf, expiryKey, streamKey } from '../model/declaration-encoding.ts';
 import { isTopicSource } from '../model/declarations.ts';
 import type { Declaration, DeclarationKind } from '../model/declarations.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
@@ -24,6 +25,7 @@ export class Declarations {
   /** The declarations that are no topic sources, by `endedTopicOf`. */
   readonly #byEndedTopic = new Map<string, Set<Stored>>();
   readonly #exclusive = new Set<Stored<'exclusive'>>();
+  readonly #streams = new Set<string>();
   readonly #collectors = new Map<string, Set<Stored<'collector'>>>();
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
@@ -63,6 +65,11 @@ export class Declarations {
     return found?.kind === 'expiry' ? found : undefined;
   }
 
+  streamOf(queue: string): Stored<'stream'> | undefined {
+    const found = this.#byKey.get(streamKey(queue));
+    return found?.kind === 'stream' ? found : undefined;
+  }
+
   /** The claims to a durable subscription's queue, the owner's first. */
   ownersOf(queue: string): readonly Stored<'durable-owner'>[] {
     return [...(this.#durableOwners.get(queue) ?? [])].toSorted((one, other) => one.position - other.position);
@@ -96,7 +103,7 @@ export class Declarations {
 
   /** A declaration keeps the queue in existence, also while it is empty. */
   keeps(queue: string): boolean {
-    return this.#byKey.has(queue) || this.#collectors.has(queue);
+    return this.#byKey.has(queue) || this.#collectors.has(queue) || this.#streams.has(queue);
   }
 
   /** The topics whose messages the queue receives, as one destination; null: none. */
@@ -133,6 +140,7 @@ export class Declarations {
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
     if (stored.kind === 'durable-owner') addTo(this.#durableOwners, stored.queue, stored);
+    if (stored.kind === 'stream') this.#streams.add(stored.queue);
     if (stored.kind === 'exclusive') {
       this.#exclusive.add(stored);
       this.#exclusiveCount++;
@@ -149,6 +157,7 @@ export class Declarations {
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
+    if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);
   }
 

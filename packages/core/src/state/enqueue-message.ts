@@ -21,9 +21,11 @@ export function enqueueMessage(
   size: number,
   counts: number,
   traits: MessageTraits | null,
+  timestampMs: number,
 ): boolean {
   const known = state.queues.get(destination);
-  if (known?.isTemporary === false) {
+  if (known?.isTemporary === false && !(known.isStream && state.messages.streams.isLate(position))) {
+    if (known.isStream) state.messages.streams.advance(position, timestampMs);
     state.accounts.enter(destination);
     state.messages.add(known, priority, position, size, counts, traits);
     return true;
@@ -33,12 +35,22 @@ export function enqueueMessage(
     const forward =
       known === undefined && isTemporaryQueue(destination) ? forwardOf(state, destination, position, size) : null;
     const queues = forward === null ? splitComposite(destination) : noNames;
-    return enqueueInto(state, queues, forward, priority, position, size, counts, traits);
+    return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs);
   }
   const forward = forwardOf(state, readRouteTopic(destination), position, size);
   // The queues of a topic treat all its messages alike.
   const flags = counts & ~nonPersistentFlag;
-  return enqueueInto(state, boundQueues(state, destination), forward, priority, position, size, flags, traits);
+  return enqueueInto(
+    state,
+    boundQueues(state, destination),
+    forward,
+    priority,
+    position,
+    size,
+    flags,
+    traits,
+    timestampMs,
+  );
 }
 
 /** Like `enqueueMessage`, for the named queues and (not null) other brokers. */
@@ -51,12 +63,22 @@ export function enqueueInto(
   size: number,
   counts: number,
   traits: MessageTraits | null,
+  timestampMs: number,
 ): boolean {
   const queues = names.filter((name) => state.temporaryQueues.admits(name));
-  const flags = queues.length > 1 || forward !== null ? sharedFlag : 0;
+  const { streams } = state.messages;
+  const isLate = streams.isLate(position) && queues.some((name) => streams.isStream(name));
+  const flags = queues.length > 1 || forward !== null || isLate ? sharedFlag : 0;
   for (const name of queues) {
     state.accounts.enter(name);
-    state.messages.add(state.messages.queue(name), priority, position, size, counts | flags, traits);
+    const queue = state.messages.queue(name);
+    if (queue.isStream && isLate) {
+      state.copies.add({ destination: name, position, size, place: { priority, counts: counts | flags, traits } });
+      streams.ordered.add(position);
+      continue;
+    }
+    if (queue.isStream) streams.advance(position, timestampMs);
+    state.messages.add(queue, priority, position, size, counts | flags, traits);
   }
   if (flags !== 0 && queues.length > 0) state.messages.retainShared(position, size, queues.length);
   if (forward !== null) addForward(state, forward);

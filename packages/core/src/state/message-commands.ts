@@ -1,5 +1,6 @@
 import { assert, isTopic } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { defaultPriority } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
@@ -7,6 +8,7 @@ import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { readSettlements } from '../model/commands/settlements-reader.ts';
 import { readContentSize } from '../model/commands/streamed-message-reader.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
 import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
 import { committedTopicIdsMax, duplicateKey } from './duplicate-ids.ts';
@@ -47,13 +49,22 @@ export class MessageCommands {
     if (attributes !== null && !this.#isFirst(destination, timestampMs, attributes)) return;
     const priority = attributes?.priority ?? defaultPriority;
     const size = readContentSize(input);
-    if (attributes !== null && isJob(destination, attributes)) {
+    if (attributes !== null && this.#isJob(destination, attributes)) {
       addJob(state.messages, position, size, timestampMs, attributes);
       state.messages.retain(position);
       return;
     }
     const traits = traitsOf(attributes, timestampMs);
-    const isKept = enqueueMessage(state, destination, priority, position, size, flagsOf(attributes), traits);
+    const isKept = enqueueMessage(
+      state,
+      destination,
+      priority,
+      position,
+      size,
+      flagsOf(attributes),
+      traits,
+      timestampMs,
+    );
     if (isKept) state.messages.retain(position);
     else this.#lost.addUnkept(position);
   }
@@ -136,16 +147,26 @@ export class MessageCommands {
       this.#enqueuePart(parts[next++]!, deliveries, deadLetter === null ? traits : { ...noTraits, deadLetter, group });
     }
     while (next < parts.length) this.#enqueuePart(parts[next]!, 0, partTraits(parts[next++]!));
+    // An import can be too long for other producers to wait for its copies.
+    const { ordered } = this.#state.messages.streams;
+    if (ordered.size > 0) for (const part of parts) ordered.delete(part.position);
+  }
+
+  /** Readers cannot come back for a delayed message, so it enters a stream when it is due. */
+  #isJob(destination: string, attributes: MessageAttributes): boolean {
+    if (attributes.schedule === null) return false;
+    const { streams } = this.#state.messages;
+    return isJob(destination, attributes) || splitComposite(destination).some((queue) => streams.isDeclared(queue));
   }
 
   #enqueuePart(part: TransactionPart, deliveries: number, traits: MessageTraits | null): void {
     const { destination, position, size, timestampMs, attributes } = part;
     const { messages } = this.#state;
-    if (attributes !== null && isJob(destination, attributes))
+    if (attributes !== null && this.#isJob(destination, attributes))
       return addJob(messages, position, size, timestampMs, attributes);
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
-    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits)) return;
+    if (enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs)) return;
     messages.release(position);
     this.#lost.addUnkept(position);
   }

@@ -57,6 +57,25 @@ export class MessageList {
     return this.#chunks.length;
   }
 
+  /** The position of the newest message; 0: there is none. */
+  get lastPosition(): number {
+    const chunk = this.#chunks.findLast(({ live }) => live > 0);
+    let slot = (chunk?.used ?? 0) - 1;
+    while (slot >= 0 && chunk!.sizes[slot] === removedSlot) slot--;
+    return chunk?.positions[slot] ?? 0;
+  }
+
+  /** Counts the messages at or after the position, in one step for each chunk. */
+  countFrom(position: number): number {
+    const index = this.#chunkIndex(position);
+    const chunk = this.#chunks[index]!;
+    let count = 0;
+    for (let slot = chunk.lowerBound(position); slot < chunk.used; slot++)
+      if (chunk.sizes[slot] !== removedSlot) count++;
+    for (let i = index + 1; i < this.#chunks.length; i++) count += this.#chunks[i]!.live;
+    return count;
+  }
+
   /** Returns the current chunks. They do not change once the snapshot epoch has increased. */
   capture(): readonly MessageChunk[] {
     return this.#chunks.slice();

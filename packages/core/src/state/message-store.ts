@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import type { LiveRecords } from '../model/live-records.ts';
 import type { Epochs } from './message-list.ts';
 import { sharedFlag } from './message-chunk.ts';
@@ -10,6 +11,7 @@ import type { Queue } from './queue.ts';
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import type { LeaveReason } from '../model/queue-account.ts';
 import type { QueueAccounts } from './queue-accounts.ts';
+import { StreamStore } from './stream-store.ts';
 
 /** Totals of a state, updated with each change. */
 class LiveCounts {
@@ -116,6 +118,7 @@ export class MessageStore {
    */
   grownQueues: Set<Queue> | null = null;
   readonly qualified: QualifiedQueues = new QualifiedQueues();
+  readonly streams: StreamStore = new StreamStore();
   /** Tells the master that the empty queue of a virtual topic gets a message. */
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
 
@@ -123,7 +126,10 @@ export class MessageStore {
   constructor(accounts: QueueAccounts, onRareChange: () => void) {
     this.accounts = accounts;
     this.#onRareChange = onRareChange;
-    this.directory = new QueueDirectory(this.#epochs, onRareChange);
+    this.directory = new QueueDirectory(this.#epochs, (queue) => {
+      queue.isStream = this.streams.isStream(queue.name);
+      onRareChange();
+    });
     this.queues = this.directory.all;
   }
 
@@ -163,6 +169,7 @@ export class MessageStore {
     if (traits !== null && traits.expiresAtMs !== 0 && this.#counts.expiring++ === 0) this.#onRareChange();
     queue.add(priority, position, size, counts, traits);
     this.grownQueues?.add(queue);
+    if (queue.isStream) this.streams.count(queue, 1, size);
   }
 
   /**
@@ -175,11 +182,20 @@ export class MessageStore {
     this.#counts.change(-1);
     if (!found.isShared) this.#counts.messageBytes -= found.size;
     if (found.expiresAtMs !== 0) this.#counts.expiring--;
-    queue.removeFound(reason);
+    if (queue.isStream) this.#removeFromStream(queue, reason);
+    else queue.removeFound(reason);
     if (queue.list.length > 0) return;
     this.#counts.queues--;
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
+  }
+
+  #removeFromStream(queue: Queue, reason: LeaveReason | null): void {
+    const { position, size } = queue.list;
+    queue.removeFound(reason);
+    this.streams.count(queue, -1, -size);
+    // Readers skip a message whose own time to live has ended.
+    if (reason !== 'expired') this.streams.noteRemoved(queue.name, position);
   }
 
   /** Removes the message that the queue's list has just found, and its record unless another queue holds it. */

@@ -1,5 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
+import { sharedFlag } from './message-chunk.ts';
 import type { MessageStore } from './message-store.ts';
 import type { QueuePlace } from './replicated-link-state.ts';
 
@@ -15,7 +17,8 @@ export interface PendingCopy {
 /**
  * A queue holds each record once, because the record's position identifies the message. Queues that have received the
  * same SEND share its record, so a second dead letter of it, or a moved message, may find its position taken. It then
- * waits here until the master has copied the record (`RecordCopier`). Part of the replicated state.
+ * waits here until the master has copied the record (`RecordCopier`). So does a message for a stream whose readers may
+ * have passed its position. Part of the replicated state.
  */
 export class PendingCopies {
   /** False: members may run a version without copies, which drops the second message. */
@@ -54,7 +57,10 @@ export class PendingCopies {
   enqueue(message: PendingCopy): void {
     const { destination, position, size, place } = message;
     const queue = this.#messages.queue(destination);
-    if (!queue.list.find(position))
+    if (queue.isStream && this.#messages.streams.isEnabled) {
+      if ((place.counts & sharedFlag) === 0) this.#messages.retainShared(position, size);
+      this.add({ ...message, place: { ...place, counts: place.counts | sharedFlag } });
+    } else if (!queue.list.find(position))
       this.#messages.add(queue, place.priority, position, size, place.counts, place.traits);
     else if (this.isEnabled) this.add(message);
     else this.#messages.releaseShared(position, size);
@@ -74,7 +80,10 @@ export class PendingCopies {
     const index = copies.findIndex(({ destination }) => queue === undefined || destination === queue);
     if (index === -1) return null;
     const copy = copies.splice(index, 1)[0]!;
-    if (copies.length === 0) this.#byPosition.delete(position);
+    if (copies.length === 0) {
+      this.#byPosition.delete(position);
+      this.#messages.streams.ordered.delete(position);
+    }
     this.#count(copy.destination, -1);
     this.#messages.releaseShared(copy.position, copy.size);
     return copy;

@@ -1,5 +1,6 @@
 import { isTopic, isTopicBacklog } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType } from '../model/commands/format.ts';
@@ -10,6 +11,7 @@ import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { countPresent } from './present-messages.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
+import { beginStreams } from './stream-changes.ts';
 
 /** Applies an operator's command for a queue, whose type has been read. False: it is another command. */
 export function applyQueueCommand(
@@ -30,6 +32,7 @@ export function applyQueueCommand(
       // Without copies, a message can vanish on its way to another queue.
       state.copies.isEnabled = true;
       state.accounts.begin(countPresent(state));
+      beginStreams(state);
       return true;
     case commandType.countLost:
       countLost(state, input.number(), names.read(input));
@@ -43,6 +46,7 @@ export function applyQueueCommand(
       const queue = state.messages.queue(names.read(input, input.end - input.at));
       queue.paused = on;
       if (!on) queue.listener?.onResumed();
+      if (queue.isStream) state.messages.streams.watcher?.onGrown(queue.name);
       return true;
     }
     case commandType.forget: {
@@ -97,6 +101,7 @@ function takeCopy(state: ReplicatedState, position: LogPosition, original: numbe
     state.accounts.leave(destination, 'deleted');
     return state.accounts.end(destination);
   }
+  if (messages.streams.isStream(destination)) messages.streams.advance(position, null);
   messages.add(messages.queue(destination), place.priority, position, size, place.counts & ~sharedFlag, place.traits);
   messages.retain(position);
 }

@@ -16,13 +16,13 @@ export interface QueueWatcher {
 /** The queue objects of a state, by name. */
 export class QueueDirectory {
   readonly #epochs: Epochs;
-  readonly #onCreated: () => void;
+  readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new Map<string, Queue>();
   #dropIdleAt = idleQueuesMin;
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs, onCreated: () => void) {
+  constructor(epochs: Epochs, onCreated: (queue: Queue) => void) {
     this.#onCreated = onCreated;
     this.#epochs = epochs;
   }
@@ -39,7 +39,7 @@ export class QueueDirectory {
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
     const queue = new Queue(name, this.#epochs, this.trafficTime);
     this.#byName.set(name, queue);
-    this.#onCreated();
+    this.#onCreated(queue);
     this.watcher?.changed(name, 'created');
     return queue;
   }

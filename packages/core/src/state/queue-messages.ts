@@ -52,6 +52,16 @@ export class QueueMessages {
     return this.#lists[priority] ?? null;
   }
 
+  /** The position of the newest message; 0: there is none. */
+  get lastPosition(): number {
+    return Math.max(...this.priorities.map((priority) => this.list(priority)!.lastPosition));
+  }
+
+  /** Counts the messages at or after the position. */
+  countFrom(position: number): number {
+    return this.priorities.reduce((count, priority) => count + this.list(priority)!.countFrom(position), 0);
+  }
+
   /** The position must not be in any of the lists. */
   insert(priority: number, position: number, size: number, counts: number, traits: MessageTraits | null): void {
     this.#length++;

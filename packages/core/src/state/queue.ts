@@ -49,6 +49,8 @@ export class Queue {
   suspectBelow = 0;
   /** True if an operator has paused the delivery of its messages. */
   paused = false;
+  /** See `StreamStore.isStream`. No consumer gets its messages. */
+  isStream = false;
   #bytes = 0;
   #deadLetters: DeadLetter[] | null = null;
 

@@ -1,5 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
+
 import { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
@@ -13,7 +14,7 @@ import { MessageCommands } from './message-commands.ts';
 import { applyQueueCommand } from './queue-admin-commands.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { StreamCommands } from './stream-commands.ts';
-import { applyBind, applyUnbind } from './declaration-commands.ts';
+import { applyBind, applyStreamChange, applyUnbind } from './declaration-commands.ts';
 import type { TransactionPart } from './proposal-stream-state.ts';
 
 const noParts: readonly TransactionPart[] = [];
@@ -110,6 +111,7 @@ export class StateCommands {
   abandonParts(lost: LogPosition): readonly LogPosition[] {
     this.lostEntries.add(lost);
     this.linkRecovery.lose(lost);
+    this.#state.messages.streams.lose(lost);
     this.#streams.acceptGaps();
     const { transactions, proposalStreams } = this.#state;
     const positions: LogPosition[] = [];
@@ -190,6 +192,8 @@ export class StateCommands {
         return;
       case commandType.settings:
         return this.#state.settings.add(input);
+      case commandType.streams:
+        return applyStreamChange(this.#state, this.#names, position, input);
       case commandType.lost:
         for (const lost of this.abandonParts(position)) this.#state.messages.release(lost);
         return;
@@ -204,6 +208,7 @@ export class StateCommands {
   #startMastership(position: LogPosition, input: ByteReader): void {
     const state = this.#state;
     state.transactions.drop(null);
+    if (state.messages.streams.isEndLost) state.messages.streams.lose(position);
     state.mastershipStart = { position, wallMs: (state.loggedMs = input.number()) };
     state.duplicateIds.limit({ idsMax: input.number(), ageMs: input.number() });
   }

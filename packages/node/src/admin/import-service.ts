@@ -3,6 +3,7 @@ import type { Clock, Timer } from '@lockstep/kernel';
 
 import { ExportFileError, ExportFileReader } from '../export/export-file.ts';
 import type { ExportedBinding } from '../export/export-file.ts';
+import type { ExportedStream } from '../export/export-streams.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ImportBlock, ImportOutcome } from './types.ts';
 
@@ -166,7 +167,7 @@ export class ImportService {
   async #addLines(running: RunningImport, text: string): Promise<Failure | null> {
     const { messages, reader } = running;
     for (const line of text.split('\n')) {
-      let one: ImportedMessage | ExportedBinding | null;
+      let one: ImportedMessage | ExportedBinding | ExportedStream | null;
       try {
         one = reader.parseLine(line);
       } catch (error) {
@@ -181,7 +182,11 @@ export class ImportService {
     return this.#until(running, () => messages.isStored);
   }
 
-  #bind({ messages }: RunningImport, binding: ExportedBinding): Failure | null {
+  #bind({ messages }: RunningImport, binding: ExportedBinding | ExportedStream): Failure | null {
+    if ('kind' in binding) {
+      const problem = messages.declareStream(binding);
+      return problem === null ? null : refusal(problem);
+    }
     return messages.bind(binding) ? null : refusal(`${binding.queue} already exists with another binding`);
   }
 

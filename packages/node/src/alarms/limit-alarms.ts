@@ -1,4 +1,4 @@
-import { indexBytesOf, recordOverheadBytes } from '@lockstep/core';
+import { indexBytesOf, recordOverheadBytes, retainShare, streamShare } from '@lockstep/core';
 import type { Replica } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
@@ -13,7 +13,7 @@ const warningShare = 0.8;
 export interface StoreUsage {
   readonly broker: {
     readonly isMaster: boolean;
-    readonly replica: Pick<Replica, 'indexBytes' | 'storeBytes'>;
+    readonly replica: Pick<Replica, 'indexBytes' | 'storeBytes'> & Partial<Pick<Replica, 'streamUsage'>>;
   };
   readonly indexBytesMax: number;
   readonly storeBytesMax: number;
@@ -40,6 +40,23 @@ export function storeAlarms({ broker, indexBytesMax, storeBytesMax, disk }: Stor
     const reason = `SENDs are refused: waiting messages have reached journal.hardLimitBytes (${storeBytesMax})`;
     const remedy = 'let consumers catch up, purge messages that are not needed, or raise journal.hardLimitBytes';
     findings.push({ code: 'store-full', severity: 'critical', about: null, reason, remedy });
+  }
+  const streams = broker.replica.streamUsage ?? { indexBytes: 0, storeBytes: 0 };
+  const [ofIndex, ofStore] = [
+    (streams.indexBytes + indexBytesOf(1, 0)) / indexBytesMax,
+    streams.storeBytes / storeBytesMax,
+  ];
+  const share = Math.max(ofIndex, ofStore);
+  if (share > warningShare * streamShare) {
+    const limit = ofIndex > ofStore ? 'limits.indexBytes' : 'journal.hardLimitBytes';
+    const refused = `SENDs to streams are refused from ${streamShare * 100}%, and to topics with retain alone from ${retainShare * 100}%`;
+    findings.push({
+      code: 'streams-full',
+      severity: share > streamShare * 0.99 ? 'critical' : 'warning',
+      about: null,
+      reason: `streams and retained messages take ${Math.floor(share * 100)}% of ${limit}; ${refused}`,
+      remedy: `lower retain, retainFor or retainBytes in the policies, delete streams that are not needed, or raise ${limit}`,
+    });
   }
   return findings;
 }

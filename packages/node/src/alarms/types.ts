@@ -13,6 +13,7 @@ export type AlarmCode =
   | 'store-full'
   | 'index-filling'
   | 'index-full'
+  | 'streams-full'
   | 'connections-full'
   | 'half-sent-full'
   | 'open-files'

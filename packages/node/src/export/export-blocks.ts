@@ -6,6 +6,7 @@ import { bareName, isTopicBacklog, jobQueue, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
+import { streamLine } from './export-streams.ts';
 
 export interface ExportBlock {
   /** Complete lines. */
@@ -16,7 +17,7 @@ export interface ExportBlock {
 
 export interface ExportSource {
   /** Its state must not change during the export. */
-  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'durableOwnerOf' | 'settings'>;
+  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings'>;
   /** Id of the logical broker. */
   readonly id: string;
   /** Returns the commands at these positions in the same order. Messages whose command is null are left out. */
@@ -39,7 +40,10 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
     return { text, messages };
   };
   const bindings = replica.bindings().map((one) => bindingLine({ ...one, owner: replica.durableOwnerOf(one.queue) }));
-  yield block([headLine(id, replica.settings.at(-1)?.document), ...bindings, ''].join('\n'));
+  const streams = replica.streams().map(streamLine);
+  yield block(
+    [headLine(id, replica.settings.at(-1)?.document, streams.length > 0), ...streams, ...bindings, ''].join('\n'),
+  );
   const backlogs = replica.bindings().filter(({ queue }) => isTopicBacklog(queue));
   const boundTopics = new Map(backlogs.map(({ queue, topic }) => [queue, topic]));
   for (const batch of batches(replica.messages())) {

@@ -25,12 +25,15 @@ import {
 } from '@lockstep/kernel';
 
 import { messageBytesMax } from '../node-limits.ts';
+import { parseStream } from './export-streams.ts';
+import type { ExportedStream } from './export-streams.ts';
 
 /*
  * An export consists of lines of JSON: a header, a line for each binding and each message, and a closing line.
  *
  *   {"lockstep":"export","version":1,"broker":"paris"}
  *   {"lockstep":"binding","queue":"/dsub/c.n","topic":"/topic/t","selector":"","notFrom":""}
+ *   {"lockstep":"stream","queue":"/queue/s","ageMs":0,"bytesMax":0,"isByPolicy":false}     from version 2
  *   {"queue":"/queue/a","timestamp":1790000000000,"envelope":2,"headers":"k:v\n","body":"text"}
  *   {"lockstep":"end","messages":1,"sha256":"…"}          of all bytes before this line
  *
@@ -46,6 +49,8 @@ import { messageBytesMax } from '../node-limits.ts';
  * stores and restores.
  */
 const exportVersion = 1;
+/** Earlier versions refuse an export with streams, which they would import as queues. */
+const extendedVersion = 2;
 const deliveriesMax = 0xffff;
 
 function isExportedQueue(name: string): boolean {
@@ -64,9 +69,9 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 }
 
 /** `settings`: the document of the broker's settings as JSON. It is in this line, where earlier versions ignore it. */
-export function headLine(broker: string, settings?: string): string {
+export function headLine(broker: string, settings?: string, isExtended = false): string {
   const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
-  return JSON.stringify({ lockstep: 'export', version: exportVersion, broker, ...more });
+  return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
 }
 
 /** JSON writes control characters with six characters each, and the length of a string is limited. */
@@ -259,8 +264,8 @@ export class ExportFileReader {
     return this.#messages;
   }
 
-  /** Returns null for a line that is neither a message nor a binding. @throws ExportFileError */
-  parseLine(text: string): ImportedMessage | ExportedBinding | null {
+  /** Returns null for a line that is no message, binding or stream. @throws ExportFileError */
+  parseLine(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     this.#lines++;
     // Editors add empty lines.
     if (text === '') return null;
@@ -272,7 +277,7 @@ export class ExportFileReader {
     }
   }
 
-  #parseContent(text: string): ImportedMessage | ExportedBinding | null {
+  #parseContent(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     if (this.#hasEnded) this.#fail('there is content after the closing line');
     const isFirst = !this.#hasStarted;
     this.#hasStarted = true;
@@ -286,6 +291,8 @@ export class ExportFileReader {
     }
     this.#hash.update(`${text}\n`);
     if (isHead) return null;
+    if (fields['lockstep'] === 'stream')
+      return parseStream(fields) ?? this.#fail('this is no valid declaration of a stream');
     if (fields['lockstep'] === 'binding') {
       const binding = parseBinding(fields);
       if (typeof binding === 'string') this.#fail(binding);
@@ -330,8 +337,8 @@ export class ExportFileReader {
 
   #head({ lockstep, version }: Fields): void {
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
-    if (version === exportVersion) return;
-    const detail = `the export has version ${String(version)}, and this program supports version ${exportVersion}`;
+    if (version === exportVersion || version === extendedVersion) return;
+    const detail = `the export has version ${String(version)}, and this program supports versions up to ${extendedVersion}`;
     throw new ExportFileError(this.#lines, detail, false);
   }
 

@@ -4,6 +4,8 @@ import type { ImportedMessage } from '@lockstep/core';
 
 import { bindingLine, endLine, headLine, messageLine } from './export-file.ts';
 import type { ExportedBinding } from './export-file.ts';
+import { streamLine } from './export-streams.ts';
+import type { ExportedStream } from './export-streams.ts';
 
 /**
  * Puts a message of an export into another queue. Like a move, this restarts its delivery count and makes a dead letter
@@ -30,8 +32,9 @@ export class ExportRewriter {
   }
 
   /** Returns the line for a message or a binding. A single queue needs no binding, because no topic sends to it. */
-  rewrite(one: ImportedMessage | ExportedBinding | null): string {
+  rewrite(one: ImportedMessage | ExportedBinding | ExportedStream | null): string {
     if (one === null) return '';
+    if ('kind' in one) return this.#queue === null ? this.#line(streamLine(one)) : '';
     if (!('body' in one)) return this.#queue === null ? this.#line(bindingLine(one)) : '';
     this.#messages++;
     return this.#line(messageLine(this.#queue === null ? one : redirectMessage(one, this.#queue)));

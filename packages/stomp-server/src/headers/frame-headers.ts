@@ -118,6 +118,8 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'lockstep-copy-of',
         'Messages with a `duplicate-id` only: lets a client send the message again with the same headers.',
       ],
+      ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
+      ['gap', '`true` if the stream has removed messages that this reader has not got.'],
       ['browser', '`end`: there are no more messages to browse.'],
     ],
   ],
@@ -136,6 +138,8 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     'RECEIPT',
     [
       ['receipt-id', '`receipt` of the frame.'],
+      ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
+      ['gap', '`true` if the stream has removed messages from that offset on.'],
       [
         'throttled',
         'Destination and reason, if the producer is blocked: see [flow control](../clients/flow-control.md).',

@@ -1,9 +1,11 @@
 import { defaultPolicy, splitComposite } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
 import { isNamedDestination, queueNamed } from '@lockstep/kernel';
+
 import { quoteForError, quoteForShell, unsupportedFeature } from '../session/frame-error.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeaderSource } from './header-rule.ts';
+import { declaresStream } from './stream-headers.ts';
 
 /** Returns the value of an argument; undefined if it is absent or empty. */
 type Arguments = (name: string) => string | undefined;
@@ -18,7 +20,7 @@ interface Demand {
 /** An argument of RabbitMQ's queue declaration. Other headers with the prefix `x-` belong to the application. */
 export interface QueueArgument {
   readonly name: string;
-  readonly treatment: 'accepted' | 'accepted if the policy agrees' | 'refused';
+  readonly treatment: 'accepted' | 'accepted if the policy agrees';
   /** The corresponding policy, the alternative, or how every queue behaves. */
   readonly hint: string;
   /** Null: no policy meets this value. */
@@ -27,10 +29,6 @@ export interface QueueArgument {
 
 function byPolicy(name: string, hint: string, demand: NonNullable<QueueArgument['demand']>): QueueArgument {
   return { name, treatment: 'accepted if the policy agrees', hint, demand };
-}
-
-function refused(name: string, hint: string): QueueArgument {
-  return { name, treatment: 'refused', hint, demand: () => null };
 }
 
 function accepted(name: string, hint: string): QueueArgument {
@@ -101,9 +99,12 @@ export const queueArguments: readonly QueueArgument[] = [
     'maxDeliveries must be this number or, since it also counts the first delivery, one more.',
     deliveryLimit,
   ),
-  refused('x-max-age', 'There are no streams. Use timeToLive in the policy of the destination.'),
-  refused('x-stream-offset', 'There are no streams. Use a durable subscription to a topic.'),
-  refused('x-stream-filter', 'There are no streams. Use selector.'),
+  byPolicy('x-max-age', 'It needs `x-queue-type:stream`, or a policy with `stream: true`.', () => ({
+    isMetBy: ({ isStream }) => isStream,
+    settings: ['stream=true'],
+  })),
+  accepted('x-stream-max-segment-size-bytes', 'All streams share the segments of the journal.'),
+  accepted('x-stream-filter-size-bytes', 'Filters are exact.'),
   accepted(
     'x-expires',
     'The queue or durable subscription is deleted after that many milliseconds without consumers, and its messages expire.',
@@ -128,8 +129,11 @@ export function refuseQueueArguments(
   policyOf: (destination: string) => DestinationPolicy,
 ): FrameError | null {
   const { command } = source;
-  const given: Arguments = (name) =>
-    name === 'x-message-ttl' && command === 'SEND' ? undefined : source.header(name) || undefined;
+  const isOwnLimit = (name: string): boolean =>
+    name === 'x-message-ttl'
+      ? command === 'SEND'
+      : (name === 'x-max-age' || name === 'x-max-length-bytes') && declaresStream(source);
+  const given: Arguments = (name) => (source.header(name) && !isOwnLimit(name) ? source.header(name) : undefined);
   const demands: (Demand & { readonly argument: string })[] = [];
   for (const { name, hint, demand } of queueArguments) {
     const value = given(name);

@@ -3,6 +3,7 @@ import { jobHeaders } from './job-headers.ts';
 import { queueArguments } from './queue-arguments.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from './send-headers.ts';
 import { nackHeaders } from './settle-headers.ts';
+import { readerHeaders, streamLimitHeaders } from './stream-headers.ts';
 import { durableHeaders, subscribeHeaders } from './subscribe-headers.ts';
 import type { HeaderRule } from './header-rule.ts';
 
@@ -11,8 +12,20 @@ const rulesOf = (table: object): readonly HeaderRule<unknown>[] => Object.values
 /** All client frames with their headers. */
 export const clientFrames: readonly (readonly [frame: string, headers: readonly HeaderRule<unknown>[]])[] = [
   ['CONNECT and STOMP', frames.connectFrame],
-  ['SEND', [...frames.sendFrame, ...[sendHeaders, groupHeaders, jobHeaders, routingHeaders].flatMap(rulesOf)]],
-  ['SUBSCRIBE', [...frames.subscribeFrame, ...[subscribeHeaders, durableHeaders, routingHeaders].flatMap(rulesOf)]],
+  [
+    'SEND',
+    [
+      ...frames.sendFrame,
+      ...[sendHeaders, groupHeaders, jobHeaders, routingHeaders, streamLimitHeaders].flatMap(rulesOf),
+    ],
+  ],
+  [
+    'SUBSCRIBE',
+    [
+      ...frames.subscribeFrame,
+      ...[subscribeHeaders, durableHeaders, routingHeaders, readerHeaders, streamLimitHeaders].flatMap(rulesOf),
+    ],
+  ],
   ['UNSUBSCRIBE', [...frames.unsubscribeFrame, ...rulesOf(durableHeaders)]],
   ['ACK and NACK', frames.settleFrame],
   ['NACK', rulesOf(nackHeaders)],

@@ -172,6 +172,6 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   queueType: optionalHeader(
     'x-queue-type',
     choiceType(['classic', 'quorum', 'stream']),
-    'RabbitMQ: `classic` and `quorum` queues behave the same here; `stream` is refused: use a topic.',
+    'RabbitMQ: `classic` and `quorum` queues behave the same here; `stream` declares a [stream](../clients/streams.md), also on a SEND.',
   ),
 };

@@ -52,6 +52,7 @@ export const NOT_RELAYED: HeaderNameSet = new HeaderNameSet(
 /** Many clients send one of these with each SEND. They need no further parsing. */
 const PERSISTENT = Buffer.from('persistent:true');
 const NON_PERSISTENT = Buffer.from('persistent:false');
+const STREAM_TYPE = Buffer.from('x-queue-type:stream');
 
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
@@ -60,14 +61,15 @@ const requestingNames = new HeaderNameSet([
 
 /**
  * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if there are
- * none. `declare` is called if the frame may have queue arguments.
+ * none. `declare` is called if the frame may declare a stream or have queue arguments.
  */
 export function readSendHeaders(
   frame: Frame,
-  declare: (frame: Frame) => FrameError | null,
+  declare: (frame: Frame, hasArguments: boolean) => FrameError | null,
 ): MessageAttributes | null | FrameError {
   const { bytes, base, lines, hasBackslash } = frame.head;
   let hasRequests = hasBackslash;
+  let declares = false;
   let attributes: MessageAttributes | null = null;
   for (let i = 0; i < lines.length && !hasRequests; i += 3) {
     const start = base + lines[i]!;
@@ -75,10 +77,11 @@ export function readSendHeaders(
     if (length === PERSISTENT.length && matchesBytes(bytes, start, PERSISTENT)) attributes ??= persistentAttributes;
     else if (length === NON_PERSISTENT.length && matchesBytes(bytes, start, NON_PERSISTENT))
       attributes ??= nonPersistentAttributes;
+    else if (length === STREAM_TYPE.length && matchesBytes(bytes, start, STREAM_TYPE)) declares = true;
     else hasRequests = requestingNames.hasBytes(bytes, start, base + lines[i + 1]!);
   }
-  if (!hasRequests) return attributes;
-  return declare(frame) ?? readSendAttributes(frame);
+  if (!hasRequests) return (declares ? declare(frame, false) : null) ?? attributes;
+  return declare(frame, true) ?? readSendAttributes(frame);
 }
 
 /** Parses the attributes that a SEND requests; null if it requests none. */

@@ -1,4 +1,6 @@
 import { bareName } from '@lockstep/kernel';
+
+import { declaresStream } from '../headers/stream-headers.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import type { HeaderSource } from '../headers/header-rule.ts';
 import type { DurableHeaders } from '../headers/subscribe-headers.ts';
@@ -42,7 +44,10 @@ export function toDurableName(
   if (topic === undefined) return null;
   if (queueName !== null && (isDurableRequested || command === 'SUBSCRIBE')) {
     // Without `durable`, an exclusive queue must not outlive its connection.
-    const isKept = isDurableRequested || (isDeletedWhenUnused === false && asked.isExclusiveQueue !== true);
+    const isKept =
+      isDurableRequested ||
+      declaresStream(source) ||
+      (isDeletedWhenUnused === false && asked.isExclusiveQueue !== true);
     const kind = isKept ? NAMED_QUEUE : AUTO_DELETE_QUEUE;
     return joinName(kind, `${queueName}.${bareName(topic)}`);
   }

@@ -1,8 +1,12 @@
 import { defaultPriority } from '@lockstep/core';
+
+import { matchesBytes } from '../codec/bytes.ts';
 import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../codec/index.ts';
 import { copyOfHeader } from './duplicate-id.ts';
+
 import type { Effect, Message } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
+
 import type { Frame, StompVersion } from '../codec/index.ts';
 import type { Subscription } from './subscription.ts';
 
@@ -47,6 +51,9 @@ const SUBSCRIPTION = Buffer.from('subscription');
 const ACK = Buffer.from('ack');
 const DESTINATION = Buffer.from('destination');
 const CONTENT_LENGTH = Buffer.from('content-length');
+const STREAM_OFFSET = Buffer.from('x-stream-offset');
+/** Headers of a sender that a reader would take for the broker's. */
+const READER_LINES = [Buffer.from('x-stream-offset:'), Buffer.from('gap:')];
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
@@ -102,6 +109,8 @@ export function writeMessageFrame(
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
   if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
+  if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
+  if (delivery.isGap === true) writer.header('gap', 'true');
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
   if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
@@ -115,8 +124,36 @@ export function writeMessageFrame(
   const copyOf =
     message.attributes === null && job === 0 ? null : copyOfHeader(delivery, messageId, sentVersion, isBrowser);
   if (copyOf !== null) writer.header('lockstep-copy-of', copyOf);
-  writer.headerBlock(transcodeHeaderBlock(message.headerBlock, sentVersion, version));
+  const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
+  writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
   writer.end(body);
+}
+
+/** A program that sends a received message on may have copied these headers. */
+function withoutReaderLines(block: Uint8Array): Uint8Array {
+  for (let start = 0, end = 0; start < block.length; start = end) {
+    end = block.indexOf(0x0a, start) + 1 || block.length;
+    for (const line of READER_LINES) {
+      if (!matchesBytes(block, start, line)) continue;
+      block = Buffer.concat([block.subarray(0, start), block.subarray(end)]);
+      end = start;
+      break;
+    }
+  }
+  return block;
+}
+
+/** Writes the RECEIPT of a SUBSCRIBE to a stream. */
+export function writeStartReceipt(
+  writer: FrameWriter,
+  receipt: string,
+  { offset, isGap }: { readonly offset: number; readonly isGap: boolean },
+): void {
+  writer.begin('RECEIPT');
+  writer.header('receipt-id', receipt);
+  writer.number(STREAM_OFFSET, offset);
+  if (isGap) writer.header('gap', 'true');
+  writer.end();
 }
 
 /** Writes the MESSAGE that ends a browse, with ActiveMQ's header. */

@@ -9,10 +9,12 @@ import {
   mentionsExchange,
   parseStatisticsName,
 } from '@lockstep/kernel';
+
 import { TOKEN_DESTINATION } from '../access.ts';
 import { stripHeaders, HeaderSearch } from '../codec/index.ts';
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
+import { readStreamDeclaration } from '../headers/stream-headers.ts';
 import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attributes.ts';
 import { resolveDestinations, toSendDestination, resolveDestination } from './destination.ts';
 import { missingHeader, quoteForError, unsupportedFeature, describeUser } from './frame-error.ts';
@@ -21,8 +23,10 @@ import { envelopeOfSend } from './message-frame.ts';
 import { toQualifiedTargets } from './qualified-names.ts';
 import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { Transaction } from './transaction.ts';
-import type { NewMessage } from '@lockstep/core';
+
+import type { NewMessage, StreamLimits } from '@lockstep/core';
 import type { ExchangeNames, StatisticsName } from '@lockstep/kernel';
+
 import type { Frame } from '../codec/index.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
@@ -34,6 +38,7 @@ import type { TemporaryNames } from './temporary-destinations.ts';
 const NOT_CACHED = -1;
 
 const REPLY_TO = new HeaderSearch('reply-to');
+const unlimitedStream: StreamLimits = { ageMs: 0, bytesMax: 0 };
 
 /** Handles SEND (STOMP 1.2, SEND). */
 export class SendHandler {
@@ -49,6 +54,8 @@ export class SendHandler {
   /** The exchanges with which the cached destination was resolved; null: it does not depend on them. */
   #lastExchanges: ExchangeNames | null = null;
   #isJobCommand = false;
+  /** The stream that the current frame declares; null: none. */
+  #stream: StreamLimits | null = null;
 
   constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
     this.#context = context;
@@ -94,6 +101,8 @@ export class SendHandler {
     const sender = frame.header('user-id');
     if (sender !== undefined && !access.maySendAs(sender)) return forgedSender(sender, access.user);
     const message = this.#readMessage(frame);
+    const stream = this.#stream;
+    this.#stream = null;
     if ('message' in message) return message;
     if (
       message.attributes !== null &&
@@ -113,16 +122,30 @@ export class SendHandler {
       const transaction = this.#context.transactions.addFrame('SEND', transactionId, bytes);
       if (!(transaction instanceof Transaction)) return transaction;
       transaction.addSend(destination, message);
+      if (stream !== null) this.#declareStream(destination, stream);
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
     if (this.#isJobCommand && jobsDeletedBy(message) === 'all') return this.#removeAll(message, receipt, bytes);
     const canWait = receipt === undefined;
     const token = this.#context.unanswered.add('SEND', destination, receipt, bytes, canWait);
-    this.#context.broker.submit({ type: 'send', session: this.#context.id, token, destination, message, canWait });
+    const { id: session, broker } = this.#context;
+    if (stream === null) broker.submit({ type: 'send', session, token, destination, message, canWait });
+    else broker.submit({ type: 'send', session, token, destination, message, canWait, stream });
     // The broker has copied what it keeps.
     frame.releaseBody();
     return null;
+  }
+
+  #declareStream(destination: string, stream: StreamLimits): void {
+    const { id: session, broker, unanswered } = this.#context;
+    broker.submit({
+      type: 'declareStream',
+      session,
+      token: unanswered.add('SEND', destination, undefined, 0),
+      destination,
+      stream,
+    });
   }
 
   #isCached(written: string, routing: string | undefined): boolean {
@@ -200,7 +223,15 @@ export class SendHandler {
   }
 
   /** RabbitMQ's clients can declare a queue with each SEND. */
-  readonly #declareQueue = (frame: Frame): FrameError | null => {
+  readonly #declareQueue = (frame: Frame, hasArguments: boolean): FrameError | null => {
+    const stream = hasArguments ? readStreamDeclaration(frame) : unlimitedStream;
+    if (stream !== null) {
+      if ('message' in stream) return stream;
+      const fault = this.#context.findForbidden('SEND', 'declare', this.#lastResolved);
+      if (fault !== null) return fault;
+      this.#stream = stream;
+    }
+    if (!hasArguments) return null;
     const refused = this.#context.refuseQueueArguments(frame, this.#lastResolved);
     if (refused === null) this.#context.declareExpiry(frame, this.#lastResolved);
     return refused;

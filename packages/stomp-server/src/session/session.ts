@@ -1,14 +1,18 @@
 import { assert } from '@lockstep/kernel';
+
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { invalidFrame, refusedByBroker } from './frame-error.ts';
+import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './settle-handler.ts';
 import { StatisticsHandler } from './statistics-handler.ts';
 import { SubscribeHandler } from './subscribe-handler.ts';
 import { TransactionHandler } from './transaction-handler.ts';
+
 import type { Effect, Refusal } from '@lockstep/core';
+
 import type { Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest, BrokerIdentity } from './connect.ts';
@@ -298,6 +302,8 @@ export class Session {
       this.#refusedToken = reply.token;
       return this.#finish({ fault, receipt: request.receipts?.[0], how: 'clean' });
     }
+    if (reply.start !== undefined && request.receipts !== null)
+      writeStartReceipt(this.context.writer, request.receipts.shift()!, reply.start);
     if (request.receipts !== null) this.#writeReceipts(request, request.receipts);
     if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.#finishWhenDone();
   }

@@ -123,6 +123,7 @@ export class SubscribeHandler {
       attributes,
       options: this.#withOwner(options),
       ...(parsed.isBare === true ? { isBare: true } : {}),
+      ...(parsed.stream && { stream: parsed.stream }),
     };
     const fault = this.#findForbidden(request);
     if (fault !== null) return fault;
@@ -150,8 +151,12 @@ export class SubscribeHandler {
 
   #findForbidden(request: Omit<SubscribeRequest, 'token'>): FrameError | null {
     const { broker, clientId } = this.#context;
-    const fault = this.#context.findForbidden('SUBSCRIBE', 'read', request.destination);
     const name = request.options?.durableName ?? null;
+    // Like a durable subscription, the stream of a topic needs no permission besides `read`.
+    const fault =
+      this.#context.findForbidden('SUBSCRIBE', 'read', request.destination) ??
+      (request.stream && this.#context.findForbidden('SUBSCRIBE', 'declare', request.destination)) ??
+      null;
     if (fault !== null || name === null) return fault;
     const change = broker.durableChange({ ...request, token: 0 }, clientId ?? '');
     if (change === 'new') return null;

@@ -15,6 +15,7 @@ import {
   isTopic,
   isVirtualTopicQueue,
 } from '@lockstep/kernel';
+
 import { readHeaders } from '../headers/header-rule.ts';
 import { routingHeaders } from '../headers/send-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../headers/subscribe-headers.ts';
@@ -22,12 +23,15 @@ import { findExchanges, withConsumerOptions, resolveDestinations, toSendDestinat
 import { toDurableName } from './durable-name.ts';
 import { missingHeader, quoteForError, unsupportedFeature } from './frame-error.ts';
 import { findNamedQueue } from './named-queue.ts';
-import type { AckMode, ConsumerAttributes, SubscriptionOptions, QueueDeclaration } from '@lockstep/core';
+
+import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, SubscriptionOptions } from '@lockstep/core';
+
 import type { Frame } from '../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../headers/subscribe-headers.ts';
 import type { ExchangeDestination } from './exchange-destinations.ts';
 import type { FrameError } from './frame-error.ts';
 import type { SessionContext } from './session-context.ts';
+import { withStreamHeaders } from './stream-subscribe.ts';
 
 /** A parsed SUBSCRIBE. */
 export interface ParsedSubscribe {
@@ -47,6 +51,8 @@ export interface ParsedSubscribe {
   readonly hasRouting?: boolean;
   /** See the request `subscribe`. */
   readonly isBare?: boolean;
+  /** The limits of the stream that it declares. */
+  readonly stream?: StreamLimits;
 }
 
 type RequestedHeaders = SubscribeHeaders & DurableHeaders;
@@ -85,7 +91,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const exchanges = findExchanges('SUBSCRIBE', written, context);
   const showsTopics = namedQueue !== null;
   const hasRouting = asked.routing !== null;
-  return {
+  const parsed = {
     id,
     destination,
     mode: asked.ackMode,
@@ -96,6 +102,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     showsTopics,
     hasRouting,
   };
+  return withStreamHeaders(parsed, source, asked.queueName !== null && asked.subscriptionName === null);
 }
 
 function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {
@@ -137,17 +144,13 @@ function checkSelector(text: string): string | FrameError {
   return { message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') };
 }
 
-type DeclarationHeaders = Pick<
-  SubscribeHeaders & DurableHeaders,
-  'isExclusiveQueue' | 'isDeletedWhenUnused' | 'queueType'
->;
+type DeclarationHeaders = Pick<SubscribeHeaders & DurableHeaders, 'isExclusiveQueue' | 'isDeletedWhenUnused'>;
 
 /**
  * The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. Topic subscriptions and
  * temporary queues are always exclusive and deleted with their connection.
  */
 function toQueueDeclaration(asked: DeclarationHeaders, destination: string): QueueDeclaration | null | FrameError {
-  if (asked.queueType === 'stream') return refuseStream();
   const isExclusive = asked.isExclusiveQueue;
   const isAutoDelete = asked.isDeletedWhenUnused === true;
   if (!(isExclusive || isAutoDelete) || !splitComposite(destination).some(isNamedQueue)) return null;
@@ -160,14 +163,6 @@ function toQueueDeclaration(asked: DeclarationHeaders, destination: string): Que
     `${header}:true for ${quoteForError(destination)}`,
     'Use it with one queue: /queue/NAME.',
   );
-}
-
-/** Streams are not supported, because a queue's consumers share its messages instead of each receiving all of them. */
-function refuseStream(): FrameError {
-  const hint =
-    'Use /topic/NAME, also for SEND: every subscriber receives every message. A durable subscription stores messages while its client is disconnected. ' +
-    'To receive earlier messages, set retain for the topic in the configuration, and subscribe with activemq.retroactive:true.';
-  return unsupportedFeature('SUBSCRIBE', 'a stream (x-queue-type:stream)', hint);
 }
 
 type OptionHeaders = Pick<SubscribeHeaders, 'isBrowser' | 'isNoLocal' | 'isRetroactive' | 'pendingMessagesMax'>;

@@ -212,6 +212,8 @@ export function summary(request: Request): string {
       );
       return `commit [${sends.join('; ')}] [${settled.join('; ')}]`;
     }
+    case 'declareStream':
+      return `declareStream ${request.destination}`;
     case 'claim':
       return `claim ${request.clientId}`;
     case 'expireQueue':

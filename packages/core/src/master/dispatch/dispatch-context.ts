@@ -20,6 +20,8 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   readonly inspection: SelectorScan<Queue>;
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
+  /** Neither consumers nor links get the messages of a stream. */
+  isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;
   readonly awaitedLinks: AwaitedLinks;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: Queue, dead: DeadLetters, count: number): void;

@@ -1,5 +1,7 @@
 import { assert, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
+
 import type { MessageFilter } from '../../model/message-filter.ts';
+import type { Queue } from '../../state/queue.ts';
 import type { Advisories } from '../advisories.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
@@ -39,6 +41,8 @@ export interface DispatcherOptions extends Pick<BrokerOptions, 'filterOf' | 'mon
   readonly timers: Timers;
   /** See `Attachments.canDispatch`. */
   readonly canDispatch: (queue: string) => boolean;
+  /** True if the queue is about to be declared as a stream. */
+  readonly isStreamByPolicy?: (queue: string) => boolean;
   /** The consumer may have held a message for longer than its `ack-timeout`. */
   readonly onAckTimeout: (consumer: DispatchConsumer) => void;
   /** The logical broker's time, milliseconds since the epoch. */
@@ -92,6 +96,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     );
     state.messages.directory.watcher = { changed: (queue, event) => this.#onQueueChange(queue, event) };
     state.messages.beginMastershipEpoch();
+  }
+
+  isStream({ name, isStream }: Queue): boolean {
+    return isStream || this.#options.isStreamByPolicy?.(name) === true;
   }
 
   /** Stops listening to the queues. The next mastership resets the holders of messages. */

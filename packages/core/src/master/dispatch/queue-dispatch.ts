@@ -181,7 +181,7 @@ export class QueueDispatch implements QueueListener {
   /** Delivers messages as far as the consumers have capacity. */
   dispatch(): void {
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
-    if (this.#context.awaitedLinks.holds(this.queue.name)) return;
+    if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
     if (this.exclusive.isUnassigned) {
       // Messages that the previous exclusive consumer returns must come first.
       if (this.settling > 0) return;

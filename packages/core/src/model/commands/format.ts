@@ -45,6 +45,8 @@ export const commandType = {
   beginAccounts: 80,
   /** A message whose entry a repair has replaced counts as entered and lost. Needs feature level 5. */
   countLost: 81,
+  /** A change of a stream: see `streamChange`. Needs feature level 5. */
+  streams: 85,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

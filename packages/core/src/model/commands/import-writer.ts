@@ -54,6 +54,11 @@ export class ImportWriter {
     return this.#declare({ kind: 'durable-owner', queue, login }, wallMs);
   }
 
+  /** Declares a stream, like `binding`. */
+  stream(stream: Declaration<'stream'>, wallMs: number): Uint8Array {
+    return this.#declare(stream, wallMs);
+  }
+
   #declare(declaration: Declaration, wallMs: number): Uint8Array {
     this.#out.clear();
     writeBind(this.#out, declaration, wallMs);

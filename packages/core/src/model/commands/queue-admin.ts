@@ -43,7 +43,7 @@ export function writeEnableCopies(out: ByteWriter): void {
   out.byte(commandType.enableCopies);
 }
 
-/** From this entry on, replicas count the messages that enter and leave queues. */
+/** From this entry on, replicas count the messages that enter and leave queues, and keep the `StreamStore`. */
 export function writeBeginAccounts(out: ByteWriter): void {
   out.byte(commandVersion);
   out.byte(commandType.beginAccounts);

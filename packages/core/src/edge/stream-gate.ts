@@ -1,0 +1,125 @@
+import { durableQueueName, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+
+import { requestDeclaration } from '../model/declaration-encoding.ts';
+import type { Declaration } from '../model/declarations.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
+import type { BrokerEffect } from '../model/effects.ts';
+import type { Refusal, Request } from '../model/requests.ts';
+import { findConflict, isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
+import type { EdgeParts } from './edge-parts.ts';
+import { copyRequest } from './edge-session.ts';
+import type { EdgeSession } from './edge-session.ts';
+
+/** Number of the subscriptions that declare a stream. */
+const declaringSubscription = -1;
+/** Token of their request. Sessions number theirs from 1. */
+const declaringToken = -2;
+
+export interface GatedSessions {
+  handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void;
+  /** Refuses the request, and all later messages of the session. */
+  refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void;
+}
+
+interface Gate {
+  /** The request at whose reply the gate opens. */
+  readonly token: number;
+  readonly held: Request[];
+}
+
+/**
+ * Holds back the later requests of a session while it declares a stream or starts to read one. So a SEND does not enter
+ * a queue that cannot become a stream, and a reader gets the messages that its own session sends after the SUBSCRIBE.
+ */
+export class StreamGate {
+  readonly #parts: EdgeParts;
+  readonly #sessions: GatedSessions;
+  readonly #gates = new WeakMap<EdgeSession, Gate>();
+  /** With the refusal of the first held request. */
+  #opened: (readonly [EdgeSession, Refusal | null])[] = [];
+
+  constructor(parts: EdgeParts, sessions: GatedSessions) {
+    this.#parts = parts;
+    this.#sessions = sessions;
+  }
+
+  /** Passes the request on, now or when the gate opens. */
+  pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
+    const gate = session.isGated ? this.#gates.get(session) : undefined;
+    if (gate !== undefined && request.type !== 'confirmClient') return void gate.held.push(copyRequest(request));
+    if (request.type !== 'send' && request.type !== 'subscribe' && request.type !== 'declareStream')
+      return this.#sessions.handle(session, request, effects);
+    const needed = this.#findNeeded(request);
+    if (needed === null) {
+      if (request.type === 'subscribe' && this.#parts.readers.sourcesOf(request) !== null)
+        this.#close(session, { token: request.token, held: [] });
+      this.#sessions.handle(session, request, effects);
+    } else if ('code' in needed) this.#sessions.refuse(session, request.token, needed, effects);
+    else {
+      this.#close(session, { token: declaringToken, held: [copyRequest(request)] });
+      const window = { prefetchMessages: 1, prefetchBytes: 1, window: 0 };
+      const declaring = { ...requestDeclaration(needed), ...window, attributes: null };
+      this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
+    }
+  }
+
+  get hasWork(): boolean {
+    return this.#opened.length > 0;
+  }
+
+  flush(effects: BrokerEffect[]): void {
+    for (const [session, refusal] of this.#opened.splice(0)) {
+      const { held } = this.#gates.get(session)!;
+      session.isGated = false;
+      for (const [i, request] of held.entries()) {
+        if (session.hasEnded) break;
+        if (i === 0 && refusal !== null && 'token' in request)
+          this.#sessions.refuse(session, request.token, refusal, effects);
+        else this.pass(session, request, effects);
+      }
+    }
+  }
+
+  #close(session: EdgeSession, gate: Gate): void {
+    this.#gates.set(session, gate);
+    session.isGated = true;
+    const open = (refusal: Refusal | null): void => {
+      this.#opened.push([session, refusal]);
+      this.#parts.turns.add(this);
+    };
+    session.onReply = (token, refusal) => {
+      if (token !== gate.token) return true;
+      session.onReply = null;
+      if (token !== declaringToken) open(null);
+      else if (refusal !== null) open(refusal);
+      // This node must know the declaration, too.
+      else this.#parts.localCopies.whenSynced(() => open(null));
+      return token !== declaringToken;
+    };
+  }
+
+  /** Returns a declaration that the request needs and the state lacks, or why it conflicts with the state. */
+  #findNeeded(request: StreamRequest): Declaration<'stream'> | Refusal | null {
+    const { state, options } = this.#parts;
+    const { destination, stream } = request;
+    const isSubscribe = request.type === 'subscribe';
+    if (stream === undefined) {
+      const isNew =
+        isSubscribe && isStreamByPolicy(options, destination) && !state.messages.streams.isDeclared(destination);
+      return isNew && this.#parts.readers.sourcesOf(request)?.length === 1 ? policyStream(destination) : null;
+    }
+    const durableName = isSubscribe ? (request.options?.durableName ?? null) : null;
+    const topic = durableName === null ? '' : destination;
+    for (const queue of durableName === null ? splitComposite(destination) : [durableQueueName(durableName)]) {
+      if (durableName === null && !isNamedQueue(queue)) continue;
+      const existing = state.declarations.streamOf(queue);
+      if (existing === undefined || (topic !== '' && state.declarations.get(queue) === undefined))
+        return { kind: 'stream', queue, ...stream, isByPolicy: false, topic: topic || (virtualTopicOf(queue) ?? '') };
+      const conflict = findConflict(options, existing, stream);
+      if (conflict !== null) return conflict;
+    }
+    return null;
+  }
+}
+
+type StreamRequest = Extract<Request, { type: 'send' | 'subscribe' | 'declareStream' }>;

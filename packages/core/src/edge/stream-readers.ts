@@ -1,0 +1,271 @@
+import {
+  durableQueueName,
+  isAdvisoryTopic,
+  isDurableQueue,
+  isNamedTopic,
+  isTopic,
+  isVirtualTopicQueue,
+  topicOfRetained,
+} from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
+
+import { retainsMessages } from '../model/destination-policy.ts';
+import { isComposite, splitComposite } from '../model/destinations/composite.ts';
+import { DestinationIndex } from '../model/destinations/destination-index.ts';
+import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
+import type { BrokerEffect } from '../model/effects.ts';
+import { hasFeature } from '../model/features.ts';
+import { streamRefusal, streamsUnavailable } from '../model/refusals.ts';
+import type { Refusal } from '../model/requests.ts';
+import type { SubscriptionDetails } from '../model/status.ts';
+import { isStreamByPolicy } from '../model/stream-rules.ts';
+import type { StreamWatcher } from '../state/stream-store.ts';
+import type { EdgeContext } from './edge-context.ts';
+import type { EdgeSession, SessionSubscribeRequest } from './edge-session.ts';
+import type { LocalCopySubscription } from './local-copy-subscription.ts';
+import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
+import type { ProposalStream } from './proposal-stream.ts';
+import type { QueueSubscriptions } from './queue-subscriptions.ts';
+import { StreamCursor } from './stream-cursor.ts';
+
+/** A cursor that follows the changes of its streams, and the subscription that it feeds. */
+interface Reader {
+  readonly cursor: StreamCursor;
+  readonly subscription: LocalCopySubscription;
+  /** Null: it replays the retained messages to a retroactive subscriber. */
+  readonly request: SessionSubscribeRequest | null;
+  /** True once its request is answered. */
+  isStarted: boolean;
+}
+
+export interface StreamReaderPorts extends EdgeContext {
+  readonly localCopies: LocalCopySubscriptions;
+  readonly stream: ProposalStream;
+  readonly consumers: QueueSubscriptions;
+}
+
+/** Steps of this cost take as long as one delivery. */
+const deliveryCost = 20;
+
+/** The readers of streams among this node's sessions. They need the master only to catch up when they start. */
+export class StreamReaders implements StreamWatcher {
+  /** Ends a session with an ERROR. */
+  onBroken: (session: SessionId, message: string, effects: BrokerEffect[]) => void = () => {};
+  readonly #ports: StreamReaderPorts;
+  readonly #readers = new Map<LocalCopySubscription, Reader>();
+  readonly #ofTopics = new DestinationIndex<Reader>();
+  readonly #ofQueues = new Map<string, Set<Reader>>();
+  readonly #grown = new Set<string>();
+  readonly #shrunk = new Set<string>();
+  /** Queues whose consumers and readers are checked; null: all are. */
+  #changed: Set<string> | null = new Set();
+  /** Unfinished work of readers. `wait`: the node must apply more. */
+  readonly #tasks = new Map<Reader, Generator<number | 'wait', void>>();
+  #effects: BrokerEffect[] = [];
+
+  constructor(ports: StreamReaderPorts) {
+    this.#ports = ports;
+    ports.state.messages.streams.watcher = this;
+  }
+
+  /** Returns what the request reads: one queue, or topics. Null: it is an ordinary subscription, as far as this node knows. */
+  sourcesOf({ destination, options, stream }: SessionSubscribeRequest): readonly string[] | null {
+    if (options?.browser === true) return null;
+    const queue = options?.durableName ? durableQueueName(options.durableName) : destination;
+    const isAsked = options?.start !== undefined || stream !== undefined;
+    const isOne = !isComposite(queue) && (!hasWildcard(queue) || isVirtualTopicQueue(queue));
+    return isAsked || (isOne && this.isStream(queue)) ? splitComposite(queue) : null;
+  }
+
+  /** True if the queue is a stream, or becomes one because of its policy. */
+  isStream(queue: string): boolean {
+    return this.#ports.state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#ports.options, queue);
+  }
+
+  /** Adds a reader. Its request is answered when the node has caught up and has found the first offset. */
+  subscribe(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): LocalCopySubscription {
+    const { localCopies } = this.#ports;
+    const cursor = new StreamCursor(this.#ports, sources);
+    const subscription = localCopies.add(session, null, request, cursor, () => {});
+    const reader = { cursor, subscription, request, isStarted: false };
+    localCopies.whenSynced(() => {
+      if (subscription.isGone) return;
+      this.#add(reader);
+      this.#begin(reader, this.#start(reader, request));
+    });
+    return subscription;
+  }
+
+  /** Tells the cursor of a retroactive subscriber about changes. */
+  follow(cursor: StreamCursor, subscription: LocalCopySubscription): void {
+    this.#add({ cursor, subscription, request: null, isStarted: true });
+  }
+
+  /** Has no effect for other subscriptions. */
+  remove(subscription: LocalCopySubscription): void {
+    const reader = this.#readers.get(subscription);
+    if (reader === undefined) return;
+    this.#readers.delete(subscription);
+    this.#tasks.delete(reader);
+    for (const source of reader.cursor.sources) {
+      if (isTopic(source)) this.#ofTopics.delete(source, reader);
+      else if (this.#ofQueues.get(source)?.delete(reader) && this.#ofQueues.get(source)!.size === 0)
+        this.#ofQueues.delete(source);
+    }
+  }
+
+  onGrown(queue: string): void {
+    if (this.#readers.size > 0) this.#note(this.#grown, queue);
+  }
+
+  onShrunk(queue: string): void {
+    if (this.#readers.size > 0) this.#note(this.#shrunk, queue);
+  }
+
+  onChanged(queue: string): void {
+    if (this.#changed !== null) this.#note(this.#changed, queue);
+  }
+
+  /** The policies have changed. */
+  checkAll(): void {
+    this.#changed = null;
+    this.#ports.turns.add(this);
+  }
+
+  /** A snapshot has replaced the state. */
+  handleRestored(): void {
+    this.#ports.state.messages.streams.watcher = this;
+    for (const reader of this.#readers.values()) {
+      const { cursor, request, isStarted } = reader;
+      cursor.isReady = false;
+      this.#begin(reader, isStarted ? cursor.resume() : this.#start(reader, request!));
+    }
+    this.checkAll();
+  }
+
+  get hasWork(): boolean {
+    return this.#grown.size + this.#shrunk.size + this.#tasks.size > 0 || this.#changed?.size !== 0;
+  }
+
+  /** Runs before the subscriptions are served, so that no cursor passes a change that it does not know. */
+  flush(effects: BrokerEffect[]): void {
+    const { localCopies, turnBudget } = this.#ports;
+    this.#effects = effects;
+    for (const queue of this.#shrunk) for (const { cursor } of this.#readersOf(queue)) cursor.handleShrunk(queue);
+    for (const queue of this.#grown) {
+      for (const { cursor, subscription } of this.#readersOf(queue)) {
+        cursor.handleGrown(queue);
+        localCopies.wake(subscription);
+      }
+    }
+    this.#shrunk.clear();
+    this.#grown.clear();
+    if (this.#changed?.size !== 0) this.#checkChanged();
+    for (const [reader, steps] of this.#tasks) {
+      if (turnBudget.isSpent) return;
+      let step = steps.next();
+      for (; typeof step.value === 'number' && !turnBudget.isSpent; step = steps.next())
+        turnBudget.spend(step.value / deliveryCost);
+      if (step.done !== true) continue;
+      this.#tasks.delete(reader);
+      localCopies.wake(reader.subscription);
+    }
+  }
+
+  /** Describes the readers of that stream or pattern; null: all. A topic's stream has the readers of the topic. */
+  *describe(destination: string | null): Generator<SubscriptionDetails, void> {
+    const named = destination === null ? [] : this.#readersOf(destination);
+    const readers = new Set(named);
+    for (const reader of this.#readers.values())
+      if (destination === null || reader.request?.destination === destination) readers.add(reader);
+    for (const { cursor, subscription: one, request, isStarted } of readers) {
+      if (request === null || !isStarted) continue;
+      const about = { session: one.session.id, destination: request.destination, subscription: one.subscription };
+      const waiting = { waitingMessages: cursor.lag, waitingBytes: 0, droppedMessages: 0 };
+      yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
+    }
+  }
+
+  #note(queues: Set<string>, queue: string): void {
+    if (queues.size === 0) this.#ports.turns.add(this);
+    queues.add(queue);
+  }
+
+  #readersOf(queue: string): Iterable<Reader> {
+    const topic = topicOfRetained(queue);
+    return (topic === null ? this.#ofQueues.get(queue) : this.#ofTopics.find(topic)) ?? [];
+  }
+
+  #add(reader: Reader): void {
+    this.#readers.set(reader.subscription, reader);
+    for (const source of reader.cursor.sources) {
+      if (isTopic(source)) this.#ofTopics.add(source, reader);
+      else this.#ofQueues.set(source, (this.#ofQueues.get(source) ?? new Set<Reader>()).add(reader));
+    }
+  }
+
+  #begin(reader: Reader, steps: Generator<number | 'wait', void>): void {
+    this.#tasks.set(reader, steps);
+    this.#ports.turns.add(this);
+  }
+
+  *#start(reader: Reader, request: SessionSubscribeRequest): Generator<number | 'wait', void> {
+    const { cursor, subscription } = reader;
+    const { session } = subscription;
+    const ports = this.#ports;
+    while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
+    const start = request.options?.start ?? 'next';
+    const isBeyond = (): boolean =>
+      typeof start === 'object' && 'offset' in start && start.offset > ports.state.applied + 1;
+    if (isBeyond() && ports.stream.epoch !== 0) {
+      // The master that has answered may be deposed. A command through the log shows where it really ends.
+      const number = ports.stream.settle([], [], false);
+      while ((ports.state.streams.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
+    }
+    const refusal = this.#refusalOf(cursor);
+    if (refusal !== null) {
+      this.remove(subscription);
+      return session.reply(request.token, refusal, this.#effects);
+    }
+    yield* isBeyond() ? cursor.seek('first', true) : cursor.seek(start, false);
+    reader.isStarted = true;
+    session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap });
+  }
+
+  #refusalOf({ sources }: StreamCursor): Refusal | null {
+    const { state, options } = this.#ports;
+    if (!state.messages.streams.isEnabled) return streamsUnavailable(sources[0]!);
+    for (const source of sources) {
+      if (isTopic(source)) {
+        const pattern = hasWildcard(source) ? DestinationPattern.parse(source) : undefined;
+        const isRetained =
+          retainsMessages(options.policyOf(source)) || options.retainedTopics().some((one) => pattern?.overlaps(one));
+        if (!isRetained || !isNamedTopic(source) || isAdvisoryTopic(source))
+          return streamRefusal(source, 'the topic retains nothing: x-stream-offset needs retainFor in its policy');
+      } else if (isDurableQueue(source) && !state.messages.streams.isDeclared(source))
+        return streamRefusal(source, 'a durable subscription has no offsets: leave out x-stream-offset');
+      else if (!state.messages.streams.isDeclared(source))
+        return streamRefusal(source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
+    }
+    return null;
+  }
+
+  /** Ends the readers of former streams and the consumers of former queues, which would wait for ever. */
+  #checkChanged(): void {
+    const changed = this.#changed;
+    this.#changed = new Set();
+    const readers =
+      changed === null ? this.#readers.values() : [...changed].flatMap((one) => [...this.#readersOf(one)]);
+    for (const { cursor, subscription, request, isStarted } of readers) {
+      if (request === null || !isStarted || this.#refusalOf(cursor) === null) continue;
+      const message = `${request.destination} is no stream any more: it was deleted, or its policy has changed`;
+      this.onBroken(subscription.session.id, message, this.#effects);
+    }
+    if (changed !== null && ![...changed].some((queue) => this.isStream(queue))) return;
+    for (const consumer of this.#ports.consumers.openOf((queue) => this.isStream(queue))) {
+      const { session, destination, parent } = consumer;
+      if (parent !== null && !parent.names.has(destination)) continue;
+      this.onBroken(session.id, `${destination} has become a stream: subscribe again to read it`, this.#effects);
+    }
+  }
+}

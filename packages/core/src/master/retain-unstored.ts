@@ -1,0 +1,27 @@
+import { isNamedTopic, retainedQueueName } from '@lockstep/kernel';
+
+import { enqueueCommand } from '../model/commands/encoder.ts';
+import { retainsMessages } from '../model/destination-policy.ts';
+import { encodeNotedRoute } from '../model/destinations/topic-route.ts';
+import type { NewMessage } from '../model/requests.ts';
+import type { MasterContext } from './master-context.ts';
+
+/** Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. */
+export function retainUnstored(
+  { options, router, limits, proposer, changes, state }: MasterContext,
+  topic: string,
+  timestampMs: number,
+  message: NewMessage,
+): void {
+  if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic)) || !router.applyRetention(topic)) return;
+  const queue = retainedQueueName(topic);
+  // If the empty stream is being deleted, it is needed again.
+  if (changes.isInFlight(queue) && state.declarations.get(queue) !== undefined)
+    changes.declare({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
+  const size = message.headerBlock.length + message.body.length;
+  // A command for the topic itself would send the message to other brokers again.
+  const isStored =
+    limits.refusalOfReceived({ destination: queue, size }) === null &&
+    proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
+  if (!isStored) options.onTopicDrop(topic, 'queue-full', queue);
+}

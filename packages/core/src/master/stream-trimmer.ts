@@ -1,0 +1,161 @@
+import { isRetainedQueue } from '@lockstep/kernel';
+
+import { ByteWriter } from '../model/commands/byte-writer.ts';
+import { writeTrim } from '../model/commands/streams.ts';
+import { streamKey } from '../model/declaration-encoding.ts';
+import { isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
+import type { Queue } from '../state/queue.ts';
+import type { MasterContext } from './master-context.ts';
+import { settlementWaitMs } from './proposer.ts';
+
+const passIntervalMs = 1000;
+const pauseMs = 2;
+/** Queues that a pass examines before it pauses. */
+const examinedPerRun = 1000;
+/** Messages in one command, and messages and queues in one proposal. */
+const removedAtOnceMax = 4000;
+const proposedAtOnceMax = 16_000;
+
+/**
+ * Keeps streams within their limits, wherever their messages came from. It examines a stream when it has grown, and all
+ * of them in a pass each second. The pass also deletes the empty streams of topics, and makes the declarations of
+ * streams follow the policies.
+ */
+export class StreamTrimmer {
+  readonly #context: MasterContext;
+  readonly #due = new Set<Queue>();
+  /** Position of the last proposed command. */
+  #through = 0;
+  #isTimerSet = false;
+  /** Topics' streams that the last pass has found empty. */
+  #empty = new Set<string>();
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    context.state.messages.streams.onAdded = (queue) => this.#examineSoon(queue);
+  }
+
+  close(): void {
+    this.#context.state.messages.streams.onAdded = null;
+  }
+
+  /** See `ReplicatedState.onRareChange`. */
+  get hasWork(): boolean {
+    return this.#due.size > 0 || (!this.#isTimerSet && this.#mayHaveStreams);
+  }
+
+  get #mayHaveStreams(): boolean {
+    return this.#context.state.declarations.size > 0 || this.#context.options.hasStreamPolicies();
+  }
+
+  flush(): void {
+    if (!this.#isTimerSet && this.#mayHaveStreams) {
+      this.#isTimerSet = true;
+      this.#context.timers.afterAligned(passIntervalMs, () => this.#run(this.#pass()));
+    }
+    if (this.#due.size > 0 && this.#context.state.applied >= this.#through) this.#trimDue();
+  }
+
+  #examineSoon(queue: Queue): void {
+    if (this.#due.size === 0) this.#context.turns.add(this);
+    this.#due.add(queue);
+  }
+
+  #run(steps: Iterator<void>): void {
+    for (let i = 0; i < examinedPerRun; i++) {
+      if (steps.next().done !== true) continue;
+      this.#isTimerSet = false;
+      return this.#context.turns.add(this);
+    }
+    this.#context.timers.after(pauseMs, () => this.#run(steps));
+  }
+
+  *#pass(): Generator<void, void> {
+    const { state, options, changes } = this.#context;
+    const { streams } = state.messages;
+    for (const queue of streams.filled) {
+      if (this.#findExcess(queue, 1) !== null) this.#examineSoon(queue);
+      yield;
+    }
+    if (!streams.isEnabled) return;
+    const wasEmpty = this.#empty;
+    this.#empty = new Set();
+    for (const stored of state.declarations.all()) {
+      const { kind, key, queue } = stored;
+      if (kind === 'stream' && stored.isByPolicy) {
+        if (!isStreamByPolicy(options, queue) && !changes.isInFlight(key)) changes.remove(stored);
+      } else if (kind === 'binding' && isRetainedQueue(queue) && !state.queues.get(queue)?.list.length) {
+        if (!wasEmpty.has(queue)) this.#empty.add(queue);
+        else if (!changes.isInFlight(key)) changes.removeIfEmpty(stored);
+      }
+      yield;
+    }
+    for (const { name, list, isStream } of options.hasStreamPolicies() ? state.queues.values() : []) {
+      const isNew = !isStream && list.length > 0 && isStreamByPolicy(options, name);
+      if (isNew && !changes.isInFlight(streamKey(name))) changes.declare(policyStream(name));
+      yield;
+    }
+  }
+
+  #trimDue(): void {
+    const { state, names, proposer, settlements } = this.#context;
+    const commands: Uint8Array[] = [];
+    let cost = 0;
+    for (const queue of [...this.#takeDue()]) {
+      const excess = cost < proposedAtOnceMax ? this.#findExcess(queue, removedAtOnceMax) : undefined;
+      if (excess !== null) this.#due.add(queue);
+      if (!excess) continue;
+      const { positions, reason } = excess;
+      cost += positions.length;
+      if (!state.messages.streams.isEnabled) {
+        if (settlements.propose(queue.name, positions, reason)) this.#through = proposer.position;
+        continue;
+      }
+      const out = new ByteWriter(0);
+      writeTrim(out, names.bytesOf(queue.name), positions.at(-1)!, reason);
+      commands.push(out.view(0, out.length));
+    }
+    // A small change shares the disk write of the next message.
+    const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
+    if (commands.length > 0 && proposer.propose(commands, waitMs) !== null) this.#through = proposer.position;
+    // The rest of a long list needs a turn, too.
+    else if (this.#due.size > 0) this.#context.timers.after(passIntervalMs / 10, () => {});
+  }
+
+  *#takeDue(): Generator<Queue, void> {
+    let count = 0;
+    for (const queue of this.#due) {
+      if (count++ === examinedPerRun) return;
+      this.#due.delete(queue);
+      yield queue;
+    }
+  }
+
+  /** Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest fits every size. */
+  #findExcess(queue: Queue, max: number): { positions: number[]; reason: 'expired' | 'displaced' } | null {
+    const { name, list } = queue;
+    if (!queue.isStream || !list.findFrom(0)) return null;
+    const { retained, retainedMs, retainedBytes } = this.#context.options.policyOf(name);
+    const newer = retainedMs === 0 ? 0 : this.#firstNewer(name, list.position, retainedMs);
+    const isOld = list.position < newer;
+    let [messages, bytes] = [list.length, queue.bytes];
+    const isTooLong = (): boolean =>
+      messages > (retained || Infinity) || (bytes > (retainedBytes || Infinity) && messages > 1);
+    const positions: number[] = [];
+    while (positions.length < max && (isOld ? list.position < newer : isTooLong())) {
+      positions.push(list.position);
+      messages--;
+      bytes -= list.size;
+      if (!list.findFrom(list.position + 1)) break;
+    }
+    return positions.length === 0 ? null : { positions, reason: isOld ? 'expired' : 'displaced' };
+  }
+
+  #firstNewer(queue: string, from: number, ageMs: number): number {
+    const { times, adopted } = this.#context.state.messages.streams;
+    const nowMs = this.#context.now();
+    const { through = 0, timeMs = 0 } = adopted.get(queue) ?? {};
+    if (from > through) return times.firstNewer(from, nowMs - ageMs, nowMs);
+    return timeMs <= nowMs - ageMs ? through + 1 : from;
+  }
+}

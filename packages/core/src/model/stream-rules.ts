@@ -1,0 +1,39 @@
+import { isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+
+import type { Declaration, StreamLimits } from './declarations.ts';
+import { hasFeature } from './features.ts';
+import type { BrokerOptions } from './options.ts';
+import { streamRefusal } from './refusals.ts';
+import type { Refusal } from './requests.ts';
+
+/** True if the policy makes this queue a stream. */
+export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean {
+  if (!options.hasStreamPolicies() || !isNamedQueue(queue)) return false;
+  return options.policyOf(queue).isStream && hasFeature(options, 'streams');
+}
+
+/** The declaration of a stream that only its policy asks for. */
+export function policyStream(queue: string): Declaration<'stream'> {
+  return { kind: 'stream', queue, ageMs: 0, bytesMax: 0, isByPolicy: true, topic: virtualTopicOf(queue) ?? '' };
+}
+
+/** Returns why a client's declaration does not fit the existing stream; null: it does. Limits that it omits always fit. */
+export function findConflict(
+  options: BrokerOptions,
+  existing: Declaration<'stream'>,
+  { ageMs, bytesMax }: StreamLimits,
+): Refusal | null {
+  const isSameAge = ageMs === 0 || ageMs === existing.ageMs;
+  const isSameSize = bytesMax === 0 || bytesMax === existing.bytesMax;
+  if (isSameAge && isSameSize) return null;
+  // A stream without a declared limit has only that of its policy, which would take precedence anyway.
+  const { retainedMs, retainedBytes } = options.policyOf(existing.queue);
+  const differs = (header: string, value: number, unit: string): Refusal =>
+    streamRefusal(
+      existing.queue,
+      `${header} differs from the stream's (${value === 0 ? 'none' : value + unit}): omit it`,
+    );
+  if (!isSameAge && (existing.ageMs > 0 || retainedMs === 0)) return differs('x-max-age', existing.ageMs / 1000, 's');
+  const isSizeFixed = existing.bytesMax > 0 || retainedBytes === 0;
+  return !isSameSize && isSizeFixed ? differs('x-max-length-bytes', existing.bytesMax, '') : null;
+}

@@ -1,0 +1,58 @@
+import type { Queue } from './queue.ts';
+
+/** Orders queues by the position of their next message. It has each queue once. */
+export class QueueMerge {
+  /** A binary heap, lowest position first. */
+  readonly #heap: { readonly queue: string; position: number }[] = [];
+  readonly #members = new Set<string>();
+
+  /** Has no effect if the queue is there. `position` must not be above that of its next message. */
+  add(queue: string, position: number): void {
+    if (this.#members.has(queue)) return;
+    this.#members.add(queue);
+    const heap = this.#heap;
+    const added = { queue, position };
+    let at = heap.length;
+    for (let parent = (at - 1) >> 1; at > 0 && heap[parent]!.position > position; parent = (at - 1) >> 1) {
+      heap[at] = heap[parent]!;
+      at = parent;
+    }
+    heap[at] = added;
+  }
+
+  get queues(): ReadonlySet<string> {
+    return this.#members;
+  }
+
+  /**
+   * One step of the search for the first message at or after `fromOf` its queue. Returns the queue whose list has found it; `again`:
+   * it takes another step; null: there is none.
+   */
+  step(queues: ReadonlyMap<string, Queue>, fromOf: (queue: string) => number): Queue | 'again' | null {
+    const heap = this.#heap;
+    const first = heap[0];
+    if (first === undefined) return null;
+    const queue = queues.get(first.queue);
+    if (queue?.list.findFrom(fromOf(first.queue)) !== true) {
+      this.#members.delete(first.queue);
+      const last = heap.pop()!;
+      if (heap.length === 0) return null;
+      heap[0] = last;
+    } else first.position = queue.list.position;
+    this.#sink();
+    return heap[0] === first ? queue! : 'again';
+  }
+
+  #sink(): void {
+    const heap = this.#heap;
+    const sinking = heap[0]!;
+    let at = 0;
+    for (let child = 1; child < heap.length; child = at * 2 + 1) {
+      if (child + 1 < heap.length && heap[child + 1]!.position < heap[child]!.position) child++;
+      if (heap[child]!.position >= sinking.position) break;
+      heap[at] = heap[child]!;
+      at = child;
+    }
+    heap[at] = sinking;
+  }
+}

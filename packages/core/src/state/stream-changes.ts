@@ -1,0 +1,67 @@
+import type { LeaveReason } from '../model/queue-account.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+
+/** Has no effect the second time. */
+export function beginStreams({ messages, copies, applied }: ReplicatedState): void {
+  const { streams } = messages;
+  if (streams.isEnabled) return;
+  streams.isEnabled = copies.isEnabled = true;
+  streams.end = applied;
+  // Nobody has noted what these topics removed so far.
+  for (const { name, list } of [...streams.filled].toSorted((one, other) => (one.name < other.name ? -1 : 1)))
+    if (list.findFrom(0)) streams.noteRemoved(name, list.position - 1);
+}
+
+/** Makes the queue a stream, with the messages that it has. */
+export function addStream(state: ReplicatedState, name: string, timeMs: number): void {
+  const { streams } = state.messages;
+  beginStreams(state);
+  streams.declared.add(name);
+  streams.watcher?.onChanged(name);
+  const queue = state.queues.get(name);
+  if (queue === undefined || queue.isStream) return;
+  queue.isStream = true;
+  if (queue.list.length === 0) return;
+  streams.count(queue, queue.list.length, queue.bytes);
+  streams.adopted.set(name, { through: (streams.end = state.applied), timeMs });
+}
+
+/** Makes the stream an ordinary queue, which keeps its messages. */
+export function removeStream(state: ReplicatedState, name: string): void {
+  const { streams } = state.messages;
+  const queue = state.queues.get(name);
+  streams.declared.delete(name);
+  // Consumers may take what is left.
+  if (queue !== undefined && queue.list.length > 0) streams.noteRemoved(name, queue.list.lastPosition);
+  streams.forget(name);
+  streams.watcher?.onChanged(name);
+  if (queue === undefined) return;
+  queue.isStream = false;
+  if (queue.list.length > 0) streams.count(queue, -queue.list.length, -queue.bytes);
+  queue.listener?.onResumed();
+}
+
+/** The topic no longer retains messages, so readers miss the next ones. */
+export function endRetention({ messages: { streams }, applied }: ReplicatedState, queue: string): void {
+  streams.advance(applied, null);
+  streams.noteRemoved(queue, applied);
+  streams.forget(queue);
+  streams.watcher?.onChanged(queue);
+}
+
+/** Removes the messages up to that position. */
+export function trimStream(
+  { queues, messages }: ReplicatedState,
+  name: string,
+  through: number,
+  reason: LeaveReason,
+): void {
+  const queue = queues.get(name);
+  if (queue?.isStream !== true) return;
+  let last = 0;
+  while (queue.list.findFrom(last + 1) && queue.list.position <= through) {
+    last = queue.list.position;
+    messages.dropFound(queue, reason);
+  }
+  if (last > 0) messages.streams.noteRemoved(name, last);
+}

@@ -1,0 +1,87 @@
+/** The table is thinned when it has this many ranges. */
+const rangesMax = 32_768;
+/** Thinning leaves ranges of at most this fraction of their age. */
+const precision = 1 / 1024;
+/** A message that is older than its predecessors by more than this begins a range: it is imported, or a clock was set. */
+const lagSecondsMax = 60;
+
+/**
+ * Maps times to log positions, for all streams together. It divides the log into ranges, at first one for each second
+ * with messages, and knows the latest timestamp in each. Part of the replicated state.
+ */
+export class StreamTimes {
+  /** The first position of each range, rising. The first range begins at 0. */
+  #positions: number[] = [];
+  /** The latest timestamp of each range, in whole seconds since the epoch. */
+  #seconds: number[] = [];
+
+  /** Notes a message. Its position is above all earlier ones. */
+  note(position: number, timestampMs: number): void {
+    const second = Math.floor(timestampMs / 1000);
+    const last = this.#seconds[this.#seconds.length - 1];
+    if (last !== undefined && second <= last && second >= last - lagSecondsMax) return;
+    this.restore(last === undefined ? 0 : position, second);
+    if (this.#seconds.length >= rangesMax) this.#thin(second);
+  }
+
+  /** Adds a range of a snapshot. */
+  restore(position: number, second: number): void {
+    this.#positions.push(position);
+    this.#seconds.push(second);
+  }
+
+  capture(): readonly [positions: readonly number[], seconds: readonly number[]] {
+    return [this.#positions.slice(), this.#seconds.slice()];
+  }
+
+  /** Returns a position below which all messages are older than that second; Infinity: all are. */
+  positionAt(second: number): number {
+    return this.#positions[this.#seconds.findIndex((latest) => latest >= second)] ?? Infinity;
+  }
+
+  /** Returns the approximate time of the message, in milliseconds since the epoch; null: it is unknown. */
+  timeOf(position: number): number | null {
+    const second = this.#seconds[this.#rangeOf(position)];
+    return second === undefined ? null : second * 1000;
+  }
+
+  /** Returns the first position from `from` on whose message may be newer than `limitMs`; Infinity: none is. */
+  firstNewer(from: number, limitMs: number, nowMs: number): number {
+    const seconds = this.#seconds;
+    if (seconds.length === 0) return from;
+    let newer = from;
+    for (let i = this.#rangeOf(from); i < seconds.length; i++) {
+      const endMs = (seconds[i]! + 1) * 1000;
+      if (endMs <= limitMs) newer = this.#positions[i + 1] ?? Infinity;
+      // A range that a wrong clock has put into the future is as old as the next one.
+      else if (endMs <= nowMs + lagSecondsMax * 1000) break;
+    }
+    return newer;
+  }
+
+  #rangeOf(position: number): number {
+    let [low, high] = [0, this.#positions.length - 1];
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (this.#positions[middle]! <= position) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  /** Joins ranges. If times go back and forth, it takes less precision to make room. */
+  #thin(nowSecond: number): void {
+    for (let fraction = precision; this.#seconds.length > rangesMax * 0.75; fraction *= 2) {
+      const [positions, seconds] = [this.#positions, this.#seconds];
+      [this.#positions, this.#seconds] = [[], []];
+      let earliest = -Infinity;
+      for (const [i, second] of seconds.entries()) {
+        const last = this.#seconds.length - 1;
+        const latest = Math.max(second, this.#seconds[last] ?? 0);
+        earliest = Math.min(earliest, second);
+        if (latest - earliest <= (Math.abs(nowSecond - latest) + 1) * fraction) this.#seconds[last] = latest;
+        else this.restore(positions[i]!, (earliest = second));
+      }
+    }
+  }
+}

@@ -1,0 +1,22 @@
+import { isComposite } from '@lockstep/core';
+import type { Declaration } from '@lockstep/core';
+import { hasBareName, isDurableQueue, isNamedQueue } from '@lockstep/kernel';
+
+export type ExportedStream = Declaration<'stream'>;
+
+export function streamLine({ queue, ageMs, bytesMax, isByPolicy }: ExportedStream): string {
+  return JSON.stringify({ lockstep: 'stream', queue, ageMs, bytesMax, isByPolicy });
+}
+
+/** Null: the fields are invalid. A stream of topics has its binding in a line of its own. */
+export function parseStream({
+  queue,
+  ageMs,
+  bytesMax,
+  isByPolicy,
+}: Readonly<Record<string, unknown>>): ExportedStream | null {
+  const isLimit = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
+  if (typeof queue !== 'string' || !(isNamedQueue(queue) || isDurableQueue(queue)) || !hasBareName(queue)) return null;
+  if (isComposite(queue) || !isLimit(ageMs) || !isLimit(bytesMax) || typeof isByPolicy !== 'boolean') return null;
+  return { kind: 'stream', queue, ageMs, bytesMax, isByPolicy, topic: '' };
+}
