@@ -189,7 +189,7 @@ export function findDifference(cluster: SimCluster): string | null {
     if (!members.some((id) => id === name)) continue;
     cluster.start(member);
     if (node === null) return `node ${name} does not run`;
-    const [queue] = node.queues().filter(({ name, depth }) => depth > 0 && !name.startsWith('/retained/'));
+    const [queue] = node.queues().filter(({ stream, depth }) => depth > 0 && stream === undefined);
     if (queue !== undefined) return `node ${name} still has ${queue.depth} messages in ${queue.name}`;
     if (!witness) positions.add(node.applied);
     else if (member.view?.raft.commitIndex !== cluster.committed)

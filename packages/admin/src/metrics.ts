@@ -209,6 +209,9 @@ function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): voi
     '1 for a queue that an operator has paused; other queues are omitted.',
     (queue) => queue.paused || null,
   );
+  add('oldest_timestamp_seconds', 'Approximate time of the oldest message of a stream.', ({ stream }) =>
+    stream?.oldestMs ? stream.oldestMs / 1000 : null,
+  );
 }
 
 /** All nodes have the same counts. A queue has series only for the reasons that it has used. */

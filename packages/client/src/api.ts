@@ -96,6 +96,12 @@ export interface SubscribeOptions {
    * `auto`.
    */
   readonly prefetch?: number | null;
+  /**
+   * Reads a stream, or the retained messages of topics, from there: an offset, a time, or one of the words. After a
+   * fail-over, a reader continues behind the last message that the program has got. A message with the header `gap`
+   * follows messages that the stream has removed.
+   */
+  readonly from?: 'first' | 'last' | 'next' | number | Date;
   /** Further headers of SUBSCRIBE, such as `selector`. */
   readonly headers?: HeaderValues;
   /**

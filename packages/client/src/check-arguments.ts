@@ -38,7 +38,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
   tls: { ca: true, cert: true, key: true },
   send: { headers: true, duplicateId: true, signal: true, receipt: true },
   sendAll: { window: true, signal: true },
-  subscribe: { ack: true, prefetch: true, headers: true, signal: true },
+  subscribe: { ack: true, prefetch: true, from: true, headers: true, signal: true },
   nack: { requeue: true, headers: true },
 };
 

@@ -1,13 +1,15 @@
+import type { Frame } from '@lockstep/stomp-server/codec';
+
 import { checkDestination, checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
-import { toHeaderList } from './incoming-message.ts';
+import { readOffset, toHeaderList } from './incoming-message.ts';
 import { MessageStream } from './message-stream.ts';
 import { abortable, checkNotAborted, onAbort } from './abort.ts';
 import type { ClientSubscription, SubscribeOptions } from './api.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
-import type { ClientRequest } from './request-queue.ts';
+import type { ClientRequest, OutgoingFrame } from './request-queue.ts';
 
 interface ActiveSubscription {
   readonly stream: MessageStream;
@@ -21,6 +23,7 @@ interface ActiveSubscription {
 }
 
 const PREFETCH = 100;
+const OFFSET = 'x-stream-offset';
 /**
  * Reading stops at this estimate of the memory for messages that the program has not read, and goes on at half of it.
  */
@@ -61,7 +64,15 @@ export class ClientSubscriptions {
       unsubscribe: () => this.#remove(id),
     });
     const headers = subscribeHeaders(id, destination, options);
-    const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true } as const;
+    // RabbitMQ's RECEIPT does not tell that the queue is a stream.
+    stream.isReader = headers.some(([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'));
+    const onReceipt = (receipt: Frame): void => {
+      const offset = readOffset(receipt);
+      stream.isReader ||= offset !== null;
+      // The same request leads to the same gap again, which the program has yet to see.
+      if (receipt.header('gap') !== 'true') stream.nextOffset ??= offset;
+    };
+    const request = { frames: [{ command: 'SUBSCRIBE', headers }], isRepeatable: true, onReceipt } as const;
     const stopListening = onAbort(signal, () => stream.stop());
     const subscription = { stream, request, stopListening, isEstablished: false, isCancelled: false };
     this.#active.set(id, subscription);
@@ -91,7 +102,7 @@ export class ClientSubscriptions {
   renew(add: (request: ClientRequest) => Promise<void>): void {
     for (const [id, { stream, request, isEstablished }] of this.#active) {
       if (!isEstablished) continue;
-      add({ ...request, isRepeatable: false }).catch((error: unknown) => {
+      add({ ...request, frames: request.frames.map((frame) => resumeAt(frame, stream.nextOffset)), isRepeatable: false }).catch((error: unknown) => {
         if (!(error instanceof StompClientError) || error.code !== 'refused') return;
         this.#forget(id);
         stream.finish(error);
@@ -161,6 +172,21 @@ function subscribeHeaders(id: string, destination: string, options: SubscribeOpt
     ['destination', destination],
     ['ack', ack],
     ...limits.map((name) => [name, String(prefetch)] as const),
+    ...(options.from === undefined ? [] : [[OFFSET, formatStart(options.from)] as const]),
     ...given,
   ];
+}
+
+/** @throws StompClientError `misuse` */
+function formatStart(from: NonNullable<SubscribeOptions['from']>): string {
+  if (from === 'first' || from === 'last' || from === 'next') return from;
+  if (Number.isSafeInteger(from) && (from as number) >= 0) return `offset=${from as number}`;
+  const ms = (from as Partial<Date> | null)?.getTime?.() ?? NaN;
+  if (ms >= 0) return `timestamp=${Math.floor(ms / 1000)}`;
+  throw new StompClientError('misuse', "subscribe: from must be 'first', 'last', 'next', an offset or a Date");
+}
+
+function resumeAt(subscribe: OutgoingFrame, offset: number | null): OutgoingFrame {
+  if (offset === null) return subscribe;
+  return { ...subscribe, headers: [...subscribe.headers.filter(([name]) => name !== OFFSET), [OFFSET, `offset=${offset}`]] };
 }

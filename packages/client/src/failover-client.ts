@@ -254,7 +254,7 @@ export class FailoverClient implements api.StompClient, MessageSettler {
   }
 
   #handleFrame(frame: Frame): void {
-    if (frame.command === 'RECEIPT') this.#requests.confirm(frame.header('receipt-id') ?? '');
+    if (frame.command === 'RECEIPT') this.#requests.confirm(frame);
     else if (frame.command === 'MESSAGE') {
       const subscription = frame.header('subscription') ?? '';
       this.#subscriptions.deliver(new IncomingMessage(frame, subscription, this.#epoch, this));

@@ -64,6 +64,11 @@ export class IncomingMessage implements ReceivedMessage {
     return this.#frame.header('redelivered') === 'true';
   }
 
+  /** Null: it has none. Only the messages of a stream have the broker's. */
+  get offset(): number | null {
+    return readOffset(this.#frame);
+  }
+
   text(): string {
     return utf8.decode(this.#frame.body);
   }
@@ -81,6 +86,11 @@ export class IncomingMessage implements ReceivedMessage {
     this.#settled ??= this.#settler.settle(this, 'NACK', rejectionHeaders(options));
     return this.#settled;
   }
+}
+
+export function readOffset(frame: Frame): number | null {
+  const text = frame.header('x-stream-offset');
+  return text !== undefined && /^\d{1,16}$/.test(text) ? Number(text) : null;
 }
 
 /** @throws StompClientError `misuse` */

@@ -22,6 +22,10 @@ const SETTLE_WAIT_MS = 30_000;
 /** The messages of one subscription between the connection and the program's loop. */
 export class MessageStream implements ClientSubscription {
   readonly destination: string;
+  /** True if the subscription reads a stream. */
+  isReader = false;
+  /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
+  nextOffset: number | null = null;
   readonly #ack: SubscribeOptions['ack'];
   readonly #clock: ClientClock;
   readonly #events: MessageStreamEvents;
@@ -53,6 +57,7 @@ export class MessageStream implements ClientSubscription {
 
   push(message: IncomingMessage): void {
     if (this.#end !== undefined) return;
+    if (this.#ack === 'auto') this.#pass(message);
     const reader = this.#readers.shift();
     if (reader !== undefined) return reader.resolve(this.#handOver(message));
     this.#messages.push(message);
@@ -156,8 +161,16 @@ export class MessageStream implements ClientSubscription {
   }
 
   #handOver(message: IncomingMessage): IteratorYieldResult<ReceivedMessage> {
-    if (this.#ack !== 'auto') message.ordinal = ++this.#takenCount;
+    if (this.#ack !== 'auto') {
+      message.ordinal = ++this.#takenCount;
+      this.#pass(message);
+    }
     return { done: false, value: message };
+  }
+
+  #pass(message: IncomingMessage): void {
+    const offset = this.isReader ? message.offset : null;
+    if (offset !== null) this.nextOffset = offset + 1;
   }
 
   #discardUnread(): void {

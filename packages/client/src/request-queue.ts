@@ -1,4 +1,4 @@
-import type { ClientCommand } from '@lockstep/stomp-server/codec';
+import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
 
 import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
@@ -16,6 +16,8 @@ export interface ClientRequest {
   readonly frames: readonly OutgoingFrame[];
   /** Whether the frames mean the same over another connection. */
   readonly isRepeatable: boolean;
+  /** Sees the RECEIPT before the frames that follow it. */
+  readonly onReceipt?: (receipt: Frame) => void;
 }
 
 interface QueuedRequest extends ClientRequest {
@@ -110,9 +112,11 @@ export class RequestQueue {
   }
 
   /** A RECEIPT has arrived. */
-  confirm(receipt: string): void {
+  confirm(receipt: Frame): void {
     const wasSearching = this.#isSearching;
-    this.#take(receipt)?.resolve();
+    const request = this.#take(receipt.header('receipt-id') ?? '');
+    request?.onReceipt?.(receipt);
+    request?.resolve();
     if (wasSearching && this.#connection !== null) this.#advance(this.#connection);
   }
 

@@ -276,9 +276,10 @@ export class StatusReader {
     return { firstOffset: position, lastOffset: lastPosition, oldestMs, ...limits };
   }
 
-  /** Returns the offset at which a reader of the stream starts for that time, in seconds since the epoch. */
+  /** Returns the offset at which a reader of the stream starts for that time, in seconds since the epoch; 0 for a queue. */
   offsetAt(queue: string, timestamp: number): number {
-    return this.#ports.state().messages.streams.offsetAt(queue, timestamp);
+    const { streams } = this.#ports.state().messages;
+    return streams.isStream(queue) ? streams.offsetAt(queue, timestamp) : 0;
   }
 }
 

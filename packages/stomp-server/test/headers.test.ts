@@ -145,11 +145,14 @@ t.test('a SUBSCRIBE can declare a queue exclusive or auto-delete, as in RabbitMQ
   );
 });
 
-t.test('a SUBSCRIBE to a stream is refused', async (t) => {
-  t.equal(
-    attributesOf({ 'x-queue-type': 'stream' }),
-    'SUBSCRIBE: a stream (x-queue-type:stream) is not supported in this version',
-  );
+t.test('a SUBSCRIBE to a stream has a start, and a filter becomes a selector', async (t) => {
+  t.match(optionsOf({ 'x-queue-type': 'stream' }), { start: 'next' });
+  t.match(optionsOf({ ...topic, 'x-stream-offset': 'offset=7' }), { start: { offset: 7 } });
+  t.match(attributesOf({ 'x-stream-filter': "a,b'" }), { selector: `"x-stream-filter-value" IN ('a', 'b''')` });
+  t.match(attributesOf({ 'x-stream-offset': 'yesterday' }), 'bad x-stream-offset');
+  t.match(attributesOf({ 'x-queue-type': 'stream', 'x-max-age': '7d' }), 'bad x-max-age');
+  const durable = { ...topic, durable: 'true', 'auto-delete': 'false', 'x-stream-offset': 'first' };
+  t.match(attributesOf(durable), 'x-stream-offset for a durable subscription');
   t.equal(
     optionsOf({ ...topic, 'auto-delete': 'true', exclusive: 'true' }),
     null,

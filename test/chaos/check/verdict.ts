@@ -56,7 +56,7 @@ export function judge(history: readonly ChaosEvent[]): Verdict {
   return {
     lost: findLost(records),
     autoLost: findAutoLost(records),
-    missed: findMissed(records),
+    missed: [...findMissed(records), ...history.flatMap((event) => (event.type === 'misread' ? [event.line] : []))],
     stuck: findStuck(records),
     deadLetters: findDeadLetters(records),
     phantoms: findPhantoms(records),

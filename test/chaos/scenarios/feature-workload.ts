@@ -6,6 +6,7 @@ import type { Consumer, Source } from '../clients/consumer.ts';
 import { idOf } from '../clients/message-body.ts';
 import { installedPrograms, ProgramClient } from '../clients/program-client.ts';
 import { Relay } from '../clients/relay.ts';
+import { StreamClients } from '../clients/stream-clients.ts';
 import { monotonicMs, topicChannel } from '../history.ts';
 import type { Place } from '../systems/system.ts';
 
@@ -33,6 +34,7 @@ export async function addFeatureClients(clients: Clients, { paceMs, random, link
     for (const first of context.places.keys()) addSubscriber(clients, topic.destination, first);
     for (const name of ['t1', 't2']) clients.produce({ name, ...topic, paceMs });
   }
+  if (has.has('streams')) clients.add(new StreamClients(context, queue('stream').destination, paceMs));
   if (has.has('dead-letters')) addRejecter(clients, queue('rejected'), paceMs);
   if (linked !== null) {
     clients.consume({ name: 'far', ...queue('linked') }, { ...context, places: linked }, true);

@@ -19,6 +19,7 @@ export const lockstepDialect: Dialect = {
     'topics',
     'auto',
     'dead-letters',
+    'streams',
     'positions',
   ]),
   isExpectedError: (message) => expected.test(message) || message.includes('may have missed messages'),

@@ -40,6 +40,7 @@ export type Feature =
   | 'topics'
   | 'auto'
   | 'dead-letters'
+  | 'streams'
   | 'positions';
 
 /** A process that can be struck. */

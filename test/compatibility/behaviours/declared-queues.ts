@@ -99,7 +99,6 @@ const behaviours: readonly Behaviour[] = [
       });
       return client.describeReaction();
     },
-    note: 'Lockstep has no streams. Its ERROR recommends a topic, which delivers each message to every subscriber.',
   },
 ];
 

@@ -12,6 +12,7 @@ import { queueSection } from './queues.ts';
 import { receiptSection } from './receipts.ts';
 import { relaySection } from './spring-relay.ts';
 import { durableSection, formSection, patternSection, temporarySection, topicSection } from './topics.ts';
+import { streamSection } from './streams.ts';
 import { transactionSection } from './transactions.ts';
 
 /** All behaviours, in the order of the page. */
@@ -33,6 +34,7 @@ export const sections: readonly Section[] = [
   clientHeaderSection,
   dialectSection,
   declaredQueueSection,
+  streamSection,
   exchangeSection,
   policySection,
   relaySection,

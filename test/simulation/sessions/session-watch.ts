@@ -317,7 +317,8 @@ class ObservedConnection implements ConnectionObserver {
         'no expired message is delivered',
         `${this.node.name} delivers message ${id} ${lateMs} ms late`,
       );
-    if (subscription.queue === null) return;
+    // Every reader of a stream gets the message.
+    if (subscription.queue === null || frame.header('x-stream-offset') !== undefined) return;
     const delivery: Delivery = {
       connection: this,
       subscription,

@@ -18,7 +18,7 @@ import type { TypedServer } from '../typed-server.ts';
 import { sees, seesAll } from '../visible.ts';
 
 const waiting = {
-  waitingMessages: countSchema('Messages of a topic that wait because the prefetch limit is reached'),
+  waitingMessages: countSchema('Messages of a topic that wait because the prefetch limit is reached, or the lag of the readers of a stream'),
   waitingBytes: countSchema('Size of the waiting messages'),
   droppedMessages: countSchema('Messages dropped because too many waited'),
 };
@@ -48,6 +48,7 @@ const subscriptionView: z.ZodType<SubscriptionView> = z
     node: nodeIdSchema('Node that serves the connection'),
     client: z.string(),
     unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
+    offset: countSchema('For the reader of a stream: the offset at which it continues').exactOptional(),
     ...waiting,
   })
   .meta({ id: 'Subscription' });

@@ -13,6 +13,17 @@ import { numberFrom, queueName, textWhere, listQuery, inputOf } from '../inputs.
 import type { TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
 
+const streamSchema = z
+  .object({
+    firstOffset: z.int().nullable().meta({ description: 'Offset of the oldest message; null: there is none' }),
+    lastOffset: z.int().nullable().meta({ description: 'Offset of the newest message' }),
+    oldestMs: z.number().nullable().meta({ description: 'Approximate time of the oldest message, milliseconds since 1970' }),
+    retain: countSchema('Limit of its messages; 0: none'),
+    retainForMs: countSchema('Limit of their age, in milliseconds; 0: none'),
+    retainBytes: countSchema('Limit of their size; 0: none'),
+  })
+  .meta({ id: 'Stream', description: 'Present for a stream, and for the retained messages of a topic' });
+
 const status = {
   name: z.string().meta({ example: queueNamed('orders') }),
   depth: countSchema('Live messages: ready or unacknowledged'),
@@ -22,6 +33,7 @@ const status = {
   paused: z.boolean().meta({ description: 'Whether an operator has paused deliveries' }),
   topic: z.string().nullable().meta({ description: 'Topic or topic pattern that the queue is bound to' }),
   account: accountSchema.nullable().exactOptional().meta({ description: 'Null or absent below feature level 5' }),
+  stream: streamSchema.exactOptional(),
   inPerSecond: z.number().meta({ description: 'Messages added per second, over the last five seconds' }),
   outPerSecond: z
     .number()
@@ -105,6 +117,7 @@ const messages = {
   params,
   querystring: inputOf({
     from: numberFrom(0, Number.MAX_SAFE_INTEGER, 'First message-id').default(0),
+    since: numberFrom(0, Number.MAX_SAFE_INTEGER, 'For a stream: begin about at this time, in seconds since 1970').default(0),
     limit: numberFrom(1, limitMax, 'Messages per page').default(100),
     bytes: numberFrom(0, bodyBytesMax, 'Maximum number of bytes shown of each body').default(4096),
   }),
@@ -133,8 +146,8 @@ export function addQueueRoutes(server: TypedServer, policies: DestinationPolicie
 
   const options = { preValidation: refuseCrossOriginRequests, schema: messages };
   server.get('/api/v1/queues/:name/messages', options, async ({ params: { name: queue }, query, node }, reply) => {
-    const { from, limit, bytes: bodyBytes } = query;
-    const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes });
+    const { from, since, limit, bytes: bodyBytes } = query;
+    const page = await node.services.queueAdmin.page({ queue, from, limit, bodyBytes, ...(since > 0 && { since }) });
     return page === null ? reply.code(503).send(NO_MASTER) : reply.send(page);
   });
 }

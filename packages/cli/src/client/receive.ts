@@ -2,6 +2,7 @@ import { Lock } from '@rocicorp/lock';
 import type { ReceivedMessage, SubscribeOptions } from '@lockstep/client';
 import type { LoginFlags } from '@lockstep/config';
 import { CommandError, exitCodes, onOutputEnd, printLine } from '@lockstep/platform/program';
+import { NodeClock } from '@lockstep/platform';
 
 import { clientFailure, connectClient, forEachMessage, parseCount, parseHeaders } from './client.ts';
 import type { ClientOptions } from './client.ts';
@@ -10,6 +11,7 @@ export interface ReceiveFlags extends LoginFlags {
   readonly header: readonly string[];
   readonly count?: string;
   readonly follow?: boolean;
+  readonly from?: string;
   readonly ack: string;
 }
 
@@ -20,6 +22,20 @@ function parseMode(text: string): Mode {
   const mode = ACK_MODES.find((name) => name === text);
   if (mode !== undefined) return mode;
   throw new CommandError(exitCodes.usage, `--ack: '${text}': must be one of ${ACK_MODES.join(', ')}`);
+}
+
+const AGE_UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+function parseStart(text: string): NonNullable<SubscribeOptions['from']> {
+  if (text === 'first' || text === 'last' || text === 'next') return text;
+  const [, kind, digits, unit] = /^(offset=|timestamp=)?(\d{1,15})([smhd])?$/.exec(text) ?? [];
+  if (digits !== undefined && unit === undefined)
+    return kind === 'timestamp=' ? new Date(Number(digits) * 1000) : Number(digits);
+  if (unit !== undefined && kind === undefined)
+    return new Date(Math.max(0, new NodeClock().wallMs() - Number(digits) * AGE_UNITS_MS[unit]!));
+  if (/^\d{4}-\d\d-\d\d/.test(text) && Date.parse(text) >= 0) return new Date(text);
+  const allowed = 'first, last, next, an offset, an age such as 10m, or a time such as 2026-12-24T18:00Z';
+  throw new CommandError(exitCodes.usage, `--from: '${text}': must be ${allowed}`);
 }
 
 /** Prints each body on its own line, and acknowledges the message after it is printed. */
@@ -43,6 +59,8 @@ class Reception {
     if (this.#receivedCount >= this.#countMax) return;
     this.#receivedCount += 1;
     this.#pending += 1;
+    if (isOfStream(message) && message.headers.get('gap') === 'true')
+      process.stderr.write(`gap: the stream has removed messages before offset ${message.id}\n`);
     this.#output
       .withLock(() => printLine(message.body))
       .then(() => this.#acknowledge(message))
@@ -55,8 +73,13 @@ class Reception {
   async #acknowledge(message: ReceivedMessage): Promise<void> {
     if (this.#mode === 'auto') return;
     // Otherwise the client has reconnected, and the broker delivers the message again.
-    if (!(await message.ack())) this.#receivedCount -= 1;
+    if (!(await message.ack()) && !isOfStream(message)) this.#receivedCount -= 1;
   }
+}
+
+/** The client resumes behind such a message, whether it is acknowledged or not. */
+function isOfStream({ id, headers }: ReceivedMessage): boolean {
+  return headers.get('x-stream-offset') === id;
 }
 
 /** Receives `--count` messages (default: one, or no limit with `--follow`), then ends. */
@@ -69,7 +92,8 @@ export async function receive(uri: string, destination: string, flags: ReceiveFl
   const headers = parseHeaders(
     limitsPrefetch ? [...flags.header, `prefetch-count:${Math.min(countMax, 1000)}`] : flags.header,
   );
-  await consume({ uri, login: flags, patient: follow }, destination, { ack: mode, headers }, (finish) => {
+  const options = { ack: mode, headers, ...(flags.from !== undefined && { from: parseStart(flags.from) }) };
+  await consume({ uri, login: flags, patient: follow }, destination, options, (finish) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => finish(null));
     const reception = new Reception(countMax, mode, finish);
     return (message) => reception.take(message);

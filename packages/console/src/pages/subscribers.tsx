@@ -52,11 +52,39 @@ const topicColumns: readonly Column<SubscriptionView>[] = [
   },
 ];
 
+const readerColumns: readonly Column<SubscriptionView>[] = [
+  ...columns,
+  { key: 'offset', title: 'Offset', isNumber: true, value: ({ offset = 0 }) => offset, cell: ({ offset }) => String(offset) },
+  {
+    key: 'lag',
+    title: 'Lag',
+    isNumber: true,
+    value: ({ waitingMessages }) => waitingMessages,
+    cell: ({ waitingMessages }) => <Count value={waitingMessages} />,
+  },
+];
+
 /** Shows the subscribers of a destination on all nodes. */
-export function Subscribers({ destination }: { readonly destination: string }): JSX.Element {
+export function Subscribers({ destination, isStream = false }: { readonly destination: string; readonly isStream?: boolean }): JSX.Element {
   const resource = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
   const isTopic = isNamedTopic(destination);
+  const readers = resource.value?.filter((one) => one.destination === destination && one.offset !== undefined) ?? [];
+  const readerSection = (isStream || readers.length > 0) && (
+    <section>
+      <h2>Readers</h2>
+      <Table
+        label={`Readers of ${destination}`}
+        columns={readerColumns}
+        items={readers}
+        idOf={({ connection }, i) => `${connection} ${i}`}
+        sort={{ key: 'lag', isDescending: true }}
+        none="There are no readers."
+      />
+    </section>
+  );
+  if (isStream) return <>{readerSection}</>;
   return (
+    <>
     <section>
       <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
       <Loaded resource={resource} what="the subscriptions">
@@ -64,7 +92,7 @@ export function Subscribers({ destination }: { readonly destination: string }): 
           <Table
             label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
             columns={isTopic ? topicColumns : columns}
-            items={subscriptions.filter((one) => one.destination === destination)}
+            items={subscriptions.filter((one) => one.destination === destination && one.offset === undefined)}
             idOf={({ connection }, i) => `${connection} ${i}`}
             sort={{ key: 'unsettled', isDescending: true }}
             none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
@@ -72,5 +100,6 @@ export function Subscribers({ destination }: { readonly destination: string }): 
         )}
       </Loaded>
     </section>
+{readerSection}</>
   );
 }

@@ -1,9 +1,12 @@
 import type { JSX } from 'preact';
 
+import { isNamedTopic } from '@lockstep/kernel';
+
 import { useActions } from '../console-session.ts';
 import { Explain } from '../parts/explain.tsx';
 import { Policy } from '../parts/policy.tsx';
 import { publish } from '../parts/publish.tsx';
+import { RetainedMessages } from './queue/stream.tsx';
 import { shortName } from './queue-cells.tsx';
 import { Subscribers } from './subscribers.tsx';
 import { MissedMessages } from './topic-drops.tsx';
@@ -24,6 +27,7 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
       </div>
       <Explain subject={topic} />
       <Subscribers destination={topic} />
+      {isNamedTopic(topic) && <RetainedMessages topic={topic} mayRead={may.includes('read')} />}
       <MissedMessages isShown={(name) => name === topic} />
       <Policy destination={topic} />
     </>

@@ -60,6 +60,7 @@ export class StreamCursor implements CopySource {
   *seek(start: StreamStart, isGap: boolean): Steps {
     const { streams } = this.#context.state.messages;
     this.#from = this.#offset = streams.end + 1;
+    this.#isGap = false;
     if (typeof start === 'object') {
       const queue = isTopic(this.sources[0]!) ? null : this.sources[0]!;
       this.#from = this.#offset = 'offset' in start ? start.offset : streams.offsetAt(queue, start.timestamp);

@@ -180,7 +180,7 @@ export class StreamReaders implements StreamWatcher {
       if (destination === null || reader.request?.destination === destination) readers.add(reader);
     for (const { cursor, subscription: one, request, isStarted } of readers) {
       if (request === null || !isStarted) continue;
-      const about = { session: one.session.id, destination: request.destination, subscription: one.subscription };
+      const about = { session: one.session.id, destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!, subscription: one.subscription };
       const waiting = { waitingMessages: cursor.lag, waitingBytes: 0, droppedMessages: 0 };
       yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
     }
@@ -213,15 +213,15 @@ export class StreamReaders implements StreamWatcher {
     const { cursor, subscription } = reader;
     const { session } = subscription;
     const ports = this.#ports;
-    while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
     const start = request.options?.start ?? 'next';
     const isBeyond = (): boolean =>
       typeof start === 'object' && 'offset' in start && start.offset > ports.state.applied + 1;
-    if (isBeyond() && ports.stream.epoch !== 0) {
-      // The master that has answered may be deposed. A command through the log shows where it really ends.
+    if ((isBeyond() || !ports.state.messages.streams.isEnabled) && ports.stream.epoch !== 0) {
+      // The master that has answered may be deposed, or new. A command through the log shows the present state.
       const number = ports.stream.settle([], [], false);
       while ((ports.state.streams.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }
+    while (!ports.state.messages.streams.isEnabled && hasFeature(ports.options, 'streams')) yield 'wait';
     const refusal = this.#refusalOf(cursor);
     if (refusal !== null) {
       this.remove(subscription);

@@ -41,8 +41,8 @@ interface Pending {
   cancelGrace: Cancel;
   /** The node of the exclusive queue's owner was detached when the request was last checked. */
   waitsForNode: boolean;
-  /** The end of the log when the request arrived. */
-  readonly arrivedAt: number;
+  /** For the declaration of a stream: the end of the log when it arrived. */
+  arrivedAt?: number;
 }
 
 /**
@@ -140,7 +140,6 @@ export class BoundConsumers {
       isOverdue: false,
       cancelGrace() {},
       waitsForNode: false,
-      arrivedAt: this.#context.proposer.position,
     };
     if (this.#isOver(pending)) return;
     this.#pending.push(pending);
@@ -195,9 +194,10 @@ export class BoundConsumers {
 
   /** Handles a consumer that only declares a stream. */
   #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
-    const { changes, state } = this.#context;
+    const { changes, state, proposer } = this.#context;
     const { queue, topic } = wanted;
     // Messages in flight count as messages of the queue.
+    pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     const answer = this.#declared.decideStream(wanted);
     if (answer === 'declare') changes.declare(wanted);

@@ -24,11 +24,11 @@ export class StreamShare {
     this.#options = options;
   }
 
-  /** True if there is no stream, or if all streams would have room for that many more messages. */
+  /** True if there can be no stream, or if all streams would have room for that many more messages. */
   admits(messages: number, bytes: number): boolean {
     const { streams } = this.#state.messages;
     const { storeBytesMax, indexBytesMax } = this.#options;
-    if (streams.filled.size + streams.declared.size === 0) return true;
+    if (this.#state.declarations.size === 0) return true;
     const hasSpace = streams.storeBytes + bytes <= storeBytesMax * streamShare;
     return hasSpace && streams.indexBytes + indexBytesOf(messages, 0) <= indexBytesMax * streamShare;
   }

@@ -32,7 +32,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
     readonly replica: Pick<Replica, 'topicOf'>;
     readonly status: Pick<
       StatusReader,
-      'eachQueue' | 'queueNames' | 'queueStatuses' | 'describeQueue' | 'accountNames' | 'accountOf' | 'totalAccount'
+      'eachQueue' | 'queueNames' | 'queueStatuses' | 'describeQueue' | 'accountNames' | 'accountOf' | 'totalAccount' | 'offsetAt'
     >;
   };
   readonly requests: NodeRequests;
@@ -193,9 +193,10 @@ export class QueueService {
     return { ...status, consumers, unsettled: status.depth - ready, ready, by: node, confirmed };
   }
 
-  async #page({ queue, from, limit, bodyBytes }: PageQuery): Promise<MessagesPage | Declined> {
+  async #page({ queue, from, since, limit, bodyBytes }: PageQuery): Promise<MessagesPage | Declined> {
     const { broker, records } = this.#ports;
-    const found = broker.master?.queueAdmin?.browse(queue, from, limit + 1);
+    const first = since === undefined ? from : Math.max(from, broker.status.offsetAt(queue, since));
+    const found = broker.master?.queueAdmin?.browse(queue, first, limit + 1);
     if (found === undefined) return declined;
     let bytes = 0;
     const pageMessages = found.slice(0, limit).filter(({ size }, i) => {

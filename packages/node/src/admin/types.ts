@@ -75,6 +75,8 @@ export interface PageQuery {
   readonly queue: string;
   /** The first message id; messages are listed in the order in which they were sent. */
   readonly from: number;
+  /** For a stream: older messages than about this are left out, in seconds since the epoch. */
+  readonly since?: number | undefined;
   readonly limit: number;
   /** Bytes to return of each body. */
   readonly bodyBytes: number;
@@ -137,6 +139,8 @@ export interface SubscriptionView {
   readonly node: NodeId;
   readonly client: string;
   readonly unsettled: number;
+  /** For the reader of a stream: where it continues. `waitingMessages` is its lag. */
+  readonly offset?: number;
   /** Only for topics: messages beyond the prefetch limit, and messages dropped because too many waited. */
   readonly waitingMessages: number;
   readonly waitingBytes: number;

@@ -28,6 +28,11 @@ const destructionCauses: Readonly<Partial<Record<LeaveReason, string>>> = {
   lost: 'to damage that `lockstep repair` has removed',
 };
 
+const trimCauses: typeof destructionCauses = {
+  expired: 'by retainFor, x-max-age or their own time to live',
+  displaced: 'by newer ones (check retain, retainBytes and x-max-length-bytes)',
+};
+
 /** Example: `500 entered, 490 left (480 displaced, 10 acknowledged), 10 present`. */
 export function formatAccount(account: QueueAccount): string {
   const { entered, left } = account;
@@ -38,11 +43,12 @@ export function formatAccount(account: QueueAccount): string {
 }
 
 /** The queue has destroyed messages. */
-export function destroyedReasons({ name, account }: QueueDetails): readonly Reason[] {
+export function destroyedReasons({ name, account, stream }: QueueDetails): readonly Reason[] {
   const messages = account ? countLeft(account, destroyingReasons) : 0;
   if (!account || messages === 0) return [];
   const reasons = destroyingReasons.filter((reason) => account.left[reason] > 0);
-  const causes = reasons.map((reason) => `${account.left[reason]} ${reason} ${destructionCauses[reason]}`);
+  const causeOf = (reason: LeaveReason): string | undefined => (stream && trimCauses[reason]) ?? destructionCauses[reason];
+  const causes = reasons.map((reason) => `${account.left[reason]} ${reason} ${causeOf(reason)}`);
   const text = `${formatQuantity(messages, 'message')} of ${name} ${messages === 1 ? 'was' : 'were'} destroyed so far: ${causes.join('; ')}`;
   const counts = Object.fromEntries(reasons.map((reason) => [reason, account.left[reason]]));
   return [{ code: 'destroyed', text, messages, counts }];

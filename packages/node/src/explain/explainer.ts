@@ -1,34 +1,21 @@
-import { DestinationPattern, policyDestinationOf } from '@lockstep/core';
+import { DestinationPattern, hasWildcard, policyDestinationOf, retainsMessages } from '@lockstep/core';
 import type { DestinationPolicy, Edge, MessageDetails, Replica, StatusReader } from '@lockstep/core';
-import { isNamedTopic, jobQueue, topicOfRetained } from '@lockstep/kernel';
+import { isNamedTopic, jobQueue, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
 import { destroyedReasons } from './account-reasons.ts';
-import {
-  deadLetterReasons,
-  diedReasons,
-  findSimilarName,
-  queueReasons,
-  summarizeQueue,
-  unknownDestinationReason,
-} from './queue-reasons.ts';
+import { deadLetterReasons, diedReasons, findSimilarName, pausedReason, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
 import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
-import {
-  readMessageTrace,
-  departureReasons,
-  messageReasons,
-  summarizeMessage,
-  notStoredReason,
-  unknownMessageReason,
-} from './message-reasons.ts';
+import { readMessageTrace, departureReasons, messageReasons, summarizeMessage, notStoredReason, unknownMessageReason } from './message-reasons.ts';
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
 import { scheduledReason } from './delay-reasons.ts';
 import type { JobPorts } from './delay-reasons.ts';
+import { readerReasons, streamReasons, summarizeStream } from './stream-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
 import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
@@ -158,9 +145,12 @@ export class Explainer {
       return { subject: name, kind: 'queue', summary, ...counts, reasons: all };
     }
     if (subject.kind === 'topic') {
+      const isRetained = retainsMessages(policyOf(name)) && !hasWildcard(name);
       const reasons = [
         ...nodeProblems,
-        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow),
+        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, isRetained),
+        ...(isRetained ? streamReasons(name, broker.status.describeQueue(retainedQueueName(name)), input) : []),
+        ...readerReasons(input),
         ...this.#refusingQueueReasons(name),
         ...collected,
       ];
@@ -203,10 +193,19 @@ export class Explainer {
 
   #describeQueue(name: string, input: ExplainInput): { readonly summary: string; readonly reasons: readonly Reason[] } {
     const queue = this.#ports.broker.status.describeQueue(name);
+    if (queue.stream !== undefined) {
+      const reasons = [
+        ...intakeReasons(input.intake, expectedMessageBytes),
+        ...pausedReason(queue),
+        ...streamReasons(name, queue, input),
+        ...readerReasons(input),
+      ];
+      return { summary: summarizeStream(queue, input), reasons };
+    }
     const similarName = queue.known ? null : this.#findSimilarName(name);
     const bytes = queue.depth === 0 ? expectedMessageBytes : Math.ceil(queue.bytes / queue.depth);
     const policy = this.#ports.policyOf(policyDestinationOf(name, queue.topic));
-    const limitReasons = topicOfRetained(name) === null ? queueLimitReasons(queue, policy) : [];
+    const limitReasons = queueLimitReasons(queue, policy);
     const deadLetters = this.#ports.broker.status.deadLetters(name);
     const deadLetterProblems = deadLetterReasons(queue, deadLetters);
     const { deadLetterQueue } = policy;
@@ -258,6 +257,7 @@ export class Explainer {
           session,
           client: found?.address ?? null,
           consumer,
+          ...(waiting.offset !== undefined && { offset: waiting.offset }),
           unsettled,
           waitingMessages: waiting.waitingMessages,
           waitingBytes: waiting.waitingBytes,

@@ -78,7 +78,7 @@ function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, inp
   return [{ code: 'queue-waits', text, nodes }];
 }
 
-function pausedReason({ name, paused, depth }: QueueDetails): readonly Reason[] {
+export function pausedReason({ name, paused, depth }: QueueDetails): readonly Reason[] {
   if (!paused) return [];
   const text = `${name} is paused: its messages are not delivered, and new ones wait. Continue with \`lockstep resume ${name}\``;
   return [{ code: 'paused', text, depth }];

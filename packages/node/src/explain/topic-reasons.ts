@@ -46,9 +46,12 @@ export function topicReasons(
   input: ExplainInput,
   backlogBytesMax: number,
   whenSlow: WhenSlow,
+  isRetained = false,
 ): readonly Reason[] {
-  const subscribers = subscribersOf(input);
+  const all = subscribersOf(input);
+  const subscribers = all.filter(({ offset }) => offset === undefined);
   const missed = missedReasons(name, input);
+  if (subscribers.length === 0 && (isRetained || all.length > 0)) return missed;
   if (subscribers.length === 0) {
     const text = `${name} has no connected subscriber: messages sent to it are stored for durable subscriptions, bound queues and linked brokers alone, and otherwise discarded`;
     return [{ code: 'no-subscriber', text }, ...missed];
@@ -63,7 +66,7 @@ export function topicReasons(
     missed.length > 0
       ? `no message waits for its ${who}`
       : `${who} ${subscribers.length === 1 ? 'has' : 'have'} received all messages since subscribing`;
-  const text = `nothing blocks the topic: ${state}; earlier messages are not kept`;
+  const text = `nothing blocks the topic: ${state}${isRetained ? '' : '; earlier messages are not kept'}`;
   return [{ code: 'moving', text, subscribers: subscribers.length }, ...missed];
 }
 

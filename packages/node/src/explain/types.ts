@@ -45,6 +45,8 @@ export const reasonCodes = [
   'empty',
   'no-subscriber',
   'collects',
+  'stream',
+  'reader-behind',
   'subscriber-behind',
   'missed',
   'slow-socket',
@@ -112,6 +114,8 @@ export interface NodeSubscription {
   readonly client: string | null;
   /** The node's number of the consumer; null for a topic subscription. */
   readonly consumer: number | null;
+  /** Present for the reader of a stream. */
+  readonly offset?: number;
   readonly unsettled: number;
   readonly waitingMessages: number;
   readonly waitingBytes: number;

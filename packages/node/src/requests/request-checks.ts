@@ -126,6 +126,7 @@ export const isQueueStep: JsonCheck<admin.QueueAdminStep> = either(
 export const isPageQuery: JsonCheck<admin.PageQuery> = withFields({
   queue: isText,
   from: isCount,
+  since: orAbsent(isCount),
   limit: isNumber,
   bodyBytes: isCount,
 });

@@ -24,11 +24,13 @@ const states: Readonly<Record<MessageView['state'], string>> = {
 };
 
 /** Shows the messages of a queue in pages, in the order in which they were sent. */
-export function Messages({ queue }: { readonly queue: string }): JSX.Element {
+export function Messages({ queue, isStream }: { readonly queue: string; readonly isStream: boolean }): JSX.Element {
+  /** Seconds since the epoch; 0: from the oldest message. */
+  const [since, setSince] = useState(0);
   /** Start positions of the pages up to the current one. */
   const [pages, setPages] = useState<readonly number[]>([0]);
   const [opened, setOpened] = useState<MessageView | null>(null);
-  const path = `${queuePath(queue)}/messages?from=${pages.at(-1)}&limit=${pageSize}&bytes=${previewBytes}`;
+  const path = `${queuePath(queue)}/messages?from=${pages.at(-1)}&limit=${pageSize}&bytes=${previewBytes}${since > 0 ? `&since=${since}` : ''}`;
   const resource = useResource<MessagesPage>(path, everyMs);
   const next = resource.value?.next ?? null;
   return (
@@ -36,6 +38,17 @@ export function Messages({ queue }: { readonly queue: string }): JSX.Element {
       <div class="head">
         <h2>Messages</h2>
         <div class="actions">
+          {isStream && (
+            <input
+              type="datetime-local"
+              step={1}
+              aria-label="Show messages from this time"
+              onChange={({ currentTarget }) => {
+                setSince(Math.floor(Date.parse(currentTarget.value) / 1000) || 0);
+                setPages([0]);
+              }}
+            />
+          )}
           <button type="button" disabled={pages.length === 1} onClick={() => setPages(pages.slice(0, -1))}>
             Older
           </button>

@@ -26,6 +26,7 @@ import {
   confirmRetry,
 } from './actions.tsx';
 import { Messages } from './messages.tsx';
+import { StreamFigures } from './stream.tsx';
 
 type Past = Pick<QueueSample, 'depth' | 'consumers'> &
   Pick<QueueAdminView, `${'in' | 'out' | 'consumed' | 'destroyed'}PerSecond`>;
@@ -52,12 +53,13 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
     <>
       <div class="head">
         <h1>{shortName(queue)}</h1>
+        {value?.stream !== undefined && <span class="tag">stream</span>}
         {value?.paused === true && <span class="tag warn">paused</span>}
         {value !== null && <Actions queue={value} may={may} />}
       </div>
       <Explain subject={queue} />
       <Loaded resource={known} what="the queue">
-        {(now) => <QueueFigures queue={now} />}
+        {(now) => (now.stream === undefined ? <QueueFigures queue={now} /> : <StreamFigures queue={now} />)}
       </Loaded>
       {value !== null && (
         <>
@@ -67,8 +69,8 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
             charts={charts}
           />
           <Account queue={value} />
-          <Subscribers destination={queue} />
-          {may.includes('read') && <Messages queue={queue} />}
+          <Subscribers destination={queue} isStream={value.stream !== undefined} />
+          {may.includes('read') && <Messages queue={queue} isStream={value.stream !== undefined} />}
         </>
       )}
       <Policy destination={queue} />

@@ -1,0 +1,60 @@
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import { lockstep } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
+
+const config = `
+destinations:
+  - { match: /topic/room.>, retainFor: 1h }
+  - { match: /queue/audit, stream: true, retain: 2 }
+`;
+
+t.test('the client resumes through a fail-over, and a backup restores the streams', async (t) => {
+  const cluster = await ProcessCluster.start({ config });
+  t.teardown(async () => cluster.stop());
+  const master = await cluster.settled();
+  const slave = cluster.nodes.find((node) => node !== master)!;
+  const admin = `127.0.0.1:${slave.adminPort}`;
+  const producer = await connect(cluster.uriOf(slave));
+  const reader = await connect(`failover:(${cluster.uriOf(master)},${cluster.uriOf(slave)})?randomize=false`);
+  t.teardown(async () => Promise.all([producer.close(), reader.close()]));
+  await producer.send('/topic/room.b', 'b0');
+  await producer.send('/queue/log', 'l1', { headers: { 'x-queue-type': 'stream', 'x-max-age': '7D', gap: 'true' } });
+  const messages = await reader.subscribe('/topic/room.*', { from: 'first' });
+  const next = async (): Promise<string | undefined> => (await messages.next()).value?.text();
+  t.equal(await next(), 'b0');
+  await cluster.kill(master);
+  for (const body of ['a1', 'b2']) await producer.send(`/topic/room.${body[0]}`, body);
+  t.same([await next(), await next()], ['a1', 'b2']);
+
+  for (const body of ['1', '2', '3']) await producer.send('/queue/audit', body);
+  await until('the stream to be trimmed', async () =>
+    (await lockstep('explain', '/queue/audit', '--admin', admin)).stdout.includes('a stream with 2 messages'),
+  );
+  const late = await lockstep('receive', cluster.uriOf(slave), '/queue/audit', '--from', '0', '--count', '2');
+  t.match(late, { stdout: '2\n3\n', stderr: 'gap: the stream has removed messages' });
+  const page = await fetch(`http://${admin}/api/v1/queues/log/messages?since=4000000000`);
+  t.match(await page.json(), { messages: { length: 0 } });
+
+  const file = join(cluster.directory, 'backup.jsonl');
+  await lockstep('backup', file, '--admin', admin);
+  const restored = await ProcessCluster.start({ nodes: 1, config });
+  t.teardown(async () => restored.stop());
+  const [node] = restored.nodes;
+  await restored.settled();
+  t.match(await lockstep('import', file, '--admin', `127.0.0.1:${node!.adminPort}`), { code: 0 });
+  const rooms = await lockstep('receive', restored.uriOf(node!), '/topic/room.*', '--from', '1h', '--count', '3');
+  t.equal(rooms.stdout, 'b0\na1\nb2\n');
+  const raw = await RawClient.connected(node!.stompPort);
+  raw.say('SUBSCRIBE\nid:0\ndestination:/queue/log\nx-stream-offset:first\nreceipt:r\n\n\0');
+  const { headers } = await raw.frame('MESSAGE');
+  t.same([headers['x-stream-offset'], headers['gap']], [headers['message-id'], undefined]);
+  t.equal((await raw.receipt('r')).headers['x-stream-offset'], headers['message-id']);
+  raw.drop();
+});
