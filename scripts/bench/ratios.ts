@@ -6,7 +6,9 @@ type Compared = FlowResult | BacklogResult | IdleResult;
 
 /** Lockstep beside each peer of as many nodes, in the same run: a table for people, or nothing where there was no peer. */
 export function ratios({ results }: Report): readonly string[] {
-  const compared = results.filter((result) => result.kind !== 'disk' && result.kind !== 'curve');
+  const compared = results.filter(
+    (result) => result.kind !== 'disk' && result.kind !== 'curve' && result.kind !== 'stream',
+  );
   const isOwn = ({ system }: Compared): boolean => system.startsWith('Lockstep');
   const rows = compared.flatMap((peer) => {
     if (isOwn(peer) || peer.system === relayName) return [];

@@ -49,6 +49,22 @@ export interface IdleResult {
   readonly cpuPercent: number;
 }
 
+export interface StreamResult {
+  readonly kind: 'stream';
+  readonly system: string;
+  readonly nodes: number;
+  /** The messages in the stream. */
+  readonly messages: number;
+  readonly writePerSecond: number;
+  readonly readPerSecond: number;
+  /** Growth of a node's memory for each kept message. */
+  readonly bytesEach: number;
+  /** Of another queue, before and during the replay. */
+  readonly receiptP99Ms: readonly [quiet: number, replay: number];
+  /** CPU time of the master for a message, without readers and with 100 at the slaves; null: there is one node. */
+  readonly masterMicros: readonly [alone: number, followed: number] | null;
+}
+
 /** The speed of the disk alone, measured between runs with large bodies. */
 export interface DiskResult {
   readonly kind: 'disk';
@@ -56,7 +72,7 @@ export interface DiskResult {
   readonly megabytesPerSecond: readonly number[];
 }
 
-export type Result = FlowResult | CurveResult | BacklogResult | IdleResult | DiskResult;
+export type Result = FlowResult | CurveResult | BacklogResult | IdleResult | StreamResult | DiskResult;
 
 /** A whole run, as `--save` keeps it and `--charts` reads it. */
 export interface Report {

@@ -5,6 +5,7 @@ import type { Result } from './results.ts';
 import type { Scenario } from './scenario.ts';
 import { curves, flows } from './scenarios.ts';
 import { startRelay } from './systems/relay.ts';
+import { measureStreams } from './streams.ts';
 import type { System, SystemPlan } from './systems/system.ts';
 import { measureBacklog, measureIdle } from './waiting.ts';
 
@@ -18,6 +19,7 @@ export interface RunOptions {
   readonly runs: number;
   readonly seconds: number;
   readonly messages: number;
+  readonly streamMessages: number;
   readonly connections: number;
   readonly wants: (name: string) => boolean;
   readonly onResult: (result: Result) => void;
@@ -41,6 +43,7 @@ export async function runOn(plans: readonly SystemPlan[], options: RunOptions): 
     for (const { start } of plans) systems.push(await start());
     await waitingOn(systems, options);
     await flowsOn(systems, options);
+    await streamsOn(systems, options);
     if (plans.length === 1 && plans[0]!.nodes === 1) await curvesOn(systems[0]!, options);
   } finally {
     for (const system of systems) await system.stop();
@@ -57,6 +60,16 @@ async function waitingOn(systems: readonly System[], options: RunOptions): Promi
   for (const system of wants('backlog') ? systems : []) {
     const measuring = async (): Promise<Result> => measureBacklog(system, messages);
     (await attempt(`${system.name}, backlog`, measuring)).forEach(onResult);
+  }
+}
+
+/** ActiveMQ has no streams, and this load speaks no TLS. */
+async function streamsOn(systems: readonly System[], options: RunOptions): Promise<void> {
+  const { wants, onResult, streamMessages, seconds } = options;
+  for (const system of wants('streams') ? systems : []) {
+    if (system.name === 'ActiveMQ' || system.dialect.ca !== undefined) continue;
+    const measuring = async (): Promise<Result> => measureStreams(system, streamMessages, seconds);
+    (await attempt(`${system.name}, streams`, measuring)).forEach(onResult);
   }
 }
 

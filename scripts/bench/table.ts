@@ -38,7 +38,25 @@ const idleColumns = new Table(
   2,
 );
 
-const heads = { flow: flowColumns, curve: flowColumns, backlog: backlogColumns, idle: idleColumns };
+const streamColumns = new Table(
+  [
+    ['system', 27],
+    ['in the stream', 19],
+    ['written msg/s', 0],
+    ['replayed msg/s', 0],
+    ['bytes each', 0],
+    ['other queue p99 ms, quiet / replay', 0],
+    ['master CPU µs/msg, 0 / 100 readers', 0],
+  ],
+  2,
+);
+const heads = {
+  stream: streamColumns,
+  flow: flowColumns,
+  curve: flowColumns,
+  backlog: backlogColumns,
+  idle: idleColumns,
+};
 
 /** Prints each result as a row, with a new heading wherever another kind of result begins. */
 export class ResultPrinter {
@@ -65,6 +83,8 @@ function cellsOf(result: Exclude<Result, DiskResult>): readonly string[] {
       return flowCells(result);
     case 'backlog':
       return backlogCells(result);
+    case 'stream':
+      return streamCells(result);
     case 'idle':
       return idleCells(result);
   }
@@ -92,6 +112,19 @@ function backlogCells(result: BacklogResult): readonly string[] {
     each.toLocaleString('en'),
   );
   return [result.system, ...figures, ...[before, filled, most].map((nodes) => nodes.join(', '))];
+}
+
+function streamCells(result: Extract<Result, { kind: 'stream' }>): readonly string[] {
+  const { system, messages, writePerSecond, readPerSecond, bytesEach, receiptP99Ms, masterMicros } = result;
+  const whole = [messages, writePerSecond, readPerSecond, bytesEach].map((each) =>
+    Math.round(each).toLocaleString('en'),
+  );
+  return [
+    system,
+    ...whole,
+    receiptP99Ms.map((ms) => ms.toFixed(2)).join(' / '),
+    masterMicros?.map(Math.round).join(' / ') ?? '',
+  ];
 }
 
 function idleCells({ system, connections, kilobytesEach, cpuPercent }: IdleResult): readonly string[] {

@@ -30,6 +30,12 @@ const program = measurement(
   .option('--runs <n>', 'runs of each scenario, of which the median counts', wholeNumber, 3)
   .option('--seconds <n>', 'length of a run', wholeNumber, 4)
   .option('--messages <n>', 'messages of the scenario backlog', wholeNumber, 300_000)
+  .option(
+    '--stream-messages <n>',
+    'messages of the scenario streams, for at most ten times --seconds',
+    wholeNumber,
+    5_000_000,
+  )
   .option('--connections <n>', 'connections of the scenario idle', wholeNumber, 2000)
   .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep", false)
   .option('--save <file>', 'write all results to this file')
@@ -37,7 +43,7 @@ const program = measurement(
   .option('--from <files>', 'draw results that earlier runs have saved, and measure nothing', list)
   .option('--json', 'print JSON', false);
 const options = program.parse().opts();
-const { only, runs, seconds, messages, connections } = options;
+const { only, runs, seconds, messages, streamMessages, connections } = options;
 
 if (options.from !== undefined) {
   const earlier = options.from.map((file) => JSON.parse(readFileSync(file, 'utf8')) as Report);
@@ -52,6 +58,10 @@ function draw(directory: string, reports: readonly Report[]): void {
 const descriptions: ReadonlyMap<string, string> = new Map([
   ['idle', `${connections} connections with a subscription each and no messages`],
   ['backlog', `${messages} messages of 256 bytes that wait for consumers, and are then consumed`],
+  [
+    'streams',
+    `a stream of up to ${streamMessages} messages of 256 bytes: written with receipts, replayed, and followed`,
+  ],
   ...[...flows, ...curves].map(({ name, what }) => [name, what] as const),
 ]);
 const unknown = only.filter((name) => !descriptions.has(name));
@@ -82,7 +92,7 @@ const onResult = (result: Result): void => {
 for (const nodes of options.nodes === 'both' ? [1, 3] : [Number(options.nodes)]) {
   const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
   const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
-  await runOn([...setups, ...peers], { runs, seconds, messages, connections, wants, onResult });
+  await runOn([...setups, ...peers], { runs, seconds, messages, streamMessages, connections, wants, onResult });
 }
 if (options.json) print(JSON.stringify(report));
 else for (const line of ['', ...compareWithMachine(report), ...ratios(report)]) print(line);

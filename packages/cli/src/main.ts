@@ -169,7 +169,10 @@ function addClientCommands(program: Command): void {
     .argument('<destination>', '/queue/NAME or /topic/NAME')
     .option('--count <n>', 'stop after this many messages (default: 1; with --follow: no limit)')
     .option('--follow', 'keep receiving until stopped, also after a failover')
-    .option('--from <start>', 'read a stream from first, last, next, an offset, an age such as 10m, or a time such as 2026-12-24T18:00Z')
+    .option(
+      '--from <start>',
+      'read a stream from first, last, next, an offset, an age such as 10m, or a time such as 2026-12-24T18:00Z',
+    )
     .option(
       '--ack <mode>',
       'auto, client or client-individual; each message is acknowledged after it is printed',

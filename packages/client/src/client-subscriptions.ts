@@ -65,7 +65,9 @@ export class ClientSubscriptions {
     });
     const headers = subscribeHeaders(id, destination, options);
     // RabbitMQ's RECEIPT does not tell that the queue is a stream.
-    stream.isReader = headers.some(([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'));
+    stream.isReader = headers.some(
+      ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
+    );
     const onReceipt = (receipt: Frame): void => {
       const offset = readOffset(receipt);
       stream.isReader ||= offset !== null;
@@ -102,7 +104,11 @@ export class ClientSubscriptions {
   renew(add: (request: ClientRequest) => Promise<void>): void {
     for (const [id, { stream, request, isEstablished }] of this.#active) {
       if (!isEstablished) continue;
-      add({ ...request, frames: request.frames.map((frame) => resumeAt(frame, stream.nextOffset)), isRepeatable: false }).catch((error: unknown) => {
+      add({
+        ...request,
+        frames: request.frames.map((frame) => resumeAt(frame, stream.nextOffset)),
+        isRepeatable: false,
+      }).catch((error: unknown) => {
         if (!(error instanceof StompClientError) || error.code !== 'refused') return;
         this.#forget(id);
         stream.finish(error);
@@ -188,5 +194,8 @@ function formatStart(from: NonNullable<SubscribeOptions['from']>): string {
 
 function resumeAt(subscribe: OutgoingFrame, offset: number | null): OutgoingFrame {
   if (offset === null) return subscribe;
-  return { ...subscribe, headers: [...subscribe.headers.filter(([name]) => name !== OFFSET), [OFFSET, `offset=${offset}`]] };
+  return {
+    ...subscribe,
+    headers: [...subscribe.headers.filter(([name]) => name !== OFFSET), [OFFSET, `offset=${offset}`]],
+  };
 }

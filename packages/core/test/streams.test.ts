@@ -3,10 +3,31 @@ import t from 'tap';
 import { assert } from '@lockstep/kernel';
 
 import { Broker, defaultPolicy, indexBytesOf, lostCommand } from '../src/index.ts';
-import type { BrokerEffect, BrokerOptions, DestinationPolicy, Effect, Request, StreamLimits, StreamStart } from '../src/index.ts';
+import type {
+  BrokerEffect,
+  BrokerOptions,
+  DestinationPolicy,
+  Effect,
+  Request,
+  StreamLimits,
+  StreamStart,
+} from '../src/index.ts';
 import { enqueueCommand } from '../src/model/commands/encoder.ts';
 import { StreamTimes } from '../src/state/stream-times.ts';
-import { Bench, bodyOf, everywhere, newMessage, readStoredDeliveries, replies, send, session, settle, subscribe, tags, turn } from './support/test-bench.ts';
+import {
+  Bench,
+  bodyOf,
+  everywhere,
+  newMessage,
+  readStoredDeliveries,
+  replies,
+  send,
+  session,
+  settle,
+  subscribe,
+  tags,
+  turn,
+} from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const unlimited: StreamLimits = { ageMs: 0, bytesMax: 0 };
@@ -28,7 +49,9 @@ function sendAll(destination: string, bodies: string): UnsentRequest[] {
 
 /** The bodies, with `!` before those that follow a gap. */
 function got(effects: readonly Effect[]): string {
-  return effects.flatMap((one) => (one.type === 'deliver' ? [(one.isGap ? '!' : '') + bodyOf(one.message)] : [])).join(' ');
+  return effects
+    .flatMap((one) => (one.type === 'deliver' ? [(one.isGap ? '!' : '') + bodyOf(one.message)] : []))
+    .join(' ');
 }
 
 function offsets(effects: readonly Effect[]): number[] {
@@ -45,7 +68,10 @@ function refusalOf(effects: readonly Effect[]): string | undefined {
 
 function topics(policy: Partial<DestinationPolicy>): Partial<BrokerOptions> {
   const whole = { ...defaultPolicy, ...policy };
-  return { policyOf: (name) => (name.startsWith('/topic/') ? whole : defaultPolicy), retainedTopics: () => ['/topic/>'] };
+  return {
+    policyOf: (name) => (name.startsWith('/topic/') ? whole : defaultPolicy),
+    retainedTopics: () => ['/topic/>'],
+  };
 }
 
 function depthOf(bench: Bench, queue: string): number {
@@ -75,16 +101,19 @@ t.test('each reader gets all messages from its start, in the order of the log, a
   t.equal(depthOf(bench, '/queue/s'), 4);
 });
 
-t.test('ACK and NACK only free the window, and a reader gets what its session sends behind the SUBSCRIBE', async (t) => {
-  const bench = new Bench();
-  bench.do(write('old'));
-  let effects = bench.do(read('/queue/s', 'next', 1, 'c'), write('1', unlimited, 'c'), write('2', unlimited, 'c'));
-  t.equal(got(effects), '1');
-  effects = bench.do(settle('c', 1, 'requeue', tags(effects)));
-  t.equal(got(effects), '2');
-  t.equal(got(bench.do(settle('c', 1, 'dead-letter', tags(effects)))), '');
-  t.same([depthOf(bench, '/queue/s'), depthOf(bench, '/queue/ActiveMQ.DLQ')], [3, 0]);
-});
+t.test(
+  'ACK and NACK only free the window, and a reader gets what its session sends behind the SUBSCRIBE',
+  async (t) => {
+    const bench = new Bench();
+    bench.do(write('old'));
+    let effects = bench.do(read('/queue/s', 'next', 1, 'c'), write('1', unlimited, 'c'), write('2', unlimited, 'c'));
+    t.equal(got(effects), '1');
+    effects = bench.do(settle('c', 1, 'requeue', tags(effects)));
+    t.equal(got(effects), '2');
+    t.equal(got(bench.do(settle('c', 1, 'dead-letter', tags(effects)))), '');
+    t.same([depthOf(bench, '/queue/s'), depthOf(bench, '/queue/ActiveMQ.DLQ')], [3, 0]);
+  },
+);
 
 t.test('a reader that has no message yet resumes at the offset of its RECEIPT, under another master', async (t) => {
   const bench = new Bench(topics({ retainedMs: hour }));
@@ -191,7 +220,12 @@ t.test('the empty stream of a topic is deleted, and its gap is still known', asy
 t.test('expired messages are skipped without a gap, and delayed ones enter when they are due', async (t) => {
   const bench = new Bench();
   const schedule = { delayMs: 3000, periodMs: 0, repeat: 0, cron: '' };
-  bench.do(write('1'), send('p', '/queue/s', 'later', { schedule }), send('p', '/queue/s', 'brief', { ttlMs: 10 }), write('2'));
+  bench.do(
+    write('1'),
+    send('p', '/queue/s', 'later', { schedule }),
+    send('p', '/queue/s', 'brief', { ttlMs: 10 }),
+    write('2'),
+  );
   bench.pass(20);
   t.equal(got(bench.do(read('/queue/s', { offset: 1 }))), '1 2');
   t.equal(got(bench.pass(3000)), 'later');
@@ -264,8 +298,14 @@ t.test('an unreadable record, a lost entry and a lost end of the log are gaps', 
     bench.do(write('new'));
     return got(bench.do(read('/queue/s', { offset })));
   };
-  t.equal(resumeAfter(() => bench.log.propose([lostCommand])), '!new');
-  t.equal(resumeAfter(() => (bench.broker.replica.loseEnd(), restart(bench))), '!new');
+  t.equal(
+    resumeAfter(() => bench.log.propose([lostCommand])),
+    '!new',
+  );
+  t.equal(
+    resumeAfter(() => (bench.broker.replica.loseEnd(), restart(bench))),
+    '!new',
+  );
 });
 
 t.test('requests that do not fit are refused', async (t) => {
@@ -303,14 +343,20 @@ t.test('below feature level 5, topics retain and trim, and streams are refused',
   bench.do(...sendAll('/topic/t', '1 2 3'));
   t.match(refusalOf(bench.do(read('/topic/t', 'first'))), 'need feature level 5');
   t.match(refusalOf([...bench.do(write('x', unlimited, 'w')), ...bench.pass(600)]), 'need feature level 5');
-  t.notOk(bench.log.commands.some(({ bytes }) => bytes[1]! >= 80), 'older members know every command');
+  t.notOk(
+    bench.log.commands.some(({ bytes }) => bytes[1]! >= 80),
+    'older members know every command',
+  );
   level = 5;
   t.equal(got(bench.do(read('/topic/t', { offset: 1 }))), '!2 3');
 });
 
 t.test('streams get half of the index, topics with retain alone more, and queues keep the rest', async (t) => {
   const indexBytesMax = indexBytesOf(1000, 0);
-  for (const [policy, share] of [[{ retainedMs: hour }, 0.5], [{ retained: 5000 }, 0.8]] as const) {
+  for (const [policy, share] of [
+    [{ retainedMs: hour }, 0.5],
+    [{ retained: 5000 }, 0.8],
+  ] as const) {
     const bench = new Bench({ ...topics(policy), indexBytesMax });
     const effects = bench.do(...Array.from({ length: 1000 }, () => send('p', '/topic/t', 'x')));
     t.match(refusalOf(effects), `streams take ${share * 100}% of limits.indexBytes`);
@@ -323,7 +369,10 @@ t.test('a retroactive subscriber that stalls in its replay stays connected, and 
   const bench = new Bench({ ...everywhere({ retained: 1000 }), topicBacklogBytesMax: 5000 });
   const bodies = Array.from({ length: 60 }, (_, i) => String(i));
   bench.do(...sendAll('/topic/t', bodies.slice(0, 5).join(' ')));
-  let effects = bench.do({ ...subscribe('c', 1, '/topic/t', 2), options: { ...plain, retroactive: true } } as UnsentRequest);
+  let effects = bench.do({
+    ...subscribe('c', 1, '/topic/t', 2),
+    options: { ...plain, retroactive: true },
+  } as UnsentRequest);
   const all = [...effects];
   for (const body of bodies.slice(5)) all.push(...bench.do(send('p', '/topic/t', body)));
   while (tags(effects).length > 0) all.push(...(effects = bench.do(settle('c', 1, 'ack', tags(effects)))));

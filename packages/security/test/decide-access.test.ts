@@ -57,7 +57,7 @@ const matrix: Readonly<Record<string, Row>> = {
   // `boss` uses the admin port, where nobody can read an exclusive queue.
   '/queue/exclusive': { read: roles.filter((role) => role !== 'boss'), write: everybody, manage: ['root'] },
   '/queue/secret.q': { see: ['boss', 'ops', 'root'], read: boss, write: boss, manage: ['ops', 'root'] },
-  '/queue/new.q': { see: everybody, read: boss, write: boss, moveTo: boss, manage: ['ops'] },
+  '/queue/new.q': { see: everybody, read: boss, write: boss, declare: boss, moveTo: boss, manage: ['ops'] },
   '/queue/plain,/queue/secret.q': { read: boss, write: boss },
   '/queue/>': { read: boss },
   '/queue/secret.*': { read: boss },

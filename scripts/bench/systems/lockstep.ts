@@ -27,6 +27,7 @@ export function lockstep(nodes: number, setup: Setup = 'plain'): SystemPlan {
         name,
         dialect: { ...lockstepDialect, connect: `${lockstepDialect.connect}${login}`, ca },
         nodes: cluster.nodes,
+        master: async () => cluster.settled(),
         slave: async () => {
           const master = await cluster.settled();
           return cluster.nodes.find((node) => node !== master);

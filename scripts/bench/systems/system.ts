@@ -7,6 +7,8 @@ export interface System extends Measured {
   readonly dialect: Dialect;
   /** Finds a node that is not the master, if the broker has one and tells it. */
   readonly slave?: () => Promise<MeasuredNode | undefined>;
+  /** Finds the master, likewise. */
+  readonly master?: () => Promise<MeasuredNode>;
   /** Stops the broker and removes its data. */
   readonly stop: () => Promise<void>;
 }

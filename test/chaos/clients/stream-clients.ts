@@ -33,7 +33,10 @@ export class StreamClients {
 
   get isDone(): boolean {
     const last = `m${this.#sent}`;
-    return this.#confirmed === this.#sent && this.#readers.every(({ deliveries }) => (deliveries.at(-1)?.id ?? 'm0') === last);
+    return (
+      this.#confirmed === this.#sent &&
+      this.#readers.every(({ deliveries }) => (deliveries.at(-1)?.id ?? 'm0') === last)
+    );
   }
 
   stop(): void {

@@ -3,13 +3,18 @@ import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { BehaviourClient, Headers } from '../behaviour-client.ts';
 
 const activeMq = 'ActiveMQ has no streams, and uses a queue.';
+const filters = `${activeMq} RabbitMQ filters from version 3.13 on.`;
 const stream: Headers = { 'x-queue-type': 'stream', durable: 'true', 'auto-delete': 'false' };
 const window: Headers = { ack: 'client', 'prefetch-count': 10 };
 
 /** Declares a stream with the messages 1, 2 and 3, whose filter values are `a`, `b` and none. */
 async function fill(context: BehaviourContext, more: Headers = {}): Promise<BehaviourClient> {
   const client = await context.client();
-  for (const [body, value] of [['1', 'a'], ['2', 'b'], ['3', null]] as const)
+  for (const [body, value] of [
+    ['1', 'a'],
+    ['2', 'b'],
+    ['3', null],
+  ] as const)
     await client.send(context.queue(), body, { ...stream, ...more, ...(value && { 'x-stream-filter-value': value }) });
   return client;
 }
@@ -58,8 +63,8 @@ const behaviours: readonly Behaviour[] = [
   reading('last', { 'x-stream-offset': 'last' }),
   reading('zero', { 'x-stream-offset': 'offset=0' }),
   reading('time', { 'x-stream-offset': 'timestamp=1600000000' }),
-  reading('filter', { ...first, 'x-stream-filter': 'a,c' }),
-  reading('unfiltered', { ...first, 'x-stream-filter': 'b', 'x-stream-match-unfiltered': 'true' }),
+  reading('filter', { ...first, 'x-stream-filter': 'a,c' }, filters),
+  reading('unfiltered', { ...first, 'x-stream-filter': 'b', 'x-stream-match-unfiltered': 'true' }, filters),
   {
     id: 'stream-resume',
     description: 'Messages for a reader that starts behind the `x-stream-offset` of the first of 3 messages',
@@ -67,7 +72,9 @@ const behaviours: readonly Behaviour[] = [
       await fill(context);
       const offset = (await (await reader(context, first)).message()).headers['x-stream-offset'];
       if (offset === undefined) return 'no offset';
-      return listBodies(await (await reader(context, { 'x-stream-offset': `offset=${Number(offset) + 1}` })).messages(3));
+      return listBodies(
+        await (await reader(context, { 'x-stream-offset': `offset=${Number(offset) + 1}` })).messages(3),
+      );
     },
     note: activeMq,
   },
@@ -99,7 +106,12 @@ const behaviours: readonly Behaviour[] = [
     note: 'ActiveMQ does not know the headers.',
   },
   reaction('other-age', 'another `x-max-age`', { ...window, 'x-max-age': '2h' }, activeMq),
-  reaction('auto', '`ack:auto` and no `prefetch-count`', {}, 'RabbitMQ needs acknowledgements and a window for a stream.'),
+  reaction(
+    'auto',
+    '`ack:auto` and no `prefetch-count`',
+    {},
+    'RabbitMQ needs acknowledgements and a window for a stream.',
+  ),
   reaction(
     'bad-offset',
     '`x-stream-offset:yesterday`',

@@ -18,7 +18,9 @@ import type { TypedServer } from '../typed-server.ts';
 import { sees, seesAll } from '../visible.ts';
 
 const waiting = {
-  waitingMessages: countSchema('Messages of a topic that wait because the prefetch limit is reached, or the lag of the readers of a stream'),
+  waitingMessages: countSchema(
+    'Messages of a topic that wait because the prefetch limit is reached, or the lag of the readers of a stream',
+  ),
   waitingBytes: countSchema('Size of the waiting messages'),
   droppedMessages: countSchema('Messages dropped because too many waited'),
 };

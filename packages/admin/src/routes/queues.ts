@@ -17,7 +17,10 @@ const streamSchema = z
   .object({
     firstOffset: z.int().nullable().meta({ description: 'Offset of the oldest message; null: there is none' }),
     lastOffset: z.int().nullable().meta({ description: 'Offset of the newest message' }),
-    oldestMs: z.number().nullable().meta({ description: 'Approximate time of the oldest message, milliseconds since 1970' }),
+    oldestMs: z
+      .number()
+      .nullable()
+      .meta({ description: 'Approximate time of the oldest message, milliseconds since 1970' }),
     retain: countSchema('Limit of its messages; 0: none'),
     retainForMs: countSchema('Limit of their age, in milliseconds; 0: none'),
     retainBytes: countSchema('Limit of their size; 0: none'),
@@ -117,7 +120,11 @@ const messages = {
   params,
   querystring: inputOf({
     from: numberFrom(0, Number.MAX_SAFE_INTEGER, 'First message-id').default(0),
-    since: numberFrom(0, Number.MAX_SAFE_INTEGER, 'For a stream: begin about at this time, in seconds since 1970').default(0),
+    since: numberFrom(
+      0,
+      Number.MAX_SAFE_INTEGER,
+      'For a stream: begin about at this time, in seconds since 1970',
+    ).default(0),
     limit: numberFrom(1, limitMax, 'Messages per page').default(100),
     bytes: numberFrom(0, bodyBytesMax, 'Maximum number of bytes shown of each body').default(4096),
   }),

@@ -54,7 +54,13 @@ const topicColumns: readonly Column<SubscriptionView>[] = [
 
 const readerColumns: readonly Column<SubscriptionView>[] = [
   ...columns,
-  { key: 'offset', title: 'Offset', isNumber: true, value: ({ offset = 0 }) => offset, cell: ({ offset }) => String(offset) },
+  {
+    key: 'offset',
+    title: 'Offset',
+    isNumber: true,
+    value: ({ offset = 0 }) => offset,
+    cell: ({ offset }) => String(offset),
+  },
   {
     key: 'lag',
     title: 'Lag',
@@ -65,7 +71,13 @@ const readerColumns: readonly Column<SubscriptionView>[] = [
 ];
 
 /** Shows the subscribers of a destination on all nodes. */
-export function Subscribers({ destination, isStream = false }: { readonly destination: string; readonly isStream?: boolean }): JSX.Element {
+export function Subscribers({
+  destination,
+  isStream = false,
+}: {
+  readonly destination: string;
+  readonly isStream?: boolean;
+}): JSX.Element {
   const resource = useResource<readonly SubscriptionView[]>('api/v1/subscriptions');
   const isTopic = isNamedTopic(destination);
   const readers = resource.value?.filter((one) => one.destination === destination && one.offset !== undefined) ?? [];
@@ -85,21 +97,22 @@ export function Subscribers({ destination, isStream = false }: { readonly destin
   if (isStream) return <>{readerSection}</>;
   return (
     <>
-    <section>
-      <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
-      <Loaded resource={resource} what="the subscriptions">
-        {(subscriptions) => (
-          <Table
-            label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
-            columns={isTopic ? topicColumns : columns}
-            items={subscriptions.filter((one) => one.destination === destination && one.offset === undefined)}
-            idOf={({ connection }, i) => `${connection} ${i}`}
-            sort={{ key: 'unsettled', isDescending: true }}
-            none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
-          />
-        )}
-      </Loaded>
-    </section>
-{readerSection}</>
+      <section>
+        <h2>{isTopic ? 'Subscribers' : 'Consumers'}</h2>
+        <Loaded resource={resource} what="the subscriptions">
+          {(subscriptions) => (
+            <Table
+              label={`${isTopic ? 'Subscribers' : 'Consumers'} of ${destination}`}
+              columns={isTopic ? topicColumns : columns}
+              items={subscriptions.filter((one) => one.destination === destination && one.offset === undefined)}
+              idOf={({ connection }, i) => `${connection} ${i}`}
+              sort={{ key: 'unsettled', isDescending: true }}
+              none={isTopic ? 'There are no subscribers.' : 'There are no consumers.'}
+            />
+          )}
+        </Loaded>
+      </section>
+      {readerSection}
+    </>
   );
 }

@@ -180,7 +180,11 @@ export class StreamReaders implements StreamWatcher {
       if (destination === null || reader.request?.destination === destination) readers.add(reader);
     for (const { cursor, subscription: one, request, isStarted } of readers) {
       if (request === null || !isStarted) continue;
-      const about = { session: one.session.id, destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!, subscription: one.subscription };
+      const about = {
+        session: one.session.id,
+        destination: isTopic(cursor.sources[0]!) ? request.destination : cursor.sources[0]!,
+        subscription: one.subscription,
+      };
       const waiting = { waitingMessages: cursor.lag, waitingBytes: 0, droppedMessages: 0 };
       yield { ...about, consumer: null, unsettled: one.unsettled, offset: cursor.offset, ...waiting };
     }

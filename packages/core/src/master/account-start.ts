@@ -15,7 +15,8 @@ export class AccountStart {
 
   /** Nothing reports a new feature level, so this part stays listed until then. */
   get hasWork(): boolean {
-    return !this.#isProposed && !this.#ports.state.accounts.isEnabled;
+    const { accounts, messages } = this.#ports.state;
+    return !this.#isProposed && !(accounts.isEnabled && messages.streams.isEnabled);
   }
 
   flush(): void {

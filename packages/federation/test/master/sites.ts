@@ -69,6 +69,7 @@ export class Site implements ConnectionHost {
   readonly records: Set<number> = new Set();
   readonly plans: BrokerLink[] = [];
   readonly filters: Map<string, MessageFilter> = new Map();
+  retainedTopics: readonly string[] = [];
   /** Differences from the default policy, by destination. */
   readonly policies: Map<string, Partial<DestinationPolicy>> = new Map();
   /** The messages delivered to its sessions, as `session body`. */
@@ -104,6 +105,7 @@ export class Site implements ConnectionHost {
     const limits = {
       featureLevel: () => this.featureLevel,
       policyOf,
+      retainedTopics: () => this.retainedTopics,
       collectors: () => this.collectors,
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,

@@ -215,7 +215,12 @@ export class ClientService {
     }
     for (const one of subscriptions()) {
       const { session, subscription, destination, unsettled, waitingMessages, waitingBytes, droppedMessages } = one;
-      const waiting = { waitingMessages, waitingBytes, droppedMessages, ...(one.offset !== undefined && { offset: one.offset }) };
+      const waiting = {
+        waitingMessages,
+        waitingBytes,
+        droppedMessages,
+        ...(one.offset !== undefined && { offset: one.offset }),
+      };
       const client = clients.get(session) ?? '';
       yield { destination, connection: session, subscription, node, client, unsettled, ...waiting };
       yield rowCost;

@@ -32,7 +32,14 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
     readonly replica: Pick<Replica, 'topicOf'>;
     readonly status: Pick<
       StatusReader,
-      'eachQueue' | 'queueNames' | 'queueStatuses' | 'describeQueue' | 'accountNames' | 'accountOf' | 'totalAccount' | 'offsetAt'
+      | 'eachQueue'
+      | 'queueNames'
+      | 'queueStatuses'
+      | 'describeQueue'
+      | 'accountNames'
+      | 'accountOf'
+      | 'totalAccount'
+      | 'offsetAt'
     >;
   };
   readonly requests: NodeRequests;

@@ -66,7 +66,8 @@ export class QueueAlarms {
       if (++checkedCount % queuesPerTurn === 0) await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
       const { name, depth, consumers } = queue;
       const holdsDeadLetters = isForDeadLetters(name);
-      if (depth === 0 || (!holdsDeadLetters && (consumers > 0 || depth < depthMin || queue.stream !== undefined))) continue;
+      if (depth === 0 || (!holdsDeadLetters && (consumers > 0 || depth < depthMin || queue.stream !== undefined)))
+        continue;
       const previous = this.#observations?.get(name);
       // Queues of dead letters are observed as long as they hold any, so this one was empty.
       const isNew = previous === undefined && holdsDeadLetters && this.#observations !== null;

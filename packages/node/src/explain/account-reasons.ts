@@ -47,7 +47,8 @@ export function destroyedReasons({ name, account, stream }: QueueDetails): reado
   const messages = account ? countLeft(account, destroyingReasons) : 0;
   if (!account || messages === 0) return [];
   const reasons = destroyingReasons.filter((reason) => account.left[reason] > 0);
-  const causeOf = (reason: LeaveReason): string | undefined => (stream && trimCauses[reason]) ?? destructionCauses[reason];
+  const causeOf = (reason: LeaveReason): string | undefined =>
+    (stream && trimCauses[reason]) ?? destructionCauses[reason];
   const causes = reasons.map((reason) => `${account.left[reason]} ${reason} ${causeOf(reason)}`);
   const text = `${formatQuantity(messages, 'message')} of ${name} ${messages === 1 ? 'was' : 'were'} destroyed so far: ${causes.join('; ')}`;
   const counts = Object.fromEntries(reasons.map((reason) => [reason, account.left[reason]]));

@@ -7,9 +7,24 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
 import { destroyedReasons } from './account-reasons.ts';
-import { deadLetterReasons, diedReasons, findSimilarName, pausedReason, queueReasons, summarizeQueue, unknownDestinationReason } from './queue-reasons.ts';
+import {
+  deadLetterReasons,
+  diedReasons,
+  findSimilarName,
+  pausedReason,
+  queueReasons,
+  summarizeQueue,
+  unknownDestinationReason,
+} from './queue-reasons.ts';
 import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
-import { readMessageTrace, departureReasons, messageReasons, summarizeMessage, notStoredReason, unknownMessageReason } from './message-reasons.ts';
+import {
+  readMessageTrace,
+  departureReasons,
+  messageReasons,
+  summarizeMessage,
+  notStoredReason,
+  unknownMessageReason,
+} from './message-reasons.ts';
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';

@@ -20,7 +20,11 @@ export function summarizeStream({ depth, bytes }: QueueDetails, input: ExplainIn
 }
 
 /** Says what the stream keeps. `name`: the destination of its readers. */
-export function streamReasons(name: string, { stream, depth }: QueueDetails, { nowMs }: ExplainInput): readonly Reason[] {
+export function streamReasons(
+  name: string,
+  { stream, depth }: QueueDetails,
+  { nowMs }: ExplainInput,
+): readonly Reason[] {
   if (stream === undefined) return [];
   const { retain, retainForMs, retainBytes, oldestMs, firstOffset } = stream;
   const limits = [
@@ -28,7 +32,8 @@ export function streamReasons(name: string, { stream, depth }: QueueDetails, { n
     ...(retainForMs > 0 ? [`the last ${formatDuration(retainForMs)}`] : []),
     ...(retainBytes > 0 ? [formatByteCount(retainBytes)] : []),
   ];
-  const kept = limits.length === 0 ? 'It has no limit: set retainFor in its policy' : `It keeps at most ${formatList(limits)}`;
+  const kept =
+    limits.length === 0 ? 'It has no limit: set retainFor in its policy' : `It keeps at most ${formatList(limits)}`;
   const age = oldestMs === null ? '' : `, the oldest from about ${formatDuration(Math.max(0, nowMs - oldestMs))} ago`;
   const text = `${name} keeps ${formatQuantity(depth, 'message')} for readers${age}. ${kept}. Readers remove nothing, and get earlier messages only with x-stream-offset`;
   return [{ code: 'stream', text, messages: depth, firstOffset, oldestMs }];

@@ -46,7 +46,13 @@ export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JS
 }
 
 /** The retained messages of a topic, if it has any. */
-export function RetainedMessages({ topic, mayRead }: { readonly topic: string; readonly mayRead: boolean }): JSX.Element | null {
+export function RetainedMessages({
+  topic,
+  mayRead,
+}: {
+  readonly topic: string;
+  readonly mayRead: boolean;
+}): JSX.Element | null {
   const queue = retainedQueueName(topic);
   const { value: found } = useResource<{ readonly items: readonly QueueAdminView[] }>(
     `api/v1/queues?limit=1&sort=name&search=${encodeURIComponent(queue)}`,
