@@ -14,6 +14,8 @@ export class ReaderHistory {
   readonly deliveries: StreamDelivery[] = [];
   /** The offset in the RECEIPT of its first SUBSCRIBE; null: it has none yet. */
   start: number | null = null;
+  /** Messages that a topic of its pattern may have removed before it started. */
+  earlier: ReadonlySet<string> = new Set();
 
   constructor(name: string, wants: (id: string) => boolean = () => true) {
     this.name = name;
@@ -46,7 +48,7 @@ export function checkReaders(readers: readonly ReaderHistory[], mayRemove: (id: 
 }
 
 function checkReader(
-  { name, wants, deliveries, start }: ReaderHistory,
+  { name, wants, deliveries, start, earlier }: ReaderHistory,
   all: readonly (readonly [offset: number, id: string])[],
   mayRemove: (id: string) => boolean,
 ): string[] {
@@ -62,7 +64,7 @@ function checkReader(
     wasTold ||= isGap;
     for (; at < wanted.length && wanted[at]![0] <= offset; at++) {
       const [skipped, skippedId] = wanted[at]!;
-      if (skipped < offset && !(wasTold && mayRemove(skippedId)))
+      if (skipped < offset && !((wasTold || earlier.has(skippedId)) && mayRemove(skippedId)))
         errors.push(`${name} missed ${skippedId} at ${skipped}`);
     }
     if (isOneStream) wasTold = false;

@@ -155,7 +155,7 @@ t.test('only an offset more than one beyond the end of the log starts at the fir
   const bench = new Bench();
   bench.do(write('1'));
   t.equal(got(bench.do(read('/queue/s', { offset: bench.broker.replica.applied + 1 }))), '');
-  const beyond = bench.do(read('/queue/s', { offset: bench.broker.replica.applied + 10 }));
+  const beyond = bench.do(read('/queue/s', { offset: bench.broker.replica.applied + 2 }));
   t.same([got(beyond), startOf(beyond).isGap], ['!1', true]);
 });
 

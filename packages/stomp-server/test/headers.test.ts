@@ -146,7 +146,7 @@ t.test('a SUBSCRIBE can declare a queue exclusive or auto-delete, as in RabbitMQ
 });
 
 t.test('a SUBSCRIBE to a stream has a start, and a filter becomes a selector', async (t) => {
-  t.match(optionsOf({ 'x-queue-type': 'stream' }), { start: 'next' });
+  t.match(optionsOf({ destination: '/queue/s', 'x-queue-type': 'stream' }), { start: 'next' });
   t.match(optionsOf({ ...topic, 'x-stream-offset': 'offset=7' }), { start: { offset: 7 } });
   t.match(attributesOf({ 'x-stream-filter': "a,b'" }), { selector: `"x-stream-filter-value" IN ('a', 'b''')` });
   t.match(attributesOf({ 'x-stream-offset': 'yesterday' }), 'bad x-stream-offset');

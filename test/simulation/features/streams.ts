@@ -27,9 +27,11 @@ class Reader implements ClientScript {
   readonly #destination: string;
   readonly #start: string;
   readonly #random: SimRandom;
+  readonly #sent: ReadonlySet<string>;
   #isLeaving = false;
 
-  constructor(name: string, destination: string, start: string, random: SimRandom) {
+  constructor(name: string, destination: string, start: string, random: SimRandom, sent: ReadonlySet<string>) {
+    this.#sent = sent;
     const isWanted = (to: string): boolean => (destination === roomTopics ? to !== queue : to === destination);
     this.history = new ReaderHistory(name, (id) => isWanted(destinationOf(id)));
     this.#destination = destination;
@@ -56,6 +58,7 @@ class Reader implements ClientScript {
   frame(client: SimClient, frame: Frame): void {
     const offset = Number(frame.header('x-stream-offset'));
     if (this.#isLeaving) return;
+    if (this.history.start === null && this.#destination === roomTopics) this.history.earlier = new Set(this.#sent);
     if (frame.command === 'RECEIPT') this.history.start ??= offset;
     else if (frame.command === 'ERROR') this.errors.push(`${this.history.name}: ${frame.header('message')}`);
     if (frame.command !== 'MESSAGE') return;
@@ -75,6 +78,7 @@ class Reader implements ClientScript {
 export class Streams implements Feature {
   readonly checkers: readonly [] = [];
   readonly #context: FeatureContext;
+  readonly #sent = new Set<string>();
   readonly #receipted = new Set<string>();
   readonly #producers: ProducerScript[] = [];
   readonly #readers: Reader[] = [];
@@ -138,7 +142,7 @@ export class Streams implements Feature {
     for (const name of ['event1', 'event2', 'chat1', 'chat2']) {
       const random = context.random.fork(name);
       const pace = { window: random.pick([1, 4, 10]), paceMs: Math.max(40, context.paceMs), messages: 100 };
-      const checker = { sent: () => {}, receipted: (id: string) => void this.#receipted.add(id) };
+      const checker = { sent: (id: string) => void this.#sent.add(id), receipted: (id: string) => void this.#receipted.add(id) };
       const headersOf = (id: string) => [duplicateIdHeader(id), ...(destinationOf(id) === queue ? [declaration] : [])];
       const sending = { name, destination: queue, destinationOf, headersOf, checker };
       const fills = random.pick([[0], [0, 3000]]);
@@ -151,7 +155,7 @@ export class Streams implements Feature {
   }
 
   #read(name: string, destination: string, start: string): Reader {
-    const reader = new Reader(name, destination, start, this.#context.random.fork(name));
+    const reader = new Reader(name, destination, start, this.#context.random.fork(name), this.#sent);
     this.#readers.push(startClient(this.#context, name, reader));
     return reader;
   }

@@ -218,9 +218,9 @@ export class StreamReaders implements StreamWatcher {
     const { session } = subscription;
     const ports = this.#ports;
     const start = request.options?.start ?? 'next';
-    const isBeyond = (): boolean =>
-      typeof start === 'object' && 'offset' in start && start.offset > ports.state.applied + 1;
-    if ((isBeyond() || !ports.state.messages.streams.isEnabled) && ports.stream.epoch !== 0) {
+    const offset = typeof start === 'object' && 'offset' in start ? start.offset : 0;
+    const mayBeBeyond = offset > ports.state.applied + 1;
+    if ((mayBeBeyond || !ports.state.messages.streams.isEnabled) && ports.stream.epoch !== 0) {
       // The master that has answered may be deposed, or new. A command through the log shows the present state.
       const number = ports.stream.settle([], [], false);
       while ((ports.state.streams.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
@@ -231,7 +231,8 @@ export class StreamReaders implements StreamWatcher {
       this.remove(subscription);
       return session.reply(request.token, refusal, this.#effects);
     }
-    yield* isBeyond() ? cursor.seek('first', true) : cursor.seek(start, false);
+    // That command is not part of the log that the client has seen.
+    yield* mayBeBeyond && offset > ports.state.applied ? cursor.seek('first', true) : cursor.seek(start, false);
     reader.isStarted = true;
     session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap });
   }
