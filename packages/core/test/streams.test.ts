@@ -270,6 +270,14 @@ t.test('a transaction whose parts readers have passed enters behind them, before
   t.equal(got(bench.do(read('/queue/s', 'first'))), '0 other t1 t2 after');
 });
 
+t.test('a transaction keeps its order if one of its topics has no stream yet', async (t) => {
+  const bench = new Bench(topics({ retained: 9 }));
+  bench.do(send('p', '/topic/x.old', '0'));
+  const sends = ['new', 'old'].map((body) => ({ destination: `/topic/x.${body}`, message: newMessage(body) }));
+  bench.do({ type: 'commit', session: session('p'), sends, settlements: [] });
+  t.equal(got(bench.do(read('/topic/x.*', 'first'))), '0 new old');
+});
+
 t.test('a reader goes on after a snapshot, and learns of what it has skipped', async (t) => {
   const [behind, ahead] = [new Bench(topics({ retained: 2 })), new Bench(topics({ retained: 2 }))];
   for (const bench of [behind, ahead]) bench.do(send('p', '/topic/t', '1'));

@@ -55,6 +55,7 @@ export class DestinationPolicies {
   #limitsQueues = false;
   #deletesIdleQueues = false;
   #hasStreams = false;
+  #retainedTopics: readonly string[] = [];
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
   readonly #cache = new Map<string, DestinationPolicy>();
@@ -70,6 +71,7 @@ export class DestinationPolicies {
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
     this.#hasStreams = rules.some(({ stream }) => stream === true);
+    this.#retainedTopics = this.#findRetainedTopics();
     this.#cache.clear();
     this.onReload?.();
   }
@@ -90,6 +92,10 @@ export class DestinationPolicies {
 
   /** See `BrokerOptions.retainedTopics`. */
   get retainedTopics(): readonly string[] {
+    return this.#retainedTopics;
+  }
+
+  #findRetainedTopics(): readonly string[] {
     return this.rules.flatMap(({ match, glob, retain, retainFor = 0, retainBytes = 0 }) => {
       if (retain + retainFor + retainBytes === 0 || (match !== '>' && !isNamedTopic(match))) return [];
       // Links know neither globs nor levels behind a `>`, so these become the pattern of their first levels.

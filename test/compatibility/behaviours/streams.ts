@@ -105,7 +105,7 @@ const behaviours: readonly Behaviour[] = [
     },
     note: 'ActiveMQ does not know the headers.',
   },
-  reaction('other-age', 'another `x-max-age`', { ...window, 'x-max-age': '2h' }, activeMq),
+  reaction('other-age', 'another `x-max-age`', { ...window, 'x-max-age': '2h' }, 'RabbitMQ 4.2 refuses it, too.'),
   reaction(
     'auto',
     '`ack:auto` and no `prefetch-count`',

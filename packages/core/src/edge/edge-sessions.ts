@@ -84,7 +84,7 @@ export class EdgeSessions {
     if (request.type === 'send' && !isComposite(request.destination))
       return this.#mustFollowThroughLog(session, request);
     const sends = request.type === 'commit' ? request.sends : request.type === 'send' ? [request] : [];
-    return splitSends(sends, state).toTopics.some(({ part }) => part !== null);
+    return splitSends(sends, this.#parts).toTopics.some(({ part }) => part !== null);
   }
 
   #handleOther(
@@ -251,7 +251,7 @@ export class EdgeSessions {
    */
   #mustFollowThroughLog(session: EdgeSession, { destination, message }: Sent): boolean {
     const { state } = this.#parts;
-    if (session.hasNoPendingRequests || !isStoredTopic(state, destination, message)) return false;
+    if (session.hasNoPendingRequests || !isStoredTopic(this.#parts, destination, message)) return false;
     // Among messages that wait for other brokers anyway, it waits too, unless a queue here needs it in order.
     return session.unloggedSince !== -1 || state.declarations.matching(destination).size > 0;
   }
@@ -292,7 +292,7 @@ export class EdgeSessions {
     groups: readonly PendingSettlements[],
     effects: BrokerEffect[],
   ): void {
-    const { toLog, toTopics } = splitSends(sends, this.#parts.state);
+    const { toLog, toTopics } = splitSends(sends, this.#parts);
     const inLog = toTopics.filter(({ part }) => part !== null).length;
     // The master itself logs a single topic message, in order with the others, unless earlier requests of the session
     // are in flight through the log.

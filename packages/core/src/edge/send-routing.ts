@@ -1,8 +1,14 @@
 import { isTopic, jobCommandTopic } from '@lockstep/kernel';
+
+import { retainsMessages } from '../model/destination-policy.ts';
+import { hasFeature } from '../model/features.ts';
 import type { NewMessage } from '../model/requests.ts';
 import { isJob } from '../schedule/job.ts';
 import { joinComposite, splitComposite } from '../model/destinations/composite.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import type { EdgeContext } from './edge-context.ts';
+
+type RoutingContext = Pick<EdgeContext, 'state' | 'options'>;
 
 export interface Sent {
   readonly destination: string;
@@ -19,9 +25,12 @@ export interface TopicPublication extends Sent {
 }
 
 /** True if the log keeps the topic's message for a queue or for another broker. */
-export function isStoredTopic({ declarations, links }: ReplicatedState, topic: string, message: NewMessage): boolean {
+export function isStoredTopic({ state, options }: RoutingContext, topic: string, message: NewMessage): boolean {
   const isStored =
-    declarations.matching(topic).size > 0 || links.needsStored(topic, message.attributes?.persistence !== 'no');
+    state.declarations.matching(topic).size > 0 ||
+    state.links.needsStored(topic, message.attributes?.persistence !== 'no') ||
+    // The master makes the topic's stream when the message arrives.
+    (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)) && hasFeature(options, 'streams'));
   // The master must see such a message first, because it may be a command.
   return isStored && topic !== jobCommandTopic;
 }
@@ -35,21 +44,21 @@ export function storedTopicsVersion({ declarations, links }: ReplicatedState): n
  * The index of the last message that the log stores for a topic; -1: there is none, or the broker has no links. Other
  * brokers get such a message from the log, so earlier topic messages must be there too, or it would overtake them.
  */
-function findLastForwardable(sends: readonly Sent[], state: ReplicatedState): number {
-  if (!state.links.hasLinked) return -1;
+function findLastForwardable(sends: readonly Sent[], context: RoutingContext): number {
+  if (!context.state.links.hasLinked) return -1;
   return sends.findLastIndex(({ destination, message }) =>
-    splitComposite(destination).some((part) => isTopic(part) && isStoredTopic(state, part, message)),
+    splitComposite(destination).some((part) => isTopic(part) && isStoredTopic(context, part, message)),
   );
 }
 
 /** Splits messages into those for the log, in order, and those for topics. */
 export function splitSends(
   sends: readonly Sent[],
-  state: ReplicatedState,
+  context: RoutingContext,
 ): { readonly toLog: readonly Sent[]; readonly toTopics: readonly TopicPublication[] } {
   const toLog: Sent[] = [];
   const toTopics: TopicPublication[] = [];
-  const lastForwardable = sends.length > 1 ? findLastForwardable(sends, state) : -1;
+  const lastForwardable = sends.length > 1 ? findLastForwardable(sends, context) : -1;
   for (const [i, { destination: sentTo, message }] of sends.entries()) {
     const parts = splitComposite(sentTo);
     const queues = parts.filter((part) => !isTopic(part));
@@ -62,7 +71,7 @@ export function splitSends(
         continue;
       }
       const stored =
-        isStoredTopic(state, destination, message) || (i < lastForwardable && destination !== jobCommandTopic);
+        isStoredTopic(context, destination, message) || (i < lastForwardable && destination !== jobCommandTopic);
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

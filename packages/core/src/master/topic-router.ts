@@ -118,7 +118,8 @@ export class TopicRouter {
   routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
     if (this.#missed.length > 0) this.#missed = [];
     const { declarations, links } = this.#ports.state;
-    if (declarations.size === 0 && !this.#changes.hasAny && !links.hasLinked) return commands;
+    const mayRetain = links.hasLinked || this.#ports.options.retainedTopics().length > 0;
+    if (declarations.size === 0 && !this.#changes.hasAny && !mayRetain) return commands;
     if (this.turnBudget.isSpent) return null;
     const routedParts: Uint8Array[] = [];
     for (const [i, command] of commands.entries()) {
