@@ -142,7 +142,10 @@ export class Streams implements Feature {
     for (const name of ['event1', 'event2', 'chat1', 'chat2']) {
       const random = context.random.fork(name);
       const pace = { window: random.pick([1, 4, 10]), paceMs: Math.max(40, context.paceMs), messages: 100 };
-      const checker = { sent: (id: string) => void this.#sent.add(id), receipted: (id: string) => void this.#receipted.add(id) };
+      const checker = {
+        sent: (id: string) => void this.#sent.add(id),
+        receipted: (id: string) => void this.#receipted.add(id),
+      };
       const headersOf = (id: string) => [duplicateIdHeader(id), ...(destinationOf(id) === queue ? [declaration] : [])];
       const sending = { name, destination: queue, destinationOf, headersOf, checker };
       const fills = random.pick([[0], [0, 3000]]);
