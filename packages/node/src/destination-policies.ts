@@ -1,13 +1,17 @@
 import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy } from '@lockstep/core';
 import {
+  allTopics,
+  bareName,
   ByHost,
   defaultHost,
   hostOf,
   individualDeadLetterQueue,
   inHost,
   inHostOf,
+  isNamedTopic,
   plainName,
+  prefixOf,
   virtualTopicOf,
 } from '@lockstep/kernel';
 
@@ -37,7 +41,10 @@ export interface DestinationRule {
   readonly deleteIdleQueues?: boolean;
   readonly collectVirtualTopic?: boolean;
   readonly subscribeByName?: boolean;
+  readonly stream?: boolean;
   readonly retain: number;
+  readonly retainFor?: number;
+  readonly retainBytes?: number;
   readonly slowSubscriber: DestinationPolicy['whenSlow'];
   readonly sharedSubscriptions: boolean;
   /** Topics or patterns whose messages the queue in `match` collects, if `selector` selects them. */
@@ -63,6 +70,8 @@ export class DestinationPolicies {
   #virtualHosts: readonly string[] = [];
   #limitsQueues = false;
   #deletesIdleQueues = false;
+  #hasStreams = false;
+  #retainedTopics: readonly string[] = [];
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
   readonly #cache = new Map<string, DestinationPolicy>();
@@ -79,6 +88,10 @@ export class DestinationPolicies {
     this.#virtualHosts = virtualHosts.map(({ name }) => name);
     this.#limitsQueues = rules.some(({ maxMessages, maxBytes }) => maxMessages > 0 || maxBytes > 0);
     this.#deletesIdleQueues = rules.some(({ deleteIdle, deleteIdleQueues }) => deleteIdle > 0 && deleteIdleQueues);
+    this.#hasStreams = rules.some(({ stream }) => stream === true);
+    this.#retainedTopics = [defaultHost, ...this.#virtualHosts].flatMap((host) =>
+      this.#retainedTopicsOf(host).map((topic) => inHost(host, topic)),
+    );
     this.#cache.clear();
     this.onReload?.();
   }
@@ -94,6 +107,28 @@ export class DestinationPolicies {
       const virtual = topics.length > 0 || glob === true || hasWildcard(queue) ? null : virtualTopicOf(queue);
       const isDeclared = virtual !== null && this.ruleOf(queue)?.collectVirtualTopic === true;
       return (isDeclared ? [virtual] : topics).map((topic) => ({ queue, topic: inHost(host, topic), selector }));
+    });
+  }
+
+  /** Whether any queue may be a stream by its policy. */
+  get hasStreams(): boolean {
+    return this.#hasStreams;
+  }
+
+  /** See `BrokerOptions.retainedTopics`. */
+  get retainedTopics(): readonly string[] {
+    return this.#retainedTopics;
+  }
+
+  #retainedTopicsOf(host: string): readonly string[] {
+    return this.#byHost.of(host).flatMap(({ rule: { match, glob, retain, retainFor = 0, retainBytes = 0 } }) => {
+      if (retain + retainFor + retainBytes === 0 || (match !== '>' && !isNamedTopic(match))) return [];
+      // Links know neither globs nor levels behind a `>`, so these become the pattern of their first levels.
+      const levels = bareName(match).split('.');
+      const open = levels.findIndex((level) => level === '>' || (glob === true && /[*?]/.test(level)));
+      return [
+        open === -1 ? match : (prefixOf(match) || prefixOf(allTopics)) + [...levels.slice(0, open), '>'].join('.'),
+      ];
     });
   }
 
@@ -178,7 +213,10 @@ function createPolicy(
     deletesIdleQueue: rule.deleteIdleQueues ?? false,
     collectsVirtualTopic: rule.collectVirtualTopic ?? false,
     subscribedTopics,
+    isStream: rule.stream ?? false,
     retained: rule.retain,
+    retainedMs: rule.retainFor ?? 0,
+    retainedBytes: rule.retainBytes ?? 0,
     whenSlow: rule.slowSubscriber,
     sharesDurable: rule.sharedSubscriptions,
   };

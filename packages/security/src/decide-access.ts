@@ -69,6 +69,7 @@ function directoryOfHost(all: DestinationDirectory, host: string): DestinationDi
     topicOf: (queue) => plainName(all.topicOf(inHost(host, queue)) ?? '') || null,
     ownerOf: (queue) => all.ownerOf(inHost(host, queue)),
     exclusiveTo: (queue) => all.exclusiveTo(inHost(host, queue)),
+    isStream: (queue) => all.isStream?.(inHost(host, queue)) === true,
     collectsVirtualTopic: (queue) => all.collectsVirtualTopic(inHost(host, queue)),
   };
 }
@@ -125,6 +126,7 @@ class Decision {
   }
 
   of(action: Action, destination: string): Denial | null {
+    if (action === 'declare') return this.#checkDeclaration(destination);
     if (isTemporary(destination)) return this.#checkTemporary(action, destination);
     if (isDurableQueue(destination)) return this.#checkDurable(action, destination);
     const retained = topicOfRetained(destination);
@@ -143,6 +145,14 @@ class Decision {
   #virtualTopicOf(queue: string): string | null {
     const topic = virtualTopicOf(queue);
     return topic === null || this.#directory.collectsVirtualTopic(queue) ? null : topic;
+  }
+
+  /** An empty queue that becomes a stream is a new one. The action itself is checked separately. */
+  #checkDeclaration(destination: string): Denial | null {
+    if (this.#directory.isStream?.(destination) === true) return null;
+    const lacks = (wanted: 'read' | 'write'): boolean =>
+      this.#rules.missingPermission(this.#requester, wanted, destination, () => false) === 'create';
+    return lacks('read') || lacks('write') ? { permission: 'create', destination } : null;
   }
 
   /** The topic of a queue `A::Q` that a client has bound to it; null for any other queue. */
@@ -173,6 +183,7 @@ class Decision {
       case 'share':
       case 'end':
       case 'manage':
+      case 'declare':
         return this.#rules.isAdmin(who, destination) ? null : { permission: 'admin', destination };
     }
   }
@@ -233,6 +244,7 @@ class Decision {
         return this.#checkName('manage', queue) === null ? null : this.#checkAll('manage', topics);
       case 'write':
       case 'moveTo':
+      case 'declare':
         return this.#checkName(action, queue);
     }
   }

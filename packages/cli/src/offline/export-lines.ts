@@ -4,7 +4,7 @@ import { createReadStream, statSync } from 'node:fs';
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
 import type { ImportedMessage } from '@lockstep/core';
 import { ExportFileError, ExportFileReader, readLines } from '@lockstep/node';
-import type { ExportedBinding } from '@lockstep/node';
+import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
 import type { ProgressBar } from './progress-bar.ts';
@@ -27,7 +27,7 @@ export function readTargetQueue({ queue, host = defaultHost }: ItemFlags): strin
 }
 
 /** An item of an export; null: the line has none. */
-export type ExportedItem = ImportedMessage | ExportedBinding | null;
+export type ExportedItem = ImportedMessage | ExportedBinding | ExportedStream | null;
 
 /** Returns a filter for the queue that `--only` names, and for the virtual host of `--host`. `--only` and `--queue` imply the default host. Without these options, all items pass. @throws CommandError */
 export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolean {

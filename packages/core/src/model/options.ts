@@ -40,6 +40,10 @@ export interface BrokerOptions {
   readonly hasQueueLimits: () => boolean;
   /** Returns `maxBytes` of a virtual host; Infinity: it has no limit. */
   readonly hostBytesMax: (host: string) => number;
+  /** True if any queue may have `isStream`. After a change of this or the next, call `Mastership.updateCollectors`. */
+  readonly hasStreamPolicies: () => boolean;
+  /** Names and patterns that cover all topics whose policy retains messages. */
+  readonly retainedTopics: () => readonly string[];
   /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
   readonly deletesIdleQueues: () => boolean;
   /**
@@ -108,6 +112,8 @@ export const defaultBrokerOptions: BrokerOptions = {
   mayRead: () => true,
   hasQueueLimits: () => false,
   hostBytesMax: () => Infinity,
+  hasStreamPolicies: () => false,
+  retainedTopics: () => [],
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
   jobsEndedBy: () => null,

@@ -18,7 +18,7 @@ export interface QueueWatcher {
 /** The queue objects of a state, by name. */
 export class QueueDirectory {
   readonly #epochs: Epochs;
-  readonly #onCreated: () => void;
+  readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new Map<string, Queue>();
   readonly #jobQueues = new Set<Queue>();
   readonly #usage = new Map<string, MessageAmount>();
@@ -26,7 +26,7 @@ export class QueueDirectory {
   readonly trafficTime: TrafficTime = new TrafficTime();
   watcher: QueueWatcher | null = null;
 
-  constructor(epochs: Epochs, onCreated: () => void) {
+  constructor(epochs: Epochs, onCreated: (queue: Queue) => void) {
     this.#onCreated = onCreated;
     this.#epochs = epochs;
   }
@@ -44,7 +44,7 @@ export class QueueDirectory {
     const queue = new Queue(name, this.#epochs, this.trafficTime, this.#usageFor(hostOf(name)));
     if (isJobQueue(name)) this.#jobQueues.add(queue);
     this.#byName.set(name, queue);
-    this.#onCreated();
+    this.#onCreated(queue);
     this.watcher?.changed(name, 'created');
     return queue;
   }

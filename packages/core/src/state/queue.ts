@@ -50,6 +50,8 @@ export class Queue {
   suspectBelow = 0;
   /** True if an operator has paused the delivery of its messages. */
   paused = false;
+  /** See `StreamStore.isStream`. No consumer gets its messages. */
+  isStream = false;
   /** Shared by all queues of its virtual host. */
   readonly #hostUsage: MessageAmount;
   #bytes = 0;

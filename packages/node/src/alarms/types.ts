@@ -14,6 +14,7 @@ export type AlarmCode =
   | 'store-full'
   | 'index-filling'
   | 'index-full'
+  | 'streams-full'
   | 'connections-full'
   | 'host-full'
   | 'host-connections-full'

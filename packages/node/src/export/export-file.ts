@@ -26,12 +26,15 @@ import {
 
 import { messageBytesMax } from '../node-limits.ts';
 import { toCanonicalFields, toPlainFields } from './export-hosts.ts';
+import { parseStream } from './export-streams.ts';
+import type { ExportedStream } from './export-streams.ts';
 
 /*
  * An export consists of lines of JSON: a header, a line for each binding and each message, and a closing line.
  *
  *   {"lockstep":"export","version":1,"broker":"paris"}
  *   {"lockstep":"binding","queue":"/dsub/c.n","topic":"/topic/t","selector":"","notFrom":""}
+ *   {"lockstep":"stream","queue":"/queue/s","ageMs":0,"bytesMax":0,"isByPolicy":false}     from version 2
  *   {"queue":"/queue/a","timestamp":1790000000000,"envelope":2,"headers":"k:v\n","body":"text"}
  *   {"lockstep":"end","messages":1,"sha256":"…"}          of all bytes before this line
  *
@@ -48,7 +51,9 @@ import { toCanonicalFields, toPlainFields } from './export-hosts.ts';
  * `headers` are the sender's header lines as received; `envelope` describes their encoding in bits that the program
  * stores and restores.
  */
-const exportVersion = 2;
+const exportVersion = 1;
+/** Earlier versions refuse an export with streams or virtual hosts, which they would import as queues of the default host. */
+const extendedVersion = 2;
 const deliveriesMax = 0xffff;
 
 function isExportedQueue(name: string): boolean {
@@ -67,9 +72,9 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 }
 
 /** `settings`: the document of the broker's settings as JSON. It is in this line, where earlier versions ignore it. */
-export function headLine(broker: string, settings?: string, needsLatestVersion: boolean = false): string {
+export function headLine(broker: string, settings?: string, isExtended = false): string {
   const more = settings === undefined ? {} : { settings: JSON.parse(settings) as unknown };
-  return JSON.stringify({ lockstep: 'export', version: needsLatestVersion ? exportVersion : 1, broker, ...more });
+  return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
 }
 
 /** JSON writes control characters with six characters each, and the length of a string is limited. */
@@ -263,8 +268,8 @@ export class ExportFileReader {
     return this.#messages;
   }
 
-  /** Returns null for a line that is neither a message nor a binding. @throws ExportFileError */
-  parseLine(text: string): ImportedMessage | ExportedBinding | null {
+  /** Returns null for a line that is no message, binding or stream. @throws ExportFileError */
+  parseLine(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     this.#lines++;
     // Editors add empty lines.
     if (text === '') return null;
@@ -276,7 +281,7 @@ export class ExportFileReader {
     }
   }
 
-  #parseContent(text: string): ImportedMessage | ExportedBinding | null {
+  #parseContent(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     if (this.#hasEnded) this.#fail('there is content after the closing line');
     const isFirst = !this.#hasStarted;
     this.#hasStarted = true;
@@ -290,6 +295,8 @@ export class ExportFileReader {
     }
     this.#hash.update(`${text}\n`);
     if (isHead) return null;
+    if (fields['lockstep'] === 'stream')
+      return parseStream(fields) ?? this.#fail('this is no valid declaration of a stream');
     if (fields['lockstep'] === 'binding') {
       const binding = parseBinding(fields);
       if (typeof binding === 'string') this.#fail(binding);
@@ -334,8 +341,8 @@ export class ExportFileReader {
 
   #head({ lockstep, version }: Fields): void {
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
-    if (version === 1 || version === exportVersion) return;
-    const detail = `the export has version ${String(version)}, and this program supports versions up to ${exportVersion}`;
+    if (version === exportVersion || version === extendedVersion) return;
+    const detail = `the export has version ${String(version)}, and this program supports versions up to ${extendedVersion}`;
     throw new ExportFileError(this.#lines, detail, false);
   }
 

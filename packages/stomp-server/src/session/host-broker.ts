@@ -64,6 +64,7 @@ export class HostBroker implements SessionBroker {
     switch (request.type) {
       case 'send':
       case 'subscribe':
+      case 'declareStream':
         return { ...request, destination: this.toCanonical(request.destination) };
       case 'commit':
         return {
