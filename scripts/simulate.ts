@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 
 import { runSeeds } from '@lockstep/test/harness';
-import { mutants, runNetwork, runSeed, runSteadySeed } from '@lockstep/test/simulation';
+import { mutants, runNetwork, runSeed, runStandbySeed, runSteadySeed } from '@lockstep/test/simulation';
 
 import { addProgram, commandOf, wholeNumber } from './shared/command-line.ts';
 import { campaign } from './simulate/campaign.ts';
@@ -18,6 +18,7 @@ const program = commandOf(
   .option('--jobs <n>', 'processes that run at the same time', wholeNumber, availableParallelism())
   .option('--federation', 'networks of logical brokers instead of clusters of nodes', false)
   .option('--steady', 'constant load and machines without any variation instead of faults', false)
+  .option('--standby', 'clusters with a standby site, takeovers and returns', false)
   .option('--log', 'with --seed: print the logs of all nodes', false)
   .option('--mutant <name>', 'with --seed: insert this bug into the code')
   .option('--mutants [part]', 'insert one bug after the other, and print the seed that detects each')
@@ -59,7 +60,7 @@ async function runOne(seed: number, options: Options): Promise<number> {
   const mutation = mutant?.mutation?.();
   const mutated = mutation === undefined ? {} : { mutation };
   const runCluster = options.steady || mutant?.isSteady === true ? runSteadySeed : runSeed;
-  const simulation = options.federation ? runNetwork : runCluster;
+  const simulation = options.federation ? runNetwork : options.standby ? runStandbySeed : runCluster;
   const report = await simulation({ seed, ...mutated, ...(options.log ? { log: logOf } : {}) });
   describe(report);
   return report.violation === null ? 0 : 1;
@@ -67,13 +68,15 @@ async function runOne(seed: number, options: Options): Promise<number> {
 
 /** Returns how many seeds failed, or how many mutants no seed found. */
 async function run(options: Options): Promise<number> {
-  const { seed, seeds, from, jobs, federation, steady } = options;
+  const { seed, seeds, from, jobs, federation, steady, standby } = options;
   if (options.mutants !== undefined) {
     const part = options.mutants === true ? '' : options.mutants;
     const hunted = mutants.filter(({ name, network }) => name.includes(part) && (!federation || network !== undefined));
     return hunt(seeds ?? 2000, jobs, hunted);
   }
-  return seed === undefined ? campaign(from, seeds ?? 100, jobs, { steady, federation }) : runOne(seed, options);
+  return seed === undefined
+    ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation })
+    : runOne(seed, options);
 }
 
 await program.parseAsync();

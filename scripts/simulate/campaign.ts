@@ -10,9 +10,9 @@ export async function campaign(
   from: number,
   count: number,
   jobs: number,
-  kind: { readonly steady: boolean; readonly federation: boolean },
+  kind: { readonly steady: boolean; readonly standby: boolean; readonly federation: boolean },
 ): Promise<number> {
-  const flag = kind.federation ? '--federation ' : kind.steady ? '--steady ' : '';
+  const flag = kind.federation ? '--federation ' : kind.steady ? '--steady ' : kind.standby ? '--standby ' : '';
   let failed = 0;
   let simulatedMs = 0;
   let events = 0;

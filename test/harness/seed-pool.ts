@@ -12,6 +12,8 @@ export interface SeedJob {
   readonly nodes?: NonNullable<SeedOptions['nodes']>;
   /** Constant load and machines without any variation instead of faults. */
   readonly steady?: boolean;
+  /** A cluster with a standby site that takes over. */
+  readonly standby?: boolean;
   /** A network of logical brokers instead of a cluster. */
   readonly federation?: boolean;
 }

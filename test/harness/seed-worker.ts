@@ -2,7 +2,7 @@
 import { AssertionError } from '@lockstep/kernel';
 
 import type { SeedReport } from '../simulation/index.ts';
-import { mutants, runNetwork, runSeed, runSteadySeed } from '../simulation/index.ts';
+import { mutants, runNetwork, runSeed, runStandbySeed, runSteadySeed } from '../simulation/index.ts';
 import { reportOf } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
 
@@ -12,7 +12,7 @@ function violationOfAssertion(error: unknown): SeedReport['violation'] {
   return { invariant: error.message, detail: error.stack ?? '' };
 }
 
-async function work({ seed, mutant, nodes, steady, federation }: SeedJob): Promise<void> {
+async function work({ seed, mutant, nodes, steady, standby, federation }: SeedJob): Promise<void> {
   const {
     trial,
     network,
@@ -21,6 +21,10 @@ async function work({ seed, mutant, nodes, steady, federation }: SeedJob): Promi
   } = mutants.find(({ name }) => name === mutant) ?? {};
   if (trial !== undefined) {
     process.send?.(reportOf(seed, await trial.run(seed).catch(violationOfAssertion)));
+    return;
+  }
+  if (standby === true) {
+    process.send?.(await runStandbySeed({ seed }));
     return;
   }
   if (network !== undefined || federation === true) {

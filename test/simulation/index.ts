@@ -4,4 +4,5 @@ export type { Mutant } from '../mutants/mutant.ts';
 export { runNetwork } from './networks/run-network.ts';
 export { runSeed } from './run-seed.ts';
 export type { SeedOptions, SeedReport } from './run-seed.ts';
+export { runStandbySeed } from './standby/run-standby-seed.ts';
 export { runSteadySeed } from './steady/run-steady-seed.ts';

@@ -42,6 +42,7 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'DELETE /api/v1/members/:id': 'remove-member',
   'POST /api/v1/members/:id/promote': 'promote-member',
   'POST /api/v1/transfer': 'transfer',
+  'POST /api/v1/takeover': 'takeover',
   'POST /api/v1/clocks': 'set-clock',
   'DELETE /api/v1/jobs/:id': 'remove-job',
   'POST /api/v1/settings': 'apply-settings',
@@ -78,10 +79,19 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
       result: statusCode < 400 ? 'done' : statusCode < 500 ? 'refused' : 'failed',
       reason,
       messages,
-      ...(changed === true ? { revision, changes: differences?.map(formatDifference).join('; ') } : {}),
+      ...(action === 'takeover' ? describeTakeover(request) : {}),
+      ...(changed === true && action !== 'takeover'
+        ? { revision, changes: differences?.map(formatDifference).join('; ') }
+        : {}),
       to: action === 'move' && typeof to === 'string' ? (parseQueueName(to) ?? to) : undefined,
     });
   });
+}
+
+function describeTakeover({ answer }: FastifyRequest): Partial<AuditEvent> {
+  const { leader, position, planned } = (answer ?? {}) as { leader?: string; position?: number; planned?: boolean };
+  if (leader === undefined) return {};
+  return { subject: leader, changes: `${planned === true ? 'planned' : 'unplanned'}, at entry ${position}` };
 }
 
 function actionOf({ method, routeOptions: { url } }: FastifyRequest): string | null {

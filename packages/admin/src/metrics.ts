@@ -40,7 +40,7 @@ const largestFirst = (sort: string): ListQuery => ({
   sort,
   descending: true,
 });
-const roles = ['master', 'slave', 'candidate', 'learner', 'witness'] as const;
+const roles = ['master', 'slave', 'candidate', 'learner', 'witness', 'standby', 'replaced'] as const;
 
 const schema = {
   summary: 'Metrics for Prometheus',
@@ -182,6 +182,7 @@ function addMembers(metrics: Metrics, { role, members }: NodeStatus): void {
     (member) => member.alive !== false,
   );
   add('lag_entries', 'Log entries that the member lacks.', (member) => member.lagEntries);
+  add('lag_seconds', 'Age of the oldest log entry that a standby member lacks.', (member) => member.lagSeconds ?? null);
   add('match_index', 'Last log entry that the member has on disk.', (member) => member.matchIndex);
 }
 

@@ -334,6 +334,14 @@ export class FakeNode implements RunningNode {
     return this.outcome;
   }
 
+  async takeOver(request: Parameters<RunningNode['takeOver']>[0]): ReturnType<RunningNode['takeOver']> {
+    this.asked.push(JSON.stringify({ takeover: request }));
+    const [leader, former] = ['d', 'a'] as [NodeId, NodeId];
+    return this.outcome.done
+      ? { done: true, leader, position: 7, reachedMs: null, members: [leader], former: [former] }
+      : this.outcome;
+  }
+
   async explain(subject: string): ReturnType<RunningNode['explain']> {
     this.asked.push(subject);
     const { node: by } = this.status();

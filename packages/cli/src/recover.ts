@@ -1,13 +1,13 @@
 import { DiskError, silentLogger } from '@lockstep/kernel';
+import { createRecoveryMachine } from '@lockstep/node';
 import { lockDataDirectory, NodeClock, NodeDisk, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
-import { becomeSoleMember, surveyData } from '@lockstep/raft-log/offline';
+import { surveyData, takeOver } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
 import { requireKnownFormats, requireStoppedNode } from './offline/offline-data.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
-import { SingleMemberLog } from './offline/single-member-log.ts';
 
 export interface RecoverFlags {
   readonly soleMember?: boolean;
@@ -40,8 +40,7 @@ export async function recover(data: string, flags: RecoverFlags): Promise<void> 
         random: new NodeRandom(),
         log: silentLogger,
       };
-      const clusterId = await becomeSoleMember(ports);
-      await SingleMemberLog.skipLostEnd(ports.disk, ports.clock);
+      const clusterId = await takeOver(ports, createRecoveryMachine(ports.clock));
       printText(
         `${directory} is now the data of the only member of cluster ${clusterId}: start the node, then add empty nodes with \`lockstep members add\``,
       );

@@ -276,6 +276,7 @@ function settle(
       heartbeatMs: cluster.heartbeatMs,
       leaseMs: cluster.lease,
       masterWaitMs: cluster.masterWait,
+      standbyLagMs: cluster.standbyLag,
     },
     slaveClients: values.slaveClients,
     clientThreads: values.clientThreads,

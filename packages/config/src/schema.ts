@@ -89,6 +89,7 @@ export interface ClusterValues {
   readonly heartbeatMs: number;
   readonly lease: number;
   readonly masterWait: number;
+  readonly standbyLag: number;
 }
 
 export interface JournalValues {
@@ -199,6 +200,10 @@ const cluster = sectionKey('The nodes of this logical broker. Without `members`,
     '1s',
     'How long clients stay connected while there is no master. The node sends them heart-beats but reads no frames, and then closes their connections without an ERROR. It also closes them if it has a master but makes no progress for this time. If `limits.sendWait` is shorter, clients with a waiting frame get its ERROR first.',
   ).prefault('20s'),
+  standbyLag: durationKey(
+    '1s',
+    'How far a standby member may be behind before the alarm `standby-behind` is raised.',
+  ).prefault('30s'),
 });
 
 const journal = sectionKey('The replicated journal on disk.', {

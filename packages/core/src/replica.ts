@@ -84,7 +84,10 @@ export class Replica {
   }
 
   /** For a log that has lost entries, records or its end. */
-  get linkRecovery(): Pick<LinkRecovery, 'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish'> {
+  get linkRecovery(): Pick<
+    LinkRecovery,
+    'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllQueued'
+  > {
     return this.#commands.linkRecovery;
   }
 

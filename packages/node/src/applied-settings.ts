@@ -158,11 +158,11 @@ export class AppliedSettings {
     return this.#options.cluster.witness === true || (this.#stored?.revision ?? 0) >= revision;
   }
 
-  /** Call it when the replicated state has changed. */
-  update(): void {
+  /** Call it when the replicated state has changed. `isCurrent`: a standby member, which opens no stream, has caught up. */
+  update(isCurrent = false): void {
     const { replica } = this.#broker;
     // The log opens a stream for each process, and the node reads no client's frame before it has applied that entry.
-    const hasCaughtUp = !this.#isCaughtUp && replica.runOf(this.#options.node) === this.#run;
+    const hasCaughtUp = !this.#isCaughtUp && (isCurrent || replica.runOf(this.#options.node) === this.#run);
     if (hasCaughtUp) this.#isKnown = this.#isCaughtUp = true;
     if (!this.#isKnown) return;
     const latest = replica.settings.at(-1);

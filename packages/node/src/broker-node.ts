@@ -3,7 +3,14 @@ import type { AdvisoryEvent, Broker, BrokerEffect, QueueStatus } from '@lockstep
 import { assert } from '@lockstep/kernel';
 import type { Address, LogPosition, NodeId } from '@lockstep/kernel';
 import { ReplicatedLog } from '@lockstep/raft-log';
-import type { LeadershipState, MemberChangeResult, SnapshotRestore, StateMachine } from '@lockstep/raft-log';
+import type {
+  LeadershipState,
+  MemberChangeResult,
+  SnapshotRestore,
+  StateMachine,
+  TakeoverRequest,
+  TakeoverResult,
+} from '@lockstep/raft-log';
 import { InputScheduler, SessionIds } from '@lockstep/stomp-server';
 import type { BlockedProducers } from '@lockstep/stomp-server';
 
@@ -18,12 +25,14 @@ import { createDestinationDirectory } from './destination-directory.ts';
 import { membershipChange } from './member-request.ts';
 import { nodeLimits } from './node-limits.ts';
 import type { NodeLimits } from './node-limits.ts';
-import { nodeRole, nodeStatus, membersAnswer, ownMemberRole, readiness } from './node-status.ts';
+import { nodeRole, nodeStatus, membersAnswer, ownMemberRole, readiness, siteRoleOf } from './node-status.ts';
 import { SessionHost } from './session-host.ts';
 import type { MembersChange } from './member-request.ts';
 import type { BrokerNodeOptions } from './node-options.ts';
 import type { BoundListener, RunningNode } from './running-node.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';
+import { createRecoveryMachine } from './standby/recovery-machine.ts';
+import { SiteRole } from './standby/site-role.ts';
 import { TopicDrops } from './watch/topic-drops.ts';
 
 /**
@@ -43,6 +52,13 @@ export class BrokerNode implements RunningNode {
   readonly #host: SessionHost;
   readonly #topicDrops: TopicDrops;
   readonly #clients: ClientServer;
+  readonly #siteRole = new SiteRole({
+    endSessions: async (boundMs) => {
+      await this.#clients.finishConnections(this.#options.clock.monotonicMs());
+      await this.#host.closeSessions(boundMs);
+    },
+    follow: (leadership) => this.#host.leadershipChanged(leadership),
+  });
   readonly appliedSettings: AppliedSettings;
   readonly publishAdvisory = (event: AdvisoryEvent): void => this.#host.publishAdvisory(event);
   readonly #roleListeners: ((role: NodeRole, master: NodeId | null) => void)[] = [];
@@ -93,6 +109,7 @@ export class BrokerNode implements RunningNode {
       sessionIds,
       otherListeners: () => {
         const others = this.log.status.members.filter(({ id }) => id !== node);
+        others.sort((one, other) => Number(one.part === 'standby') - Number(other.part === 'standby'));
         return others.map(({ id }) => this.log.aboutMember(id));
       },
       statistics: () => this.services.statistics,
@@ -185,6 +202,10 @@ export class BrokerNode implements RunningNode {
     return this.log.members.transfer(to);
   }
 
+  takeOver(request: TakeoverRequest): Promise<TakeoverResult> {
+    return this.log.takeOver(request);
+  }
+
   readiness(): Readiness {
     if (this.#stopping) return { ready: false, reason: 'this node is stopping' };
     if (this.#host.isStalled) return { ready: false, reason: this.#host.blockedReason };
@@ -229,7 +250,10 @@ export class BrokerNode implements RunningNode {
     this.#services?.stop();
     await this.#clients.close();
     this.#host.stopReading();
-    if (this.#leadership?.role === 'leader' && this.log.status.members.length > 1) {
+    if (
+      this.#leadership?.role === 'leader' &&
+      this.log.status.members.filter(({ part }) => part !== 'standby').length > 1
+    ) {
       await this.#transferMastership(null);
     }
     // The current master answers the clients' outstanding requests and returns their unacknowledged messages to the
@@ -273,6 +297,7 @@ export class BrokerNode implements RunningNode {
       levelMax: this.#options.levelMax ?? null,
       about: cluster.witness === true ? '' : listenerUris(this.listeners),
       machine: this.#createStateMachine(),
+      recoveryMachine: () => createRecoveryMachine(clock),
       program: this.#options.version,
       onReplicated: (member, tookMs) => this.#host.traffic.countReplication(member, tookMs),
       observeRaft: this.#options.observeRaft,
@@ -313,12 +338,21 @@ export class BrokerNode implements RunningNode {
     const { handover } = this.#services;
     this.#log.disk.onSlow((to) => void handover.leaveSlowDisk(to));
     this.#log.onRemoved(() => this.#updateListeners());
+    this.#log.onSiteChange(() => this.#siteChanged());
     this.#log.onChannel((connection, from, kind) => {
       if (kind === 'link') this.#services?.nodeLinks.accept(connection);
       else this.#host.masterService.accept(connection, from);
     });
     this.#log.dead.onDeath((member) => this.#host.masterService.handleNodeDeath(member));
+    this.#siteChanged();
+  }
+
+  #siteChanged(): void {
+    const { status } = this.log;
+    this.#siteRole.update(status, this.#host.masterOutage === null || this.#clients.connections.open > 0);
+    if (status.site?.standby?.hasCaughtUp === true) this.appliedSettings.update(true);
     this.#updateListeners();
+    if (status.site !== undefined) this.#reportRole();
   }
 
   #createStateMachine(): StateMachine {
@@ -339,19 +373,29 @@ export class BrokerNode implements RunningNode {
   /** How long this node's clients have waited for a master; null while there is one. */
   get #waiting(): MasterWait | null {
     const { masterOutage } = this.#host;
-    return masterOutage === null ? null : { clients: this.#clients.connections.open, ...masterOutage };
+    // A standby member does not attach to the master.
+    return masterOutage === null || siteRoleOf(this.log.status) !== null
+      ? null
+      : { clients: this.#clients.connections.open, ...masterOutage };
   }
 
   #leadershipChanged(leadership: LeadershipState): void {
     this.#leadership = leadership;
-    this.#host.leadershipChanged(leadership);
+    this.#siteRole.leadershipChanged(leadership);
     this.#services?.work.notifyProgress();
     this.#services?.handover.update();
     this.#updateListeners();
-    // Listeners hear of a new role or master, not of every step of an election.
+    this.#reportRole();
+  }
+
+  /** Listeners hear of a new role or master, not of every step of an election. */
+  #reportRole(): void {
+    const leadership = this.#leadership;
     const status = this.#log?.status;
-    const role = nodeRole(status?.raft ?? null, leadership, status === undefined ? null : ownMemberRole(status));
-    const master = role === 'candidate' ? null : leadership.leader;
+    const role =
+      (status && siteRoleOf(status)) ??
+      nodeRole(status?.raft ?? null, leadership, status === undefined ? null : ownMemberRole(status));
+    const master = role === 'candidate' ? null : (leadership?.leader ?? null);
     if (role === this.#reported.role && master === this.#reported.master) return;
     this.#reported = { role, master };
     for (const listener of this.#roleListeners) listener(role, master);
@@ -371,6 +415,6 @@ export class BrokerNode implements RunningNode {
   }
 
   #updateListeners(): void {
-    this.#clients.update(this.#log?.status ?? null, this.#leadership?.leading === true);
+    this.#clients.update(this.#log?.status ?? null, this.#leadership?.leading === true, this.#siteRole.isLeaving);
   }
 }

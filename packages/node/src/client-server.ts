@@ -153,9 +153,9 @@ export class ClientServer {
 
   /**
    * Opens or closes the listeners. A witness has no state from which to serve clients, and a removed node has no
-   * master. A slave serves clients unless the configuration forbids it.
+   * master. A slave serves clients unless the configuration forbids it. `isLeaving`: the caller ends the sessions.
    */
-  update(status: ReplicatedLogStatus | null, isLeading: boolean): void {
+  update(status: ReplicatedLogStatus | null, isLeading: boolean, isLeaving = false): void {
     const { slaveClients, log } = this.#options;
     const unfit = unfitFor(status);
     if (unfit !== null && unfit !== this.#reportedUnfitReason)
@@ -163,7 +163,7 @@ export class ClientServer {
     this.#reportedUnfitReason = unfit;
     const takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
     this.#listeners.allow(takesClients);
-    if (!takesClients) this.#parts.host.sessions.closeAll();
+    if (!takesClients && !isLeaving) this.#parts.host.sessions.closeAll();
   }
 
   /** Serves one client. `kind`: the listener whose failover URI it gets. `access`: absent if it may do everything. */

@@ -54,6 +54,7 @@ export {
 } from './node-limits.ts';
 export { frameHeaders } from './publish/operator-publisher.ts';
 export type { PublishOutcome } from './publish/operator-publisher.ts';
+export { createRecoveryMachine } from './standby/recovery-machine.ts';
 export { SessionHost } from './session-host.ts';
 export type { MembersChange } from './member-request.ts';
 export type {

@@ -4,7 +4,13 @@ import type { MemberChangeResult, MembershipChange, ReplicatedLogStatus } from '
 
 export type MembersChange =
   /** Adds a member, or changes the address of an existing one. */
-  | { readonly type: 'add'; readonly id: NodeId; readonly address: Address; readonly witness: boolean }
+  | {
+      readonly type: 'add';
+      readonly id: NodeId;
+      readonly address: Address;
+      readonly witness: boolean;
+      readonly standby?: boolean;
+    }
   | { readonly type: 'remove'; readonly id: NodeId }
   /** A learner gets a vote as soon as it has caught up. */
   | { readonly type: 'promote'; readonly id: NodeId };
@@ -22,7 +28,7 @@ export function membershipChange(
 ): MembershipChange | Refusal {
   if (change.type === 'remove') return { remove: [change.id] };
   if (change.type === 'promote') return { promote: [change.id] };
-  const { id, address, witness } = change;
+  const { id, address, witness, standby = false } = change;
   const text = formatAddress(address);
   if (!proven && !isLoopback(address.host)) {
     const hint = 'configure cluster.secretFile or cluster.tls on all nodes first';
@@ -35,9 +41,11 @@ export function membershipChange(
   const holder = members.find((member) => addressOf(member) === text);
   if (holder !== undefined && holder.id !== id) return refusal(`${text} is already the address of node ${holder.id}`);
   const known = members.find((member) => member.id === id);
-  if (known === undefined) return { add: [{ id, role: 'voter', witness, address: text }] };
+  if (known === undefined) return { add: [{ id, role: standby ? 'standby' : 'voter', witness, address: text }] };
   if (holder === known) return refusal(`node ${id} is already a member, at ${text}`);
-  if (witness !== (known.part === 'witness')) return refusal(`node ${id} is already a member: remove it first`);
+  const isWitness = known.part === 'witness' || raft?.configuration.configuration.witnesses?.includes(id) === true;
+  if (witness !== isWitness || standby !== (known.part === 'standby'))
+    return refusal(`node ${id} is already a member: remove it first`);
   return { addresses: { [id]: text } };
 }
 

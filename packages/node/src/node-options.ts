@@ -162,6 +162,8 @@ export interface ClusterOptions {
   readonly leaseMs: number;
   /** How long clients stay connected while there is no master. */
   readonly masterWaitMs: number;
+  /** A standby member that is further behind raises an alarm. Absent: 30 s. */
+  readonly standbyLagMs?: number;
 }
 
 export interface JournalOptions {

@@ -10,6 +10,7 @@ import { MemberUsers } from './member-users.ts';
 import { createNodeLinking } from './links/links-of.ts';
 import type { NodeLinking } from './links/links-of.ts';
 import type { NodeParts } from './node-parts.ts';
+import { siteRoleOf } from './node-status.ts';
 import { OperatorPublisher } from './publish/operator-publisher.ts';
 import { NodeRequests } from './requests/node-requests.ts';
 import { createMonitoring } from './watch/create-monitoring.ts';
@@ -60,7 +61,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
       users?.stop();
       handover.stop();
     },
-    publisher: new OperatorPublisher({ clock: options.clock, serve }),
+    publisher: new OperatorPublisher({ clock: options.clock, serve, siteRole: () => siteRoleOf(log.status) }),
   };
 }
 

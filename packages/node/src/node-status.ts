@@ -53,8 +53,8 @@ export function nodeRole(
   return raft.role === 'follower' && raft.leader !== null ? 'slave' : 'candidate';
 }
 
-function roleByPart(part: MemberRole | null, standing: Standing | null): 'slave' | 'learner' | 'witness' {
-  if (part === 'witness') return 'witness';
+function roleByPart(part: MemberRole | null, standing: Standing | null): 'slave' | 'learner' | 'witness' | 'standby' {
+  if (part === 'witness' || part === 'standby') return part;
   return part === 'learner' || part === 'joining' || standing === 'abstaining' ? 'learner' : 'slave';
 }
 
@@ -63,8 +63,16 @@ export function ownMemberRole({ node, members, raft }: ReplicatedLogStatus): Mem
   return raft === null ? null : (members.find(({ id }) => id === node)?.part ?? null);
 }
 
+/** The role of a node whose site does not serve; null: its site does. */
+export function siteRoleOf({ site }: Pick<ReplicatedLogStatus, 'site'>): 'standby' | 'replaced' | null {
+  if (site === undefined) return null;
+  return site.isReplaced ? 'replaced' : site.standby === null ? null : 'standby';
+}
+
 /** Returns why a node serves no clients, for the log, or null if it may. */
 export function unfitFor(log: ReplicatedLogStatus | null): string | null {
+  const siteRole = log && siteRoleOf(log);
+  if (siteRole !== null) return siteRole === 'standby' ? 'a standby member' : 'replaced by a takeover';
   if (log !== null && ownMemberRole(log) === 'witness') return 'a witness';
   return log?.removed === true ? 'no longer a member' : null;
 }
@@ -73,8 +81,11 @@ export function nodeStatus(inputs: StatusInputs): NodeStatus {
   const { options, log, leadership, connections, producers, droppedReplies, failover, waiting, disk, leaders } = inputs;
   const { raft } = log;
   // `log.leading` becomes false before this node is notified. The status must not say master while `/readyz` says no.
-  const role = nodeRole(raft, log.leading ? leadership : null, ownMemberRole(log));
-  const master = role === 'master' ? options.node : role === 'candidate' ? null : (raft?.leader ?? null);
+  const role = siteRoleOf(log) ?? nodeRole(raft, log.leading ? leadership : null, ownMemberRole(log));
+  const master =
+    role === 'master' ? options.node : role === 'candidate' || role === 'replaced' ? null : (raft?.leader ?? null);
+  const { standby = null, takeover = null } = log.site ?? {};
+  const own = standby === null ? { role } : { role, lagSeconds: standby.lagMs / 1000 };
   return {
     broker: options.broker,
     node: options.node,
@@ -85,7 +96,7 @@ export function nodeStatus(inputs: StatusInputs): NodeStatus {
     lastIndex: raft?.lastIndex ?? 0,
     members: log.members.map((member) => ({
       ...memberStatus(member, master),
-      ...(member.id === options.node ? { role } : {}),
+      ...(member.id === options.node ? own : {}),
     })),
     version: options.version,
     connections,
@@ -94,6 +105,7 @@ export function nodeStatus(inputs: StatusInputs): NodeStatus {
     failover,
     disk,
     masters: leaders.map(({ leader: node, ...rest }) => ({ node, ...rest })),
+    ...(takeover === null ? {} : { takeover }),
     ...(waiting === null ? {} : { waiting }),
   };
 }
@@ -110,7 +122,8 @@ export function memberStatus(member: LogMemberStatus, master: NodeId | null): Cl
   // A new master assumes 0 until the member answers. For a member that is down, that would look like an empty disk.
   const isUnknown = alive === false && member.matchIndex === 0;
   const [matchIndex, lagEntries] = isUnknown ? [null, null] : [member.matchIndex, member.lag];
-  return { id, address, role, matchIndex, lagEntries, alive };
+  const lag = member.lagMs === undefined ? {} : { lagSeconds: member.lagMs / 1000 };
+  return { id, address, role, matchIndex, lagEntries, ...lag, alive };
 }
 
 /** Adds the member's role in the cluster and its obstacle, if any. */
@@ -129,7 +142,9 @@ export function membersAnswer(
   const master = confirmed ? by : known;
   const more = (id: NodeId): Partial<MemberWithRole> => {
     const version = versions.get(id);
-    return { ...(by === node && id === node ? { role } : {}), ...(version === undefined ? {} : { version }) };
+    const { lagSeconds } = status.members.find((member) => member.id === node) ?? {};
+    const own = lagSeconds === undefined ? { role } : { role, lagSeconds };
+    return { ...(by === node && id === node ? own : {}), ...(version === undefined ? {} : { version }) };
   };
   return { by, confirmed, members: members.map((one) => ({ ...partMember(one, master), ...more(one.id) })) };
 }
@@ -155,6 +170,8 @@ export function readiness(
     const full = `${reason}${waitingText(waiting)}`;
     return waiting === null ? { ready: false, reason: full } : { ready: false, reason: full, waiting };
   };
+  const siteReason = whySiteWaits(log);
+  if (siteReason !== null) return no(siteReason);
   if (log.raft === null) {
     const missing = log.waitingFor.length === 0 ? '' : `; no contact yet with ${log.waitingFor.join(', ')}`;
     return no(`this node is not a member of a cluster yet${missing}`);
@@ -180,6 +197,17 @@ export function readiness(
   }
   if (waiting === null) return knowsSettings ? { ready: true, reason: `slave of ${leader}` } : no(unknownSettings);
   return no(`clients wait: this node is not attached to the new master, ${leader}, yet`);
+}
+
+function whySiteWaits({ site, raft }: ReplicatedLogStatus): string | null {
+  if (site === undefined) return null;
+  if (site.isReplaced)
+    return 'the standby site has taken over, so this node serves no clients: see its alarm `replaced`';
+  if (site.asking.length > 0)
+    return `this node asks ${formatList(site.asking)} whether the standby site has taken over`;
+  if (site.standby === null) return null;
+  const leader = raft?.leader ?? null;
+  return `standby member, which serves no clients; ${leader === null ? 'it knows no master' : `the master is ${leader}`}`;
 }
 
 function waitingText(waiting: MasterWait | null): string {
@@ -214,7 +242,7 @@ export function reachableVoters({ members, node }: Pick<ReplicatedLogStatus, 'me
   readonly missing: readonly NodeId[];
   readonly needed: number;
 } {
-  const voters = members.filter(({ part }) => part !== 'learner' && part !== 'joining');
+  const voters = members.filter(({ part }) => part !== 'learner' && part !== 'joining' && part !== 'standby');
   const isThere = ({ id, alive }: LogMemberStatus): boolean => id === node || alive;
   const reached = voters.filter(isThere).map(({ id }) => id);
   const missing = voters.filter((one) => !isThere(one)).map(({ id }) => id);

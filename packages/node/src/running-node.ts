@@ -1,6 +1,6 @@
 import type { Address, NodeId } from '@lockstep/kernel';
 import type { AdvisoryEvent, MessageTotals, QueueStatus } from '@lockstep/core';
-import type { MemberChangeResult, ReplicatedLogStatus } from '@lockstep/raft-log';
+import type { MemberChangeResult, ReplicatedLogStatus, TakeoverRequest, TakeoverResult } from '@lockstep/raft-log';
 
 import type { BackupService } from './admin/backup-service.ts';
 import type { ClientService } from './admin/client-service.ts';
@@ -47,6 +47,8 @@ export interface RunningNode {
   changeMembers(change: MembersChange): Promise<MemberChangeResult>;
   /** Transfers mastership to that node, or to the most suitable one if null. Works on any node. */
   transfer(to: NodeId | null): Promise<MemberChangeResult>;
+  /** Makes the standby members the broker, or says what that would do. Works on any of them. */
+  takeOver(request: TakeoverRequest): Promise<TakeoverResult>;
   /**
    * Explains why messages of a destination, or one message, do not move. The master answers, or this node if the master
    * can't be asked. Null if the subject is invalid. `isVisible` tells which other queues the answer may suggest;

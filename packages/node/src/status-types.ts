@@ -3,7 +3,7 @@ import type { DiskUsage, LeaderTerm, MemberRole } from '@lockstep/raft-log';
 
 import type { MasterWait } from './explain/types.ts';
 
-export type NodeRole = 'master' | 'slave' | 'candidate' | 'learner' | 'witness';
+export type NodeRole = 'master' | 'slave' | 'candidate' | 'learner' | 'witness' | 'standby' | 'replaced';
 
 /** The response to `GET /api/v1/status`. */
 export interface NodeStatus {
@@ -27,6 +27,8 @@ export interface NodeStatus {
   readonly disk: DiskUsage | null;
   /** The masters since this process started, as this node saw them, newest first. */
   readonly masters: readonly MasterTerm[];
+  /** The takeover that has made or replaced this node's site, and the last entry that it has kept. Absent: none. */
+  readonly takeover?: { readonly number: number; readonly position: number };
   /** Absent while this node is connected to a master. */
   readonly waiting?: MasterWait;
 }
@@ -42,6 +44,11 @@ export interface ClusterMemberStatus {
    */
   readonly matchIndex: number | null;
   readonly lagEntries: number | null;
+  /**
+   * For a standby member. From the master: the age of the oldest entry that it lacks. From itself: the time since it last
+   * knew that it had everything. Absent: this node does not know it.
+   */
+  readonly lagSeconds?: number;
   readonly alive: boolean | null;
 }
 

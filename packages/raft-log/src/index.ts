@@ -38,6 +38,7 @@ export type {
   LeadershipState,
   LivePositionSource,
   MachineFormats,
+  RecoveryMachine,
   SnapshotRestore,
   StateMachine,
 } from './driver/types.ts';
@@ -54,4 +55,6 @@ export type {
   RaftStatus,
   Standing,
 } from './node/index.ts';
+export type { SiteStatus } from './driver/standby/site-watch.ts';
+export type { TakeoverPlan, TakeoverRequest, TakeoverResult } from './driver/standby/takeover-plan.ts';
 export type { RemovedEntries } from './driver/history.ts';

@@ -1,14 +1,8 @@
-import {
-  assessDamage,
-  findObstacle,
-  loadOfflineState,
-  lossText,
-  repairDisk,
-  SingleMemberLog,
-} from '@lockstep/cli/offline';
+import { assessDamage, findObstacle, loadOfflineState, lossText, repairDisk } from '@lockstep/cli/offline';
 import type { OfflineData } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
-import { becomeSoleMember, surveyData } from '@lockstep/raft-log/offline';
+import { createRecoveryMachine } from '@lockstep/node';
+import { surveyData, takeOver } from '@lockstep/raft-log/offline';
 import type { SimDevice, SimProcess, SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
@@ -81,8 +75,7 @@ function workOffline(
 
 /** `lockstep recover` on a copy of the data directory. */
 async function recover({ ledger, onRestore }: NetworkStage, { disk, clock, random }: SimProcess): Promise<void> {
-  await becomeSoleMember({ disk, clock, random, log: silentLogger });
-  await SingleMemberLog.skipLostEnd(disk, clock);
+  await takeOver({ disk, clock, random, log: silentLogger }, createRecoveryMachine(clock));
   ledger.restored();
   onRestore();
 }

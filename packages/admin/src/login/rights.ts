@@ -65,6 +65,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'DELETE /api/v1/members/:id': 'administer',
   'POST /api/v1/members/:id/promote': 'administer',
   'POST /api/v1/transfer': 'administer',
+  'POST /api/v1/takeover': 'administer',
   'POST /api/v1/clocks': 'administer',
   'DELETE /api/v1/jobs/:id': 'administer',
   'GET /api/v1/settings': 'administer',
@@ -98,6 +99,8 @@ const diagnosisRoutes = ['/api/v1/diagnosis', '/api/v1/profile'];
 
 /** For a route that is not `open`. */
 export function kindOfRequest(method: string, route: string): RequestKind {
+  // It is needed when there is no master, so the users that the node last knew must do.
+  if (route === '/api/v1/takeover') return 'private';
   if (needsMaster(method, route)) return 'change';
   if (readsPrivateData(route)) return 'private';
   if (rightFor(method, route) !== 'look') return diagnosisRoutes.includes(route) ? 'diagnosis' : 'local';

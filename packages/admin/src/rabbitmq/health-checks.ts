@@ -79,7 +79,7 @@ function checkProtocols(request: FastifyRequest): string | null {
 /** Fails if the broker would have no majority without this node. As in RabbitMQ, a single node passes. */
 async function checkQuorum({ node }: FastifyRequest): Promise<string | null> {
   const self = node.status().node;
-  const voters = (await node.members()).members.filter(({ part }) => part !== 'learner' && part !== 'joining');
+  const voters = (await node.members()).members.filter(({ part }) => !['learner', 'joining', 'standby'].includes(part));
   if (voters.length === 1 || !voters.some(({ id }) => id === self)) return null;
   // A voter that has lost its data has the role of a learner until it has caught up.
   const others = voters.filter(({ id, alive, role }) => id !== self && alive === true && role !== 'learner').length;

@@ -10,7 +10,9 @@ import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
 import { inputOf } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 
-const role: z.ZodType<NodeRole> = z.enum(['master', 'slave', 'candidate', 'learner', 'witness']).meta({ id: 'Role' });
+const role: z.ZodType<NodeRole> = z
+  .enum(['master', 'slave', 'candidate', 'learner', 'witness', 'standby', 'replaced'])
+  .meta({ id: 'Role' });
 
 const waiting: z.ZodType<MasterWait> = z
   .object({
@@ -31,13 +33,14 @@ const member = {
     description: 'Last log entry of the member; null: unknown to this node',
   }),
   lagEntries: z.int().nullable().meta({ description: 'Log entries that the member lacks' }),
+  lagSeconds: z.number().exactOptional().meta({ description: 'How far a standby member is behind in time' }),
   alive: z.boolean().nullable().meta({
     description: 'Whether the member is reachable. In a confirmed list of members: it has answered since the request',
   }),
 };
 
 const part = z
-  .enum(['voter', 'learner', 'witness', 'joining', 'leaving'])
+  .enum(['voter', 'learner', 'witness', 'joining', 'leaving', 'standby'])
   .meta({ description: 'Role in the membership' });
 
 const membersSchema: z.ZodType<MembersAnswer> = z
@@ -99,6 +102,13 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
         }),
       )
       .meta({ description: 'Masters since this node started, as seen by it, the newest first' }),
+    takeover: z
+      .object({
+        number: countSchema('Counts the takeovers of the broker'),
+        position: countSchema('Last log entry that it has kept'),
+      })
+      .exactOptional()
+      .meta({ description: 'The takeover that has made or replaced the site of this node' }),
     waiting: waiting.exactOptional(),
   })
   .meta({ id: 'Status' });
@@ -115,6 +125,9 @@ export const readinessSchema: z.ZodType<Readiness & { readonly role: NodeRole | 
 const answers = { 200: done };
 const params = inputOf({ id: z.string().meta({ description: 'Id of a node' }) });
 
+const flag = (description: string): z.ZodDefault<z.ZodBoolean> =>
+  z.boolean({ error: 'must be true or false' }).default(false).meta({ description });
+
 const list = { summary: 'The nodes of the broker', answers: { 200: membersSchema } };
 
 const add = {
@@ -127,6 +140,7 @@ const add = {
       .boolean({ error: 'must be true or false' })
       .default(false)
       .meta({ description: 'Votes, but stores no messages' }),
+    standby: flag('Receives the log at a second site, but never votes and serves no clients'),
   }),
   answers,
 };
@@ -146,14 +160,39 @@ const transfer = {
   answers,
 };
 
+const takeover = {
+  summary: 'Make the standby members the broker',
+  description: 'Only a standby member accepts this. Returns when its site has a master.',
+  body: inputOf({
+    yes: flag('Take over; unless `planned`, this confirms that the first site is stopped. False: change nothing'),
+    planned: flag('Both sites run, and exchange their roles'),
+    without: z
+      .array(idLeaf('Id of a node'), { error: 'must be a list of ids of nodes' })
+      .default([])
+      .meta({ description: 'Standby members that cannot be reached; they are no members afterwards' }),
+  }),
+  answers: {
+    200: z.object({
+      done: z.literal(true),
+      changed: z.boolean().meta({ description: 'False without `yes`' }),
+      planned: z.boolean(),
+      leader: nodeIdSchema('The new master. Before a planned switch: the member with the longest log'),
+      position: countSchema('Last log entry that it has'),
+      reachedMs: timestampSchema('It has all that was committed until this time; null: unknown').nullable(),
+      members: z.array(nodeIdSchema('Member of the site that takes over')).readonly(),
+      former: z.array(nodeIdSchema('Member of the other site')).readonly(),
+    }),
+  },
+};
+
 /** Adds the routes for members. Every node accepts them and asks the master. */
 export function addMemberRoutes(server: TypedServer): void {
   const preValidation = [refuseCrossOriginRequests, requireJson];
 
   server.get('/api/v1/members', { schema: list }, ({ node }) => node.members());
 
-  server.post('/api/v1/members', { preValidation, schema: add }, ({ body: { id, ...rest }, node }, reply) =>
-    sendResult(reply, node.changeMembers({ type: 'add', id: id as NodeId, ...rest })),
+  server.post('/api/v1/members', { preValidation, schema: add }, ({ body: { id, standby, ...rest }, node }, reply) =>
+    sendResult(reply, node.changeMembers({ type: 'add', id: id as NodeId, ...rest, ...(standby ? { standby } : {}) })),
   );
 
   server.delete(
@@ -169,6 +208,12 @@ export function addMemberRoutes(server: TypedServer): void {
   server.post('/api/v1/transfer', { preValidation, schema: transfer }, ({ body: { to }, node }, reply) =>
     sendResult(reply, node.transfer(to as NodeId | null)),
   );
+  server.post('/api/v1/takeover', { preValidation, schema: takeover }, async ({ body, node }, reply) => {
+    const { yes, planned } = body;
+    const result = await node.takeOver({ confirmed: yes, planned, without: [...new Set(body.without as NodeId[])] });
+    const outcome = result.done ? { ...result, changed: yes, planned } : result;
+    return sendOutcome(reply, outcome, 409);
+  });
 }
 
 async function sendResult(reply: FastifyReply, change: Promise<MemberChangeResult>): Promise<FastifyReply> {

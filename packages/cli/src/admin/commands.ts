@@ -2,12 +2,14 @@ import type { Command } from 'commander';
 
 import type { AdminFlags } from '../admin-client.ts';
 import { addJsonCommand, addWatchCommand, withAdmin } from '../admin-options.ts';
+import type { RejoinFlags } from '../offline/rejoin.ts';
 import type { RecoverFlags } from '../recover.ts';
 import type { CollectFlags } from './collect.ts';
 import type { ClockFlags } from './lists.ts';
 import type { ChangeFlags } from './members.ts';
 import type { DeleteFlags, MoveFlags } from './queues.ts';
 import type { StatusFlags } from './status.ts';
+import type { TakeoverFlags } from './takeover.ts';
 
 const QUEUE = 'NAME or /queue/NAME';
 const QUEUE_OR_LINK = '/queue/NAME, or a link as shown by `lockstep links`; any other NAME is a queue';
@@ -107,6 +109,32 @@ export function addQueueCommands(program: Command): void {
     .action(async (queue: string, flags: DeleteFlags) => (await import('./queues.ts')).deleteQueue(queue, flags));
 }
 
+function addStandbyCommands(program: Command, members: Command): void {
+  members
+    .command('rejoin')
+    .description(
+      'on a stopped node of a replaced site: export what only it has, and make it ready to be a standby member',
+    )
+    .argument('<data>', 'data directory of the stopped node')
+    .argument('<file>', 'the new file, which `lockstep import` reads')
+    .option(
+      '--from-entry <number>',
+      'first entry that the other site lacks, for a node that has not heard of the takeover',
+    )
+    .option('--partial', 'omit damaged data instead of refusing the export')
+    .action(async (data: string, file: string, flags: RejoinFlags) =>
+      (await import('../offline/rejoin.ts')).rejoin(data, file, flags),
+    );
+  addJsonCommand(program, 'takeover', 'at a standby member: make the standby members the broker')
+    .option(
+      '--yes',
+      'take over, and confirm that the first site is stopped; without this option, only describe the effects',
+    )
+    .option('--planned', 'both sites run, and exchange their roles without a loss')
+    .option('--without <id...>', 'go on without these standby members, which are stopped')
+    .action(async (flags: TakeoverFlags) => (await import('./takeover.ts')).takeOver(flags));
+}
+
 /** Adds commands that change the members of a broker and its master. */
 export function addMemberCommands(program: Command): void {
   const members = addWatchCommand(program, 'members', 'show the members of a broker, or add and remove members').action(
@@ -121,6 +149,7 @@ export function addMemberCommands(program: Command): void {
     'add a node, or change the address of a member',
   )
     .option('--witness', 'add it as a witness, which votes but stores no messages')
+    .option('--standby', 'add it as a standby member, which receives the log but never votes and serves no clients')
     .action(async (member: string, _flags: ChangeFlags, command: Command) =>
       (await import('./members.ts')).addMember(member, command.optsWithGlobals<ChangeFlags>()),
     );
@@ -137,6 +166,7 @@ export function addMemberCommands(program: Command): void {
     .action(async (to: string | undefined, flags: ChangeFlags) =>
       (await import('./members.ts')).transferLeadership(to, flags),
     );
+  addStandbyCommands(program, members);
   program
     .command('recover')
     .description(

@@ -10,6 +10,7 @@ import type { StatusFlags } from './status.ts';
 
 export interface ChangeFlags extends AdminFlags {
   readonly witness?: boolean;
+  readonly standby?: boolean;
 }
 
 const remarks: Partial<Record<MemberWithRole['part'], string>> = { joining: ', will vote', leaving: ', leaving' };
@@ -31,7 +32,7 @@ export async function members(flags: StatusFlags): Promise<void> {
   });
 }
 
-function checkedId(id: string): string {
+export function checkedId(id: string): string {
   if (idPattern.test(id)) return id;
   throw new CommandError(exitCodes.usage, `'${id}': a member's id must be ${idAllowed}`);
 }
@@ -44,8 +45,12 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
     throw new CommandError(exitCodes.usage, `'${member}': must be ID=HOST:PORT, such as d=127.0.0.1:61649`);
   }
   const id = checkedId(member.slice(0, at));
-  const { witness = false } = flags;
-  await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/members', { id, address: formatAddress(address), witness });
+  const { witness = false, standby = false } = flags;
+  // Nodes of older versions refuse a key that they do not know.
+  const body = { id, address: formatAddress(address), witness, ...(standby ? { standby } : {}) };
+  await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/members', body);
+  if (standby)
+    return printText(`node ${id} is a standby member at ${body.address}: \`lockstep members\` shows its lag`);
   printText(
     `node ${id} is a member at ${formatAddress(address)}; it votes once it has caught up: see \`lockstep members\``,
   );

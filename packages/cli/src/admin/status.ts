@@ -15,15 +15,17 @@ export interface StatusFlags extends AdminFlags {
 export const memberColumns = ['node', 'role', 'peer address', 'entries', 'behind', 'alive'] as const;
 
 export function memberRow(
-  { id, role, address, matchIndex, lagEntries, alive }: ClusterMemberStatus,
+  { id, role, address, matchIndex, lagEntries, lagSeconds, alive }: ClusterMemberStatus,
   remark = '',
 ): readonly string[] {
   const aliveText = alive === null ? '–' : alive ? 'yes' : 'NO';
-  return [id, role + remark, address, String(matchIndex ?? '–'), String(lagEntries ?? '–'), aliveText];
+  const lag = `${lagEntries ?? '–'}${lagSeconds === undefined ? '' : ` (${lagSeconds.toFixed(1)} s)`}`;
+  return [id, role + remark, address, String(matchIndex ?? '–'), lag, aliveText];
 }
 
 function roleText({ role, master, waiting }: NodeStatus): string {
   if (role === 'master') return 'is the master';
+  if (role === 'replaced') return 'was replaced by a takeover, and serves no clients';
   if (master === null) return `is a ${role}, and knows no master`;
   return waiting === undefined ? `is a ${role} of ${master}` : `is a ${role}, but is not attached to node ${master}`;
 }
@@ -45,11 +47,12 @@ function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
 
 /** Formats the status as text. */
 function showStatus(status: NodeStatus): string {
-  const { broker, node, term, commitIndex, lastIndex, connections, members, version } = status;
+  const { broker, node, term, commitIndex, lastIndex, connections, members, version, takeover } = status;
   const rows = members.map((member) => memberRow(member));
   return [
     `broker ${broker}: node ${node} ${roleText(status)} (term ${term}, Lockstep ${version})`,
     `${commitIndex} of ${lastIndex} entries committed; ${formatQuantity(connections, 'client connection')} on this node`,
+    ...(takeover === undefined ? [] : [`takeover ${takeover.number} has kept the entries up to ${takeover.position}`]),
     ...waitingLines(status),
     ...droppedLines(status),
     `clients connect to ${status.failover}`,
@@ -71,7 +74,12 @@ async function addLogPositions(url: AdminUrl, status: NodeStatus): Promise<NodeS
   if (status.master === null || status.master === status.node) return status;
   const { confirmed, members } = (await askAdmin(url, 'GET', '/api/v1/members')) as MembersAnswer;
   if (!confirmed) return status;
-  const positions = new Map(members.map(({ id, matchIndex, lagEntries }) => [id, { matchIndex, lagEntries }]));
+  const positions = new Map(
+    members.map(({ id, matchIndex, lagEntries, lagSeconds }) => [
+      id,
+      { matchIndex, lagEntries, ...(lagSeconds === undefined ? {} : { lagSeconds }) },
+    ]),
+  );
   return { ...status, members: status.members.map((member) => ({ ...member, ...positions.get(member.id) })) };
 }
 

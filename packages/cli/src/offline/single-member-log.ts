@@ -14,7 +14,7 @@ import {
 import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
-import { entryBytesMax } from '@lockstep/node';
+import { createRecoveryMachine, entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
@@ -96,13 +96,7 @@ export class SingleMemberLog {
     clock: Clock,
     losses: LogLosses = { isEndLost: true, records: new Set() },
   ): Promise<void> {
-    const singleLog = new SingleMemberLog(clock);
-    const machine = singleLog.#createStateMachine();
-    const snapshot = (): Iterable<Uint8Array> => {
-      singleLog.#replica.linkRecovery.finish(clock.wallMs(), losses);
-      return machine.snapshot();
-    };
-    await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
+    await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   }
 
   get messages(): number {

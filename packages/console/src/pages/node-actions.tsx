@@ -59,12 +59,16 @@ export function openAddNode(): void {
         <label class="check">
           <input type="checkbox" name="witness" /> Witness: votes, but stores no messages
         </label>
+        <label class="check">
+          <input type="checkbox" name="standby" /> Standby: receives the log at a second site, and serves no clients
+        </label>
       </>
     ),
     carryOut: async (fields) => {
       const id = fieldText(fields, 'id');
       const witness = fields.get('witness') !== null;
-      await ask('POST', 'api/v1/members', { id, address: fieldText(fields, 'address'), witness });
+      const standby = fields.get('standby') !== null;
+      await ask('POST', 'api/v1/members', { id, address: fieldText(fields, 'address'), witness, standby });
       return `Node ${id} is a member and is catching up.`;
     },
   });

@@ -44,7 +44,7 @@ const columns: readonly Column<MemberWithRole>[] = [
     value: ({ id }) => diskOf(id)?.freeBytes ?? null,
     cell: ({ id }) => <FreeRoom node={id} />,
   },
-  { key: 'lag', title: 'Behind', isNumber: true, cell: ({ lagEntries }) => <Count value={lagEntries} /> },
+  { key: 'lag', title: 'Behind', isNumber: true, cell: (member) => <Lag member={member} /> },
   {
     key: 'actions',
     title: 'Actions',
@@ -57,6 +57,15 @@ const columns: readonly Column<MemberWithRole>[] = [
 /** Null: unknown. */
 function diskOf(node: string): NodeStatus['disk'] {
   return figuresOf(node)?.disk ?? null;
+}
+
+function Lag({ member: { lagEntries, lagSeconds } }: { readonly member: MemberWithRole }): JSX.Element {
+  return (
+    <>
+      <Count value={lagEntries} />
+      {lagSeconds !== undefined && <small> {lagSeconds.toFixed(1)} s</small>}
+    </>
+  );
 }
 
 function FreeRoom({ node }: { readonly node: string }): JSX.Element {

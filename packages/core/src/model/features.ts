@@ -35,6 +35,8 @@ export const featureLevels = {
   userDestinations: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
+  /** A configuration of the log can have standby members; `raft-log` knows this level as `standbyLevel`. */
+  standbyMembers: 5,
   /** The settings have `exchanges`, and links can include them. */
   exchanges: 5,
   /** Policies have the keys and values that select the behaviour of other brokers. */

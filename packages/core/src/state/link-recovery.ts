@@ -119,6 +119,11 @@ export class LinkRecovery {
     this.#deactivate();
   }
 
+  /** Marks all queued messages as redelivered: the lost end of the log may have delivered any of them. */
+  markAllQueued(): void {
+    this.#markQueued(Infinity);
+  }
+
   #deactivate(): void {
     this.#isActive = this.#hasLinkEntries = false;
     this.#unknown.clear();

@@ -104,7 +104,7 @@ export class ClientService {
   async all<What extends ListKind>(what: What, search: string = ''): Promise<NodeAnswers<RowTypes[What]>> {
     const { node, members, clock } = this.#ports;
     const list = this.#lists[what];
-    const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
+    const others = members().filter(({ id, part }) => id !== node && part !== 'witness' && part !== 'standby');
     const asked = [{ id: node, alive: true }, ...others];
     const lists = await Promise.all(
       asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, search) : null)),

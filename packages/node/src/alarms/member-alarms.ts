@@ -60,8 +60,8 @@ function availabilityAlarms({
     return [{ ...alarm, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
   if (!isMaster) return [];
-  return members.flatMap(({ id, alive, lag }): readonly AlarmCondition[] => {
-    if (id === node) return [];
+  return members.flatMap(({ id, part, alive, lag }): readonly AlarmCondition[] => {
+    if (id === node || part === 'standby') return [];
     if (!alive) {
       const reason = `the master can't reach node ${id}`;
       const remedy =

@@ -28,6 +28,8 @@ export interface OperatorPublisherPorts {
   readonly clock: Clock;
   /** Serves the connection like that of a client. */
   readonly serve: (connection: Connection, access: AccessControl) => void;
+  /** See `siteRoleOf`. */
+  readonly siteRole?: () => string | null;
 }
 
 /** Longer than a CONNECT waits for a master. */
@@ -50,7 +52,9 @@ export class OperatorPublisher {
     by: Address,
     access: Access = fullAccess,
   ): Promise<PublishOutcome> {
-    const { clock, serve } = this.#ports;
+    const { clock, serve, siteRole } = this.#ports;
+    if ((siteRole?.() ?? null) !== null)
+      return { done: false, why: 'refused', reason: 'the site of this node serves no clients: send at the other site' };
     const connect = async (): Promise<Connection> => {
       const [client, server] = createConnectionPair(clock, by);
       serve(server, admitWith(access));

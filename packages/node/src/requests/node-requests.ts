@@ -97,7 +97,7 @@ export class NodeRequests extends RequestRouter {
     valueAt('clients', check.isCloseRequest),
     arrayOf(exactly(true)),
     clientsMs,
-  );
+  ).withStandby();
 
   // Backups and imports
 
@@ -132,7 +132,7 @@ export class NodeRequests extends RequestRouter {
     valueAt('settings.check', isText),
     arrayOf(check.isSettingsCheck),
     settingsMs,
-  );
+  ).withStandby();
   /** The node replies when it has stored the revision. */
   readonly confirmSettings: NodeRequest<[revision: number], readonly true[]> = this.toNode(
     valueAt('settings.confirm', isCount),
@@ -185,11 +185,14 @@ export class NodeRequests extends RequestRouter {
 
   // Monitoring
 
-  readonly alarms: NodeRequest<[], readonly Alarm[]> = this.toNode(fixedAt('alarms'), arrayOf(check.isAlarm));
+  readonly alarms: NodeRequest<[], readonly Alarm[]> = this.toNode(
+    fixedAt('alarms'),
+    arrayOf(check.isAlarm),
+  ).withStandby();
   readonly figures: NodeRequest<[], readonly NodeFiguresReply[]> = this.toNode(
     fixedAt('figures'),
     arrayOf(check.isFigures),
-  );
+  ).withStandby();
   readonly topicDrops: NodeRequest<[], readonly TopicDropView[]> = this.toNode(
     fixedAt('topicDrops'),
     arrayOf(check.isTopicDrop),
@@ -202,7 +205,10 @@ export class NodeRequests extends RequestRouter {
 
   // Clocks, disks and users
 
-  readonly clocks: NodeRequest<[], readonly admin.ClockView[]> = this.toNode(fixedAt('clocks'), arrayOf(check.isClock));
+  readonly clocks: NodeRequest<[], readonly admin.ClockView[]> = this.toNode(
+    fixedAt('clocks'),
+    arrayOf(check.isClock),
+  ).withStandby();
   readonly setTime: MasterRequest<[admin.ClockRequest], admin.ClockOutcome> = this.toMaster(
     valueAt('setTime', check.isClockRequest),
     check.isClockOutcome,

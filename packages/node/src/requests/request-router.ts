@@ -129,10 +129,17 @@ export class MasterRequest<Args extends Arguments, Reply> extends RequestKind<Ar
 /** A request that every node serves. */
 export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args, Reply> {
   readonly #timeoutMs: number | undefined;
+  #asksStandby = false;
 
   constructor(host: RequestHost, form: RequestForm<Args>, isReply: JsonCheck<Reply>, timeoutMs?: number) {
     super(host, form, isReply);
     this.#timeoutMs = timeoutMs;
+  }
+
+  /** Makes `askOthers` and `collect` also ask the standby members that are up. They never count as missing. */
+  withStandby(): this {
+    this.#asksStandby = true;
+    return this;
   }
 
   /** The member may be this node. */
@@ -146,13 +153,15 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
   /** Asks the other nodes that serve clients. Each reply is an item. */
   async askOthers(...args: Args): Promise<NodeAnswers<Reply>> {
     const { node, members } = this.host;
-    const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
+    const others = members().filter(
+      ({ id, part }) => id !== node && part !== 'witness' && (part !== 'standby' || this.#asksStandby),
+    );
     const replies = await Promise.all(
       others.map(async ({ id, alive }) => (alive ? (await this.ask(id, ...args)).reply : undefined)),
     );
     return {
       items: replies.filter((reply) => reply !== undefined),
-      missing: others.filter((_, i) => replies[i] === undefined).map(({ id }) => id),
+      missing: others.filter(({ part }, i) => replies[i] === undefined && part !== 'standby').map(({ id }) => id),
     };
   }
 

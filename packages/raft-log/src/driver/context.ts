@@ -42,6 +42,8 @@ export class DriverContext {
   live: LiveSet;
   /** The state machine has been told that this member leads (`RaftLoop`). */
   isLeadershipReported = false;
+  /** This node may not serve: a takeover has replaced its cluster, or it still asks whether one has (`SiteWatch`). */
+  isFenced = false;
   /** The log has failed or is closing, and nothing may be changed any more. */
   isStopped = false;
   readonly #onFailure: (error: unknown) => void;
@@ -97,7 +99,7 @@ export class DriverContext {
 
   /** See `ReplicatedLog.leading`. */
   get leading(): boolean {
-    if (!this.isLeadershipReported || this.isStopped) return false;
+    if (!this.isLeadershipReported || this.isStopped || this.isFenced) return false;
     this.elapse();
     // A node that serves is the leader.
     return this.raft!.isServing;
@@ -117,7 +119,7 @@ export class DriverContext {
 
   /** Returns the index of the change's first entry, or the reason for a refusal. */
   changeMembership(change: MembershipChange): number | ChangeRefusal {
-    if (this.raft === null || this.isStopped) return { reason: 'not-leader', leader: null };
+    if (this.raft === null || this.isStopped || this.isFenced) return { reason: 'not-leader', leader: null };
     this.elapse();
     this.requestTurn();
     return this.raft.changeMembership(change);

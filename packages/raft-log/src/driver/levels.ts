@@ -4,7 +4,7 @@
  *
  * Level 1: the first version. Level 2: the configuration is in the log (members can be added and removed; learners and
  * witnesses), and live records are transferred separately from snapshots. Levels 3 to 5 belong to the state machine,
- * except `removalHistoryLevel`. The configuration entry holds the level in use; without such an entry it is 1.
+ * except `removalHistoryLevel` and `standbyLevel`. The configuration entry holds the level in use; without such an entry it is 1.
  */
 export interface FeatureLevelRange {
   readonly min: number;
@@ -19,6 +19,9 @@ export const recordsLevel = 2;
 
 /** A program that supports this level reads the history in the refusal of a removed member. */
 export const removalHistoryLevel = 5;
+
+/** From this level on, a configuration can have standby members. */
+export const standbyLevel = 5;
 
 /** The levels that this program supports. */
 export const supportedLevels: FeatureLevelRange = { min: 1, max: 5 };

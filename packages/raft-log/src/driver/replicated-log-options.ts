@@ -3,7 +3,8 @@ import type { RaftNode } from '../node/raft-node.ts';
 import type { RaftStatus, Standing } from '../node/types.ts';
 import type { MemberState } from './peers/peer-hello.ts';
 import type { OnReplicated } from './loop/replication-times.ts';
-import type { StateMachine } from './types.ts';
+import type { SiteStatus } from './standby/site-watch.ts';
+import type { RecoveryMachine, StateMachine } from './types.ts';
 
 export interface MemberAddress {
   readonly id: NodeId;
@@ -37,6 +38,8 @@ export interface ReplicatedLogOptions {
   readonly network: Network;
   readonly log: Logger;
   readonly machine: StateMachine;
+  /** Makes the second, empty state machine that a takeover needs. Left out: this node can't lead one. */
+  readonly recoveryMachine?: () => RecoveryMachine;
   readonly settings?: Partial<ReplicatedLogSettings>;
   /**
    * The program's version, stored in the data directory so that an older program can name it. Left out: no version is
@@ -156,6 +159,8 @@ export interface ReplicatedLogStatus {
    * leader contacts this node.
    */
   readonly removed: boolean;
+  /** Left out: neither standby members nor takeovers concern this node. */
+  readonly site?: SiteStatus;
   /** Sorted by id. */
   readonly members: readonly MemberStatus[];
 }
@@ -164,7 +169,7 @@ export interface ReplicatedLogStatus {
  * Role of a member in the cluster. `joining`: it gets a vote when it has caught up. `leaving`: until the change is
  * complete.
  */
-export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving';
+export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving' | 'standby';
 
 export interface MemberStatus {
   readonly id: NodeId;
@@ -181,6 +186,8 @@ export interface MemberStatus {
   readonly matchIndex: number | null;
   /** Number of entries that it is behind. */
   readonly lag: number | null;
+  /** For a standby member, on the leader: how long ago the oldest entry that it lacks was committed. */
+  readonly lagMs?: number;
   /**
    * Why it cannot take part, which also blocks a membership change that waits for it, and the remedy; left out: no
    * problem is known.

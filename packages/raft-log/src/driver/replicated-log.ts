@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { Address, Connection, LogPosition, NodeId } from '@lockstep/kernel';
-import type { ProposeRefusal, RaftNode } from '../node/index.ts';
+import type { ProposeRefusal, RaftNode, Standing } from '../node/index.ts';
 import { Cluster } from './cluster/cluster.ts';
 import type { ChannelHandler } from './cluster/cluster.ts';
 import type { LeaderHistory } from './cluster/election-logger.ts';
@@ -19,6 +19,10 @@ import { payloadInMemory } from './records/payload-reader.ts';
 import type { PayloadRead } from './records/payload-reader.ts';
 import { defaultSettings } from './replicated-log-options.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings, ReplicatedLogStatus } from './replicated-log-options.ts';
+import { finishTakeover, takeOver } from './standby/take-over.ts';
+import type { TakeoverOrder } from './standby/take-over.ts';
+import type { TakeoverRequest, TakeoverResult } from './standby/takeover-plan.ts';
+import { readIdentity } from './storage/identity-file.ts';
 import { CorruptionError } from './storage-types.ts';
 import { writeStoredFormats } from './storage/formats-file.ts';
 
@@ -39,7 +43,6 @@ export interface DeadMembers {
  * once a majority has them on disk.
  */
 export class ReplicatedLog {
-  readonly leaders: LeaderHistory;
   /**
    * Usage and speed of this member's disk. The log refuses nothing because of them: callers decide before they propose.
    */
@@ -51,38 +54,52 @@ export class ReplicatedLog {
   readonly members: MemberControl;
   /** Members whose processes have ended; empty with `refusedMeansDead: false`. */
   readonly dead: DeadMembers;
-  readonly #context: DriverContext;
-  readonly #cluster: Cluster;
+  /** `#open` sets this and the other parts, and sets them again after a takeover. */
+  #context!: DriverContext;
+  #cluster!: Cluster;
   /** Null until this node is a member. */
   #loop: RaftLoop | null = null;
-  readonly #ticks: TickTimer;
-  #tickedAtMs: number;
+  #ticks!: TickTimer;
+  #tickedAtMs = 0;
   readonly #slowDisk: SlowDiskMonitor;
   readonly #failureListeners: ((error: Error) => void)[] = [];
   #failure: Error | null = null;
   #formats = { level: 1, written: Promise.resolve() };
+  readonly #registrations: (() => unknown)[] = [];
+  #reopening: Promise<void> | null = null;
+  #isOpen = false;
   #closed = false;
 
-  private constructor(options: ReplicatedLogOptions, settings: ReplicatedLogSettings, directory: DataDirectory) {
-    const { clock, log } = options;
-    const context = new DriverContext(options, settings, directory, (error) => this.#fail(error));
-    const cluster: Cluster = new Cluster(context, (standing) => {
-      this.#loop = new RaftLoop(context, cluster, this.#ticks, standing);
-      return this.#loop;
-    });
-    this.#context = context;
-    this.#cluster = cluster;
-    this.#ticks = new TickTimer(clock, settings, () => this.#tick());
-    this.#tickedAtMs = clock.monotonicMs();
-    let onSlow = (to: NodeId): void => void cluster.transferLeadership(to);
-    const slowMs = settings.slowDiskMs ?? settings.electionMs / 2;
-    this.#slowDisk = new SlowDiskMonitor(slowMs, { log, transferLeadership: (to) => onSlow(to) });
-    this.disk = Object.assign(context.diskLimits, { onSlow: (handler: typeof onSlow) => void (onSlow = handler) });
-    this.leaders = cluster.leaders;
-    this.members = cluster.requests;
+  private constructor(options: ReplicatedLogOptions) {
+    const { settings = {}, log } = options;
+    const { slowDiskMs = null, electionMs = defaultSettings.electionMs } = settings;
+    let onSlow = (to: NodeId): void => void this.transferLeadership(to);
+    this.#slowDisk = new SlowDiskMonitor(slowDiskMs ?? electionMs / 2, { log, transferLeadership: (to) => onSlow(to) });
+    const diskLimits = (): DiskLimits => this.#context.diskLimits;
+    this.disk = {
+      get state() {
+        return diskLimits().state;
+      },
+      get usage() {
+        return diskLimits().usage;
+      },
+      onChange: (listener) => this.#register(() => diskLimits().onChange(listener)),
+      onSlow: (handler) => void (onSlow = handler),
+    };
+    const requests = (): MemberControl => this.#cluster.requests;
+    this.members = {
+      change: (change) => requests().change(change),
+      transfer: (to) => requests().transfer(to),
+      view: () => requests().view(),
+      questions: {
+        onQuestion: (answer) => this.#register(() => requests().questions.onQuestion(answer)),
+        askLeader: (question) => requests().questions.askLeader(question),
+        ask: (member, question, timeoutMs) => requests().questions.ask(member, question, timeoutMs),
+      },
+    };
     this.dead = {
-      has: (member) => cluster.dead.has(member),
-      onDeath: (listener) => void cluster.deathListeners.push(listener),
+      has: (member) => this.#cluster.dead.has(member),
+      onDeath: (listener) => this.#register(() => this.#cluster.deathListeners.push(listener)),
     };
   }
 
@@ -93,17 +110,13 @@ export class ReplicatedLog {
    * options.
    */
   static async open(options: ReplicatedLogOptions): Promise<ReplicatedLog> {
-    const settings = { ...defaultSettings, ...options.settings };
-    const directory = await openDataDirectory(options, settings);
-    try {
-      const replicated = new ReplicatedLog(options, settings, directory);
-      await replicated.#open();
-      return replicated;
-    } catch (error) {
-      await directory.history.close();
-      await directory.storage.close();
-      throw error;
-    }
+    const replicated = new ReplicatedLog(options);
+    await replicated.#open(options);
+    return replicated;
+  }
+
+  get leaders(): LeaderHistory {
+    return this.#cluster.leaders;
   }
 
   /**
@@ -118,7 +131,7 @@ export class ReplicatedLog {
       if (length > context.settings.payloadBytesMax) assert(false, `a proposal of ${length} bytes is too large`);
       bytes += length;
     }
-    if (this.#loop === null || context.isStopped) return { reason: 'not-leader', leader: null };
+    if (this.#loop === null || context.isStopped || context.isFenced) return { reason: 'not-leader', leader: null };
     context.elapse();
     return this.#loop.proposalDelay.propose(payloads, bytes, waitMs) as LogPosition | ProposeRefusal;
   }
@@ -160,6 +173,7 @@ export class ReplicatedLog {
 
   get status(): ReplicatedLogStatus {
     const raft = this.raft?.status ?? null;
+    const site = this.#cluster.site.status(raft);
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
@@ -171,6 +185,7 @@ export class ReplicatedLog {
       level: this.level,
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
+      ...(site === null ? {} : { site }),
     };
   }
 
@@ -197,7 +212,7 @@ export class ReplicatedLog {
    * connection.
    */
   onChannel(handler: ChannelHandler): void {
-    this.#cluster.onChannel = handler;
+    this.#register(() => (this.#cluster.onChannel = handler));
   }
 
   /**
@@ -223,14 +238,24 @@ export class ReplicatedLog {
 
   /** The listener is called when this node is removed from the cluster, or added again: `status.removed`. */
   onRemoved(listener: (removed: boolean) => void): void {
-    this.#cluster.membership.onRemoved(listener);
+    this.#register(() => this.#cluster.membership.onRemoved(listener));
+  }
+
+  /** The listener is called when `status.site` has changed in more than a lag. */
+  onSiteChange(listener: () => void): void {
+    this.#register(() => (this.#cluster.site.onChange = listener));
+  }
+
+  /** Makes the standby members the voters. Works on any of them, and never rejects. */
+  takeOver(request: TakeoverRequest): Promise<TakeoverResult> {
+    return this.#cluster.takeovers.run(request);
   }
 
   isMember(node: NodeId): boolean {
     return this.#context.members.members.some(({ id }) => id === node);
   }
 
-  /** The other members, except witnesses. */
+  /** The other members, except witnesses and standby members. */
   get otherStateHolders(): readonly NodeId[] {
     return this.#context.members.holders;
   }
@@ -252,12 +277,19 @@ export class ReplicatedLog {
   /** Stops, flushes queued writes and closes the files. To avoid an election, a leader transfers leadership first. */
   async close(): Promise<void> {
     if (this.#closed) return;
-    if (this.#failure === null) this.#storeFormats();
+    if (this.#failure === null && this.#reopening === null) this.#storeFormats();
     this.#closed = true;
+    if (this.#reopening !== null) await this.#reopening;
+    await this.#close(false);
+  }
+
+  async #close(isReopening: boolean): Promise<void> {
     const context = this.#context;
     context.isStopped = true;
     const diskWork = this.#stopDiskWork();
-    await this.#cluster.close();
+    await this.#cluster.close(isReopening);
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
     await context.history.close();
     await this.#formats.written;
     if (this.#failure !== null) return;
@@ -265,11 +297,52 @@ export class ReplicatedLog {
     await context.storage.close();
   }
 
-  async #open(): Promise<void> {
-    await this.#cluster.open();
-    this.#tick();
-    this.#cluster.bootstrap.takeNextStep();
-    this.#context.diskLimits.start();
+  async #open(options: ReplicatedLogOptions): Promise<void> {
+    const settings = { ...defaultSettings, ...options.settings };
+    const directory = await openFinishedDirectory(options, settings);
+    try {
+      const context = new DriverContext(options, settings, directory, (error) => this.#fail(error));
+      const startLoop = (standing: Standing | null): RaftLoop =>
+        (this.#loop = new RaftLoop(context, this.#cluster, this.#ticks, standing));
+      this.#context = context;
+      this.#loop = null;
+      this.#cluster = new Cluster(context, startLoop, {
+        lead: (order) => void (this.#reopening ??= this.#lead(order).finally(() => (this.#reopening = null))),
+        current: () => (this.#closed || this.#failure !== null ? null : this.#context),
+      });
+      this.#ticks = new TickTimer(options.clock, settings, () => this.#tick());
+      this.#tickedAtMs = options.clock.monotonicMs();
+      for (const register of this.#registrations) register();
+      await this.#cluster.open();
+      this.#tick();
+      this.#cluster.bootstrap.takeNextStep();
+      context.diskLimits.start();
+      this.#isOpen = true;
+    } catch (error) {
+      await directory.history.close();
+      await directory.storage.close();
+      throw error;
+    }
+  }
+
+  /** The state machine sees a takeover as the installation of a snapshot. */
+  async #lead(order: TakeoverOrder): Promise<void> {
+    const { options, log } = this.#context;
+    const listen = this.peerAddress;
+    log.warn('this node takes over from the first site');
+    try {
+      await this.#close(true);
+      await takeOver(options, options.recoveryMachine!(), order);
+      if (!this.#closed) await this.#open({ ...options, listen });
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  /** Sets a listener now, and again when a takeover has opened the log anew. */
+  #register(register: () => unknown): void {
+    this.#registrations.push(register);
+    register();
   }
 
   /** Adds the formats of a new feature level to `formats.json`. Until then, the level in the log keeps older programs out. */
@@ -318,4 +391,20 @@ export class ReplicatedLog {
     void this.#cluster.close();
     for (const listener of this.#failureListeners) listener(this.#failure);
   }
+}
+
+/** Opens the data directory, after it has finished a takeover that a crash has interrupted. */
+async function openFinishedDirectory(
+  options: ReplicatedLogOptions,
+  settings: ReplicatedLogSettings,
+): Promise<DataDirectory> {
+  const { disk, node, broker, log, recoveryMachine } = options;
+  // `openDataDirectory` reports an identity that can't be read.
+  const identity = await readIdentity(disk).catch(() => null);
+  if (identity?.unfinished !== undefined && identity.node === node && identity.broker === broker) {
+    if (recoveryMachine === undefined) throw new Error('a takeover or `recover` was interrupted: start the node once');
+    log.warn('this node finishes a takeover that was interrupted');
+    await finishTakeover(options, recoveryMachine());
+  }
+  return openDataDirectory(options, settings);
 }

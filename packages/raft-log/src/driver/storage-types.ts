@@ -1,13 +1,14 @@
 import type { Clock, Disk, Logger, NodeId } from '@lockstep/kernel';
 import type { ConfigurationAt, Entry } from '../node/index.ts';
 import type { LivePositions } from './live-set.ts';
+import type { TakeoverIdentity } from './standby/takeover-notice.ts';
 import type { MachineFormats } from './types.ts';
 
 /**
  * The owner of this data directory. Written when the cluster is founded or joined, and again when its membership
  * changes.
  */
-export interface Identity {
+export interface Identity extends TakeoverIdentity {
   /** 2: it has fields that a program of feature level 1 would ignore. */
   readonly formatVersion: 1 | 2;
   readonly broker: string;

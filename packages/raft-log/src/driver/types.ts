@@ -67,6 +67,15 @@ export interface MachineFormats {
   unknownInSnapshot(beginning: Uint8Array): string | null;
 }
 
+/** The state machine that continues a log whose end is lost. */
+export interface RecoveryMachine extends StateMachine {
+  /**
+   * Called after the last command, before `snapshot`. The machine gives up the `missing` records, which it refers to
+   * and this node lacks. `position` is the first one that no command has.
+   */
+  loseEnd(missing: readonly LogPosition[], position: LogPosition, records: LivePositionSource): void;
+}
+
 export interface SnapshotRestore {
   write(chunk: Uint8Array): void;
   /** Replaces the state with the snapshot's, which includes all entries up to `position`. */

@@ -21,6 +21,11 @@ export interface Configuration {
   readonly votersNext: readonly NodeId[];
   /** Members that receive the log without voting. None of them is in `voters` or `votersOutgoing`. */
   readonly learners: readonly NodeId[];
+  /**
+   * Learners that stay learners: they get only committed entries, and nothing waits for them. In a joint configuration
+   * also the outgoing voters that will be such learners. Left out: there are none.
+   */
+  readonly standby?: readonly NodeId[];
   /** Members of any role that have no state machine. They vote like others, but never lead visibly. */
   readonly witnesses: readonly NodeId[];
   /** Addresses at which members accept connections from each other, `host:port`. The node does not interpret them. */
@@ -53,18 +58,33 @@ export function membersOf({ voters, votersOutgoing, learners }: Configuration): 
   return [...new Set([...voters, ...votersOutgoing, ...learners])].toSorted();
 }
 
+/** The members that are standby members now. */
+export function standbyOf({ standby = [], learners }: Configuration): readonly NodeId[] {
+  return standby.filter((id) => learners.includes(id));
+}
+
+/** Replaces `standby`, which is left out if it is empty. */
+export function withStandby(configuration: Configuration, standby: readonly NodeId[]): Configuration {
+  const { standby: _replaced, ...others } = configuration;
+  return standby.length === 0 ? others : { ...others, standby };
+}
+
 export function isJoint({ votersOutgoing }: Configuration): boolean {
   return votersOutgoing.length > 0;
 }
 
 /** Whether a correct leader could have created the configuration. Input from the network or the disk may fail this. */
 export function isConfiguration(configuration: Configuration): boolean {
-  const { voters, votersOutgoing, votersNext, learners, witnesses, addresses, level } = configuration;
+  const { voters, votersOutgoing, votersNext, learners, witnesses, standby = [], addresses, level } = configuration;
   const members = new Set(membersOf(configuration));
-  const lists = [voters, votersOutgoing, votersNext, learners, witnesses];
+  const lists = [voters, votersOutgoing, votersNext, learners, witnesses, standby];
   const isUnique = lists.every((list) => new Set(list).size === list.length);
-  const isKnown = [...votersNext, ...witnesses, ...Object.keys(addresses)].every((id) => members.has(id as NodeId));
-  const isDisjoint = learners.every((id) => !voters.includes(id) && !votersOutgoing.includes(id));
+  const isKnown = [...votersNext, ...witnesses, ...standby, ...Object.keys(addresses)].every((id) =>
+    members.has(id as NodeId),
+  );
+  const isDisjoint =
+    learners.every((id) => !voters.includes(id) && !votersOutgoing.includes(id)) &&
+    standby.every((id) => !voters.includes(id) && !votersNext.includes(id));
   return voters.length > 0 && isUnique && isKnown && isDisjoint && Number.isSafeInteger(level) && level >= 1;
 }
 

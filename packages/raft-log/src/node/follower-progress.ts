@@ -18,6 +18,8 @@ export class FollowerProgress {
   readonly id: NodeId;
   state: PeerProgress['state'] = 'probe';
   standing: Standing = 'voter';
+  /** See `Configuration.standby`. */
+  isStandby = false;
   /** The log on the follower's disk matches the leader's up to here. */
   matchIndex = 0;
   /** Next entry to send; an estimate while probing. */

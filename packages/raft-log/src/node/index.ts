@@ -4,7 +4,15 @@
  */
 export { DivergenceError } from './divergence-error.ts';
 export { RaftNode } from './raft-node.ts';
-export { configurationOf, isConfiguration, isJoint, Majorities, membersOf } from './configuration.ts';
+export {
+  configurationOf,
+  isConfiguration,
+  isJoint,
+  Majorities,
+  membersOf,
+  standbyOf,
+  withStandby,
+} from './configuration.ts';
 export type { Configuration, ConfigurationAt } from './configuration.ts';
 export type { Installation, RaftBatch, RaftInput, ReadConfirmed, ReadRequest } from './batch.ts';
 export { entryKind } from './types.ts';

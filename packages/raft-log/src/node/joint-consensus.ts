@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import { isJoint, membersOf } from './configuration.ts';
+import { isJoint, membersOf, withStandby } from './configuration.ts';
 import type { Configuration } from './configuration.ts';
 import type { FollowerProgress } from './follower-progress.ts';
 import type { Member } from './member.ts';
@@ -34,6 +34,11 @@ export class JointConsensus {
     const next = changeConfiguration(configuration.configuration, change);
     if (typeof next === 'string') return { reason: 'invalid', detail: next };
     if (!this.#peers.couldDecide(next)) return { reason: 'no-quorum' };
+    const { demote = [] } = change;
+    if (demote.length > 0) {
+      if (!this.#isReady(next)) return { reason: 'not-caught-up' };
+      return this.#appendConfiguration(withStandby(enterJoint(next), [...(next.standby ?? []), ...demote]));
+    }
     return this.#appendConfiguration(this.#isReady(next) ? enterJoint(next) : next);
   }
 
@@ -82,9 +87,9 @@ export class JointConsensus {
  * first: new ones go into `votersNext`, and `enterJoint` and `leaveJoint` complete the change later.
  */
 export function changeConfiguration(configuration: Configuration, change: MembershipChange): Configuration | string {
-  const { add = [], remove = [], promote = [], addresses = {}, level = configuration.level } = change;
+  const { add = [], remove = [], promote = [], demote = [], addresses = {}, level = configuration.level } = change;
   const members = membersOf(configuration);
-  const named = [...add.map(({ id }) => id), ...remove, ...promote];
+  const named = [...add.map(({ id }) => id), ...remove, ...promote, ...demote];
   const duplicate = named.find((id, at) => named.indexOf(id) !== at);
   if (duplicate !== undefined) return `member ${duplicate} is named twice`;
   const present = add.find(({ id }) => members.includes(id));
@@ -93,10 +98,12 @@ export function changeConfiguration(configuration: Configuration, change: Member
   if (unknown !== undefined) return `${unknown} is not a member`;
   const notLearner = promote.find((id) => !configuration.learners.includes(id));
   if (notLearner !== undefined) return `${notLearner} is not a learner`;
+  const notVoter = demote.find((id) => !configuration.voters.includes(id));
+  if (notVoter !== undefined) return `${notVoter} is not a voter`;
   const stays = (id: NodeId): boolean => !remove.includes(id);
   const intended = configuration.votersNext.length > 0 ? configuration.votersNext : configuration.voters;
   const voters = [
-    ...intended.filter(stays),
+    ...intended.filter((id) => stays(id) && !demote.includes(id)),
     ...add.filter(({ role }) => role === 'voter').map(({ id }) => id),
     // Members that are already waited for stay in the list.
     ...promote.filter((id) => !intended.includes(id)),
@@ -118,7 +125,11 @@ export function changeConfiguration(configuration: Configuration, change: Member
     addresses: { ...configuration.addresses, ...added, ...addresses },
     level,
   };
-  return removeFormerMembers(next);
+  const standby = [
+    ...(configuration.standby ?? []).filter((id) => !promote.includes(id)),
+    ...add.filter(({ role }) => role === 'standby').map(({ id }) => id),
+  ];
+  return removeFormerMembers(withStandby(next, standby));
 }
 
 /** Learners that will vote once they have caught up. */
@@ -135,7 +146,9 @@ function enterJoint(configuration: Configuration): Configuration {
 
 /** Enters the final configuration C_new (thesis §4.3). */
 function leaveJoint(configuration: Configuration): Configuration {
-  return removeFormerMembers({ ...configuration, votersOutgoing: [] });
+  const { votersOutgoing, standby = [] } = configuration;
+  const learners = [...configuration.learners, ...votersOutgoing.filter((id) => standby.includes(id))];
+  return removeFormerMembers({ ...configuration, votersOutgoing: [], learners });
 }
 
 /** Removes data about former members. */
@@ -144,7 +157,7 @@ function removeFormerMembers(configuration: Configuration): Configuration {
   const isMember = (id: string): boolean => members.includes(id as NodeId);
   const addresses = Object.entries(configuration.addresses).filter(([id]) => isMember(id));
   return {
-    ...configuration,
+    ...withStandby(configuration, configuration.standby?.filter(isMember) ?? []),
     witnesses: configuration.witnesses.filter(isMember),
     addresses: Object.fromEntries(addresses),
   };

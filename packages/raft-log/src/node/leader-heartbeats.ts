@@ -53,18 +53,21 @@ export class LeaderHeartbeats {
     this.#round += 1;
     times.push(now);
     while (now - times[0]! >= options.electionTicks) times.shift();
-    const { all } = this.#peers;
+    const all = this.#peers.all.filter((peer) => !peer.isStandby);
     const asked = asksAll || !this.#canTakeTurns ? all.length : Math.ceil(all.length / 2);
     const first = this.#round * asked;
     for (const [i, peer] of all.entries()) this.send(peer, (first + i) % all.length >= asked);
+    for (const peer of this.#peers.all) if (peer.isStandby) this.send(peer);
   }
 
-  /** Whether all followers are alive and have the whole log. */
+  /** Whether all followers but the standby members are alive and have the whole log. */
   get #canTakeTurns(): boolean {
     const { log, options } = this.#member;
     if (options.electionTicks < turnsElectionRounds * options.heartbeatTicks) return false;
     return this.#peers.all.every(
-      (peer) => peer.state === 'replicate' && peer.matchIndex === log.lastIndex && this.#peers.isAlive(peer),
+      (peer) =>
+        peer.isStandby ||
+        (peer.state === 'replicate' && peer.matchIndex === log.lastIndex && this.#peers.isAlive(peer)),
     );
   }
 

@@ -106,9 +106,9 @@ export class LeaderState {
 
   /** See `RaftNode.isInContact`. */
   get isInContact(): boolean {
-    const { configuration: inUse, commitIndex } = this.#member;
+    const { configuration: inUse, commitIndex, standby } = this.#member;
     const { votersOutgoing, learners } = inUse.configuration;
-    const isChanging = inUse.index > commitIndex || votersOutgoing.length > 0 || learners.length > 0;
+    const isChanging = inUse.index > commitIndex || votersOutgoing.length > 0 || learners.length > standby.length;
     return !this.#isEnding && !isChanging && this.ownTermCommitted && this.#peers.hasQuorumWithinTwoHeartbeats;
   }
 

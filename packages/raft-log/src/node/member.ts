@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { BatchBuilder } from './batch.ts';
-import { isJoint, Majorities, membersOf } from './configuration.ts';
+import { isJoint, Majorities, membersOf, standbyOf } from './configuration.ts';
 import type { ConfigurationAt } from './configuration.ts';
 import { RaftLog } from './raft-log.ts';
 import type { HardState, RaftOptions, RaftRole, Standing } from './types.ts';
@@ -23,10 +23,11 @@ export class Member {
   /** Never falls. */
   commitIndex: number;
   appliedIndex: number;
-  /** The configuration in use. Only `#use` sets it, together with the four values that follow from it. */
+  /** The configuration in use. Only `#use` sets it, together with the five values that follow from it. */
   configuration!: ConfigurationAt;
   /** All members, in the same order on every node. A member's rank in it decides which one campaigns first. */
   members!: readonly NodeId[];
+  standby!: readonly NodeId[];
   majorities!: Majorities;
   isWitnessItself!: boolean;
   /** This member votes, and no change of the voters has a step left. */
@@ -101,6 +102,7 @@ export class Member {
     const { configuration } = inUse;
     this.configuration = inUse;
     this.members = membersOf(configuration);
+    this.standby = standbyOf(configuration);
     this.majorities = new Majorities(configuration);
     this.isWitnessItself = this.isWitness(this.id);
     this.isStableVoter = !isJoint(configuration) && configuration.votersNext.length === 0 && this.isVoter(this.id);

@@ -48,6 +48,7 @@ export class Peers {
     for (const peer of this.#byId.values())
       if (!members.includes(peer.id)) peer.removedAt ??= { index: log.lastIndex, since: now };
     this.all = [...this.#byId.values()];
+    for (const peer of this.all) if (peer.removedAt === null) peer.isStandby = this.#member.standby.includes(peer.id);
     this.countQuorums();
   }
 
@@ -127,12 +128,13 @@ export class Peers {
     return peer?.standing === 'voter' ? peer.matchIndex : 0;
   };
 
-  /** The index that every member with a state machine has on disk, including learners and abstaining members. */
+  /** The index that every member with a state machine has on disk, including learners and abstaining members, but not standby members. */
   get heldByAllWithState(): number {
     const member = this.#member;
     let held = member.log.persistedIndex;
     for (const id of member.members)
-      if (id !== member.id && !member.isWitness(id)) held = Math.min(held, this.#byId.get(id)?.matchIndex ?? 0);
+      if (id !== member.id && !member.isWitness(id) && !member.standby.includes(id))
+        held = Math.min(held, this.#byId.get(id)?.matchIndex ?? 0);
     return held;
   }
 }

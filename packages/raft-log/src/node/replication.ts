@@ -6,6 +6,12 @@ import type { AppendReply } from './messages.ts';
 import type { Entry } from './types.ts';
 
 /**
+ * Election timeouts after which an append to a standby member counts as lost. On a slow line appends wait in buffers
+ * for seconds, and repeating them would leave no room for new ones.
+ */
+const standbyTimeouts = 60;
+
+/**
  * Sends the log to one follower (Raft §5.3; pipelining and back-off: thesis §10.2, §5.3). Appends are built when a
  * batch is taken, not when a command is proposed, so all entries of a turn share an append.
  *
@@ -14,6 +20,9 @@ import type { Entry } from './types.ts';
  */
 export class Replication {
   readonly #member: Member;
+  /** The commit index up to which standby members are sent entries, and the tick at which it last rose. */
+  #standbyIndex = 0;
+  #standbyIndexAt = -1;
 
   constructor(member: Member) {
     this.#member = member;
@@ -29,7 +38,7 @@ export class Replication {
     const { inflightAppendsMax, inflightBytesMax, turnEntriesMax, turnBytesMax } = this.#member.options;
     while (
       peer.state === 'replicate' &&
-      peer.nextIndex <= this.#member.log.dueIndex &&
+      peer.nextIndex <= this.#lastDueTo(peer) &&
       peer.isWindowOpen(inflightAppendsMax, inflightBytesMax)
     ) {
       if (peer.turnEntries >= turnEntriesMax || peer.turnBytes >= turnBytesMax) {
@@ -68,7 +77,8 @@ export class Replication {
       peer.probeWithoutEntries = true;
     }
     const oldest = peer.oldestFlightAt;
-    if (peer.state === 'replicate' && oldest !== null && now - oldest > options.electionTicks)
+    const lostTicks = options.electionTicks * (peer.isStandby ? standbyTimeouts : 1);
+    if (peer.state === 'replicate' && oldest !== null && now - oldest > lostTicks)
       peer.becomeProbe(peer.matchIndex + 1);
     if (peer.state === 'snapshot' && peer.shapeSentAt !== null && now - peer.shapeSentAt > options.electionTicks)
       peer.becomeProbe(peer.matchIndex + 1);
@@ -106,6 +116,20 @@ export class Replication {
     }
   }
 
+  /**
+   * A standby member gets only committed entries, so the logs of all of them are beginnings of one log. It gets them
+   * once per tick, because an append for each commit would take the leader's time from its clients.
+   */
+  #lastDueTo(peer: FollowerProgress): number {
+    const { log, now, commitIndex } = this.#member;
+    if (!peer.isStandby) return log.dueIndex;
+    if (now > this.#standbyIndexAt && commitIndex > this.#standbyIndex) {
+      this.#standbyIndex = commitIndex;
+      this.#standbyIndexAt = now;
+    }
+    return this.#standbyIndex;
+  }
+
   #onReject(peer: FollowerProgress, reject: NonNullable<AppendReply['reject']>): void {
     const isStale =
       peer.state === 'probe'
@@ -126,7 +150,7 @@ export class Replication {
       this.#sendSnapshot(peer);
       return;
     }
-    const countMax = Math.min(options.turnEntriesMax, log.dueIndex - peer.nextIndex + 1);
+    const countMax = Math.min(options.turnEntriesMax, this.#lastDueTo(peer) - peer.nextIndex + 1);
     const isEmpty = peer.probeWithoutEntries || countMax <= 0;
     const entries = isEmpty ? null : log.tail.sliceWithin(peer.nextIndex, options.appendBytesMax, countMax);
     peer.probedAt = now;
@@ -160,7 +184,7 @@ export class Replication {
       return null;
     }
     // Entries that wait go nowhere before this member writes them too.
-    const countMax = Math.min(options.turnEntriesMax - peer.turnEntries, log.dueIndex - from + 1);
+    const countMax = Math.min(options.turnEntriesMax - peer.turnEntries, this.#lastDueTo(peer) - from + 1);
     const inMemory = log.tail.sliceWithin(from, options.appendBytesMax, countMax);
     if (inMemory !== null) {
       peer.loadedEntries = [];

@@ -181,13 +181,15 @@ export interface MembershipChange {
    */
   readonly add?: readonly {
     readonly id: NodeId;
-    readonly role: 'voter' | 'learner';
+    readonly role: 'voter' | 'learner' | 'standby';
     readonly witness: boolean;
     readonly address: string;
   }[];
   readonly remove?: readonly NodeId[];
   /** Learners that vote as soon as they have caught up. */
   readonly promote?: readonly NodeId[];
+  /** Voters that become standby members. Such a change never waits: all of `promote` must have caught up. */
+  readonly demote?: readonly NodeId[];
   readonly addresses?: Readonly<Record<string, string>>;
   readonly level?: number;
 }
@@ -203,6 +205,8 @@ export type ChangeRefusal =
    * again soon.
    */
   | { readonly reason: 'change-under-way' }
+  /** A change with `demote` promotes a member that has not caught up. */
+  | { readonly reason: 'not-caught-up' }
   /** The change is invalid; `detail` says why, and names the members. */
   | { readonly reason: 'invalid'; readonly detail: string };
 

@@ -36,6 +36,8 @@ export interface Survey {
   readonly identity: Identity | null;
   /** All members, including learners, in the newest configuration that this node knows. */
   readonly members: readonly string[];
+  /** That configuration; null: the log holds none. */
+  readonly configuration: ConfigurationAt | null;
   /** Whether no other member holds this node's data. */
   readonly alone: boolean;
   readonly hardState: HardState | null;
@@ -112,6 +114,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress): Pr
   return {
     identity,
     members,
+    configuration: configurations.list.at(-1) ?? snapshot?.configuration ?? null,
     alone,
     hardState,
     snapshot,

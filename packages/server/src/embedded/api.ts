@@ -37,8 +37,8 @@ export interface EmbeddedBroker {
   readonly data: string;
   /**
    * Resolves when the broker has a master, and this node serves clients. `createBroker` has waited for that already,
-   * unless there are other members. Clients can connect earlier: they wait, too.
-   * @throws BrokerError with the obstacle when `signal` aborts or the broker closes
+   * unless there are other members. Clients can connect earlier: they wait, too. A standby member is ready after a takeover.
+   * @throws BrokerError with the obstacle when `signal` aborts, the broker closes, or a takeover has replaced this node
    */
   ready(signal?: AbortSignal): Promise<void>;
   /** Lists all queues by name. */
@@ -51,6 +51,22 @@ export interface EmbeddedBroker {
   messages(queue: string, options?: { readonly limit?: number }): Promise<readonly QueuedMessage[]>;
   /** Deletes the messages of a queue that no consumer holds. Returns their number. */
   purge(queue: string): Promise<number>;
+  /**
+   * On a standby member: does what `lockstep takeover` does with these options. Without `yes`, nothing changes.
+   * @throws BrokerError with the reason for a refusal
+   */
+  takeover(options?: {
+    readonly yes?: boolean;
+    readonly planned?: boolean;
+    readonly without?: readonly string[];
+  }): Promise<{
+    /** Id of the new master. */
+    readonly leader: string;
+    /** The last log entry that it has. */
+    readonly position: number;
+    /** It has everything that was confirmed until this time, in milliseconds since 1970; null: unknown. */
+    readonly reachedMs: number | null;
+  }>;
   /**
    * Calls `listener` when the broker had to close because of a fault, such as a broken disk. Without a listener, the
    * error is thrown as an uncaught exception.

@@ -1,6 +1,7 @@
 import { parseQueueName } from '@lockstep/admin';
 import type { QueueStatus } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
 import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
 
 import type { HostedNode, NodeHost } from '../host/node-host.ts';
@@ -48,8 +49,8 @@ export class EmbeddedNode implements EmbeddedBroker {
       const { ready, reason } = this.#node.readiness();
       if (ready) return;
       if (this.#closed !== null) throw new BrokerError('the broker is closed');
-      if (signal?.aborted === true)
-        throw new BrokerError(`the broker is not ready: ${reason}`, { cause: signal.reason });
+      if (signal?.aborted === true || this.#node.logStatus().site?.isReplaced === true)
+        throw new BrokerError(`the broker is not ready: ${reason}`, { cause: signal?.reason });
       await new Promise((resolve) => void setTimeout(resolve, readyCheckMs));
     }
   }
@@ -101,6 +102,27 @@ export class EmbeddedNode implements EmbeddedBroker {
     if (result.done) return result.messages;
     if (result.why === 'not-found') return 0;
     throw new BrokerError(result.reason);
+  }
+
+  async takeover(options: Parameters<EmbeddedBroker['takeover']>[0] = {}): ReturnType<EmbeddedBroker['takeover']> {
+    this.#requireOpen();
+    const without = (options.without ?? []) as readonly NodeId[];
+    const result = await this.#node.takeOver({
+      confirmed: options.yes === true,
+      planned: options.planned === true,
+      without,
+    });
+    if (!result.done) throw new BrokerError(result.reason);
+    const { leader, position, reachedMs } = result;
+    return { leader, position, reachedMs };
+  }
+
+  /** Like `ready`, but a node whose site does not serve is not waited for. */
+  async started(): Promise<void> {
+    const isWaiting = (): boolean =>
+      !this.#node.readiness().ready && !['standby', 'replaced'].includes(this.#node.status().role);
+    while (this.#closed === null && isWaiting()) await new Promise((resolve) => void setTimeout(resolve, readyCheckMs));
+    this.#requireOpen();
   }
 
   onFailure(listener: (error: Error) => void): void {

@@ -31,7 +31,7 @@ export async function startEmbedded(options: CreateBrokerOptions, directory: str
     const wantsLog = options.log?.level !== undefined || options.log?.pretty !== undefined;
     if (wantsLog) output = await logOutput(settings.log.pretty);
     const broker = await startNode(settings, output, cleanUp);
-    if (settings.cluster.members.length === 1) await broker.ready();
+    if (settings.cluster.members.length === 1) await broker.started();
     return broker;
   } catch (error) {
     await cleanUp();

@@ -5,6 +5,7 @@ import { configurationLevel } from '../levels.ts';
 import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import type { PeerHello, MemberState } from '../peers/peer-hello.ts';
 import type { MemberMessage } from '../peers/messages.ts';
+import type { RejoinFile } from '../standby/standby-files.ts';
 import type { Identity } from '../storage-types.ts';
 import type { DivergentPeers } from './divergent-peers.ts';
 
@@ -49,6 +50,8 @@ export class ClusterBootstrap {
   #repeatedAtMs = 0;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #isDone = false;
+  /** This node belonged to a site that was replaced: it founds no cluster, and does not return to the old one. */
+  rejoin: RejoinFile | null = null;
 
   /**
    * `onFounded` is called once, when this node is a member of a founded cluster: with its initial standing, or with null
@@ -72,7 +75,8 @@ export class ClusterBootstrap {
   }
 
   get clusterId(): string | null {
-    return this.#identity?.clusterId ?? null;
+    // A takeover changes the id of a member's cluster.
+    return (this.state === 'founded' ? this.#context.storage.identity : this.#identity)?.clusterId ?? null;
   }
 
   /** Founding members that have not connected yet. */
@@ -131,10 +135,16 @@ export class ClusterBootstrap {
       this.#finish(null);
       return;
     }
-    const founded = [...this.#views.values()].find((view) => view.state === 'founded');
+    const founded = [...this.#views.values()].find(
+      ({ state, clusterId }) => state === 'founded' && clusterId !== this.rejoin?.formerClusterId,
+    );
     if (founded !== undefined && founded.clusterId !== null) {
       void this.#joinCluster(founded.clusterId, founded.level);
-    } else if (this.#founder === this.#context.options.node && this.missingMembers.length === 0) {
+    } else if (
+      this.rejoin === null &&
+      this.#founder === this.#context.options.node &&
+      this.missingMembers.length === 0
+    ) {
       this.#foundCluster();
     }
   }
@@ -197,7 +207,7 @@ export class ClusterBootstrap {
   }
 
   async #prepare(from: NodeId, clusterId: string, witnesses: readonly NodeId[]): Promise<void> {
-    if (from !== this.#founder || this.#isWriting) return;
+    if (from !== this.#founder || this.#isWriting || this.rejoin !== null) return;
     if (this.state === 'founded') {
       this.#announceTo(from);
       return;
@@ -264,7 +274,10 @@ export class ClusterBootstrap {
   }
 
   #announceTo(id: NodeId): void {
-    const inUse = this.#context.members.configuration;
+    const { members, storage } = this.#context;
+    // Until it has the snapshot of a takeover, a member knows only the members of the replaced cluster.
+    const isOutdated = storage.lastIndex <= (storage.identity?.takeover?.formers.at(-1)?.position ?? -1);
+    const inUse = isOutdated ? null : members.configuration;
     const configuration = inUse === null ? null : encodeConfiguration(inUse);
     const history = this.#divergent.announcement;
     this.#context.sendNow(id, {
@@ -278,6 +291,10 @@ export class ClusterBootstrap {
 
   #logMissingMembers(): void {
     const { node } = this.#context.options;
+    if (this.rejoin !== null)
+      return this.#logAtIntervals(
+        `node ${node} waits for \`lockstep members add ${node}=HOST:PORT --standby\` at the site that has taken over`,
+      );
     const missing = this.missingMembers;
     const text =
       missing.length > 0

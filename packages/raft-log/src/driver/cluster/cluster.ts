@@ -12,6 +12,11 @@ import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peer
 import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
 import { PeerTransport } from '../peers/peer-transport.ts';
 import type { PeerEvents } from '../peers/peer-transport.ts';
+import { SiteWatch } from '../standby/site-watch.ts';
+import { readStandbyFile } from '../standby/standby-files.ts';
+import { StandbyLag } from '../standby/standby-lag.ts';
+import { Takeovers } from '../standby/takeovers.ts';
+import type { TakeoverParts } from '../standby/takeovers.ts';
 import { parseRecordsOrNull, recordHeaderBytes, UnknownFormatError } from '../storage/index.ts';
 import type { MachineFormats } from '../types.ts';
 import { ClusterBootstrap, makeClusterId } from './cluster-bootstrap.ts';
@@ -32,6 +37,8 @@ interface Loop {
 
 /** Allowance for the envelope around one record. */
 const envelopeBytesMax = 4096;
+/** Nothing depends on the reply to a `CommitMark`. */
+const markMs = 1000;
 
 /**
  * Owns everything that concerns the other members: the connections to them, how this node becomes a member, and
@@ -42,6 +49,8 @@ export class Cluster {
   readonly membership: MembershipDriver;
   readonly requests: OperatorRequests;
   readonly reads: PendingReads;
+  readonly site: SiteWatch;
+  readonly takeovers: Takeovers;
   readonly leaders: LeaderHistory;
   readonly electionLogger: ElectionLogger;
   /** Identifies this process. */
@@ -54,11 +63,16 @@ export class Cluster {
   onChannel: ChannelHandler | null = null;
   readonly #context: DriverContext;
   readonly #divergent: DivergentPeers;
+  readonly #standbyLag: StandbyLag;
   readonly #transferWait: LeadershipTransferWait;
   #loop: Loop | null = null;
 
   /** `startLoop` is called once, when this node is a member; see `ClusterBootstrap` for its argument. */
-  constructor(context: DriverContext, startLoop: (standing: Standing | null) => Loop) {
+  constructor(
+    context: DriverContext,
+    startLoop: (standing: Standing | null) => Loop,
+    reopening: Pick<TakeoverParts, 'lead' | 'current'>,
+  ) {
     const { options, settings, clock, log, members } = context;
     this.#context = context;
     this.#divergent = new DivergentPeers(context);
@@ -70,8 +84,16 @@ export class Cluster {
     this.leaders = new LeaderHistory(clock);
     this.electionLogger = new ElectionLogger(log, options.node, () => members.voterCount, this.leaders);
     this.reads = new PendingReads(context);
-    this.membership = new MembershipDriver(context);
+    const lag = new StandbyLag(
+      context,
+      (to, mark) => void this.requests.ask(to, { type: 'standby', question: { mark } }, markMs),
+    );
+    this.#standbyLag = lag;
+    this.site = new SiteWatch(context, lag);
+    this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
+    const { requests, membership, site: watch } = this;
+    this.takeovers = new Takeovers(context, { ...reopening, requests, membership, watch, lag });
   }
 
   /** Resolves when the listener is open and dialling has begun. Rejects with NetworkError. */
@@ -80,6 +102,8 @@ export class Cluster {
     const { listen, secret, tls = null, clock, random, network, log, machine } = options;
     const { identity, recovered } = storage;
     if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
+    await this.#readStandbyFiles();
+    this.site.begin();
     this.#context.transport = await PeerTransport.open(
       {
         listen,
@@ -103,7 +127,7 @@ export class Cluster {
   /** See `ReplicatedLog.transferLeadership`. */
   transferLeadership(to: NodeId | null): Promise<boolean> {
     const { raft, members } = this.#context;
-    if (raft?.role !== 'leader' || members.peers.size === 0) return Promise.resolve(false);
+    if (raft?.role !== 'leader' || members.peers.size <= members.standby.length) return Promise.resolve(false);
     return this.#transferWait.start(() => this.#context.input({ type: 'transfer', to }));
   }
 
@@ -112,6 +136,7 @@ export class Cluster {
     this.#context.members.use(configuration);
     // A joining node learns the other members' addresses from any member.
     this.bootstrap.announce();
+    this.site.report(this.#context.raft?.status ?? null);
   }
 
   /** Called when a term begins in this member's history, before it sends further entries of that term. */
@@ -128,19 +153,31 @@ export class Cluster {
       // A leader commits an entry of its term as soon as it can, and accepts proposals from then on.
       const serves = raft.leader !== null && raft.termAt(raft.commitIndex) === raft.term;
       // When a whole cluster is stopped, its leader does not wait for members that have already ended.
-      const isAlone = [...members.peers.keys()].every((id) => this.dead.has(id));
+      const isAlone = [...members.peers.keys()].every((id) => this.dead.has(id) || members.standby.includes(id));
       this.#transferWait.check(raft.leader, serves, isAlone);
     }
     this.requests.tick();
     this.membership.tick(status);
+    this.site.tick(status);
   }
 
   /** Ends all requests, and closes the listener and all connections. */
-  async close(): Promise<void> {
+  async close(isReopening = false): Promise<void> {
     this.reads.stop();
     this.#transferWait.abort();
-    this.requests.stop();
+    this.requests.stop(isReopening);
     await this.#context.transport?.close();
+    await this.#standbyLag.close();
+  }
+
+  async #readStandbyFiles(): Promise<void> {
+    const { options, members } = this.#context;
+    if (members.configuration !== null) {
+      if (members.configuration.standby !== undefined) await this.#standbyLag.load();
+      return;
+    }
+    this.bootstrap.rejoin = await readStandbyFile(options.disk, 'rejoin');
+    if (this.bootstrap.rejoin !== null) members.rejoin(this.bootstrap.rejoin.addresses);
   }
 
   #connectLoop(loop: Loop): void {
@@ -154,7 +191,20 @@ export class Cluster {
     const { options, levels, members } = this.#context;
     const { broker, node, about, witness = false } = options;
     const { clusterId, state, incarnation } = this.bootstrap;
-    return { broker, node, about, witness, clusterId, state, incarnation, levels, level: members.level, run: this.run };
+    const { notice } = this.site;
+    const local = {
+      broker,
+      node,
+      about,
+      witness,
+      clusterId,
+      state,
+      incarnation,
+      levels,
+      level: members.level,
+      run: this.run,
+    };
+    return notice === undefined ? local : { ...local, takeover: notice };
   }
 
   #peerEvents(): PeerEvents {
@@ -179,6 +229,8 @@ export class Cluster {
         bootstrap.handleHello(hello);
       },
       identified: (hello) => membership.identified(hello),
+      greeted: (hello) => this.site.greeted(hello),
+      rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),
       removed: (by, history) => membership.handleRemovalNotice(by, history === null ? null : decodeHistory(history)),
       history: () => encodeHistory(context.history),
@@ -189,6 +241,7 @@ export class Cluster {
   }
 
   #receive(message: MeaningfulMessage, from: NodeId): void {
+    if (this.site.isReplaced) return;
     if (this.dead.size > 0) this.#markAlive(from);
     // Each connection begins with an announcement.
     if (message.type === 'announce') this.#divergent.receive(from, message.history);
@@ -196,7 +249,10 @@ export class Cluster {
     if (isMemberMessage(message)) {
       const encoded = message.type === 'announce' ? message.configuration : null;
       const configuration = encoded === null ? null : decodeConfiguration(encoded);
-      if (configuration !== null) this.#context.members.hint(configuration, from);
+      if (configuration !== null) {
+        this.#context.members.hint(configuration, from);
+        this.site.report(this.#context.raft?.status ?? null);
+      }
       this.bootstrap.receive(message, from);
     } else if (isRequestMessage(message)) this.requests.receive(message, from);
     else this.#loop?.receive(message, from);

@@ -225,15 +225,16 @@ export class RaftLoop {
     const { role, term } = raft;
     const before = this.#leadership;
     const isSameLeadership = before.role === 'leader' && role === 'leader' && before.term === term;
-    if (isSameLeadership && before.leading) return;
+    const { isFenced } = context;
+    if (isSameLeadership && before.leading && !isFenced) return;
     // A leader's first entry of its term follows everything committed before, so once it is applied, so is the rest
     // (Raft §8).
-    const leading = role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
-    const { leader } = raft;
+    const leading = !isFenced && role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
+    const leader = isFenced ? null : raft.leader;
     if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;
     this.#leadership = { leading, role, leader, term };
     context.isLeadershipReported = leading;
-    this.#cluster.electionLogger.logChange(this.#leadership);
+    if (!isFenced) this.#cluster.electionLogger.logChange(this.#leadership);
     if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
     context.machine.leadershipChanged(this.#leadership);
   }

@@ -12,7 +12,7 @@ const packr: Packr = new Packr({ useRecords: false });
  * shapes for witnesses.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
-  const { voters, votersOutgoing, votersNext, learners, witnesses, addresses, level } = configuration;
+  const { voters, votersOutgoing, votersNext, learners, witnesses, standby = [], addresses, level } = configuration;
   return packr.pack([
     configurationVersion,
     voters,
@@ -22,17 +22,21 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
     witnesses,
     Object.entries(addresses),
     level,
+    // Only from `standbyLevel` on: older programs refuse a further field.
+    ...(standby.length === 0 ? [] : [standby]),
   ]);
 }
 
 /** Null when the bytes are not a valid configuration. */
 export function decodeConfiguration(bytes: Uint8Array): Configuration | null {
   const fields = unpack(bytes);
-  if (fields === null || fields.length !== 8 || fields[0] !== configurationVersion) return null;
+  if (fields === null || fields.length < 8 || fields.length > 9 || fields[0] !== configurationVersion) return null;
   const lists = fields.slice(1, 6);
   const addresses: unknown = fields[6];
   const level: unknown = fields[7];
   if (!lists.every(isTexts) || !isPairs(addresses) || typeof level !== 'number') return null;
+  const standby: unknown = fields[8];
+  if (fields.length === 9 && !(isTexts(standby) && standby.length > 0)) return null;
   const [voters = [], votersOutgoing = [], votersNext = [], learners = [], witnesses = []] = lists as NodeId[][];
   const configuration = {
     voters,
@@ -40,6 +44,7 @@ export function decodeConfiguration(bytes: Uint8Array): Configuration | null {
     votersNext,
     learners,
     witnesses,
+    ...(standby === undefined ? {} : { standby: standby as NodeId[] }),
     addresses: Object.fromEntries(addresses),
     level,
   };

@@ -1,13 +1,13 @@
 import { formatAddress } from '@lockstep/kernel';
 import type { Address, Clock, Logger, NodeId } from '@lockstep/kernel';
-import { isJoint, membersOf } from '../../node/index.ts';
+import { isJoint, membersOf, standbyOf } from '../../node/index.ts';
 import type { Configuration, MembershipChange, RaftStatus } from '../../node/index.ts';
 import { configurationLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { MemberAddress, MemberRole } from '../replicated-log-options.ts';
 
 /** Parses the output of `formatAddress`; null when the text is not an address. */
-function parsePeerAddress(text: string): Address | null {
+export function parsePeerAddress(text: string): Address | null {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
@@ -44,6 +44,7 @@ interface KnownMembers {
   readonly members: readonly KnownMember[];
   readonly holders: readonly NodeId[];
   readonly witnesses: readonly NodeId[];
+  readonly standby: readonly NodeId[];
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
@@ -74,6 +75,7 @@ export class MemberDirectory {
   #known: KnownMembers;
   #triedOthersAtMs = Number.NEGATIVE_INFINITY;
   #removed = false;
+  #isAnnouncedStandby = false;
   /** Whether any configuration in use since the start contained this node. */
   #wasMember = false;
   /** Whether the configuration in use contains this node. */
@@ -106,7 +108,28 @@ export class MemberDirectory {
     return this.#configuration?.voters.length ?? this.#options.configured.length;
   }
 
-  /** The other members that store live records. */
+  /** The other members that are standby members. */
+  get standby(): readonly NodeId[] {
+    return this.#known.standby;
+  }
+
+  /**
+   * Whether this node is a standby member. While it has not caught up, its own configuration may be much older than its
+   * addition, so the word of the other members counts.
+   */
+  isStandby(hasCaughtUp: boolean): boolean {
+    const own = this.#known.members.find(({ id }) => id === this.#options.node);
+    const isCurrent = hasCaughtUp && own !== undefined;
+    return own?.part === 'standby' || (!isCurrent && this.#isAnnouncedStandby);
+  }
+
+  /** For a node of a replaced site that has no configuration yet: it will be a standby member of these members. */
+  rejoin(addresses: Readonly<Record<string, string>>): void {
+    this.#isAnnouncedStandby = true;
+    this.#addHints(addresses);
+  }
+
+  /** The other members that store live records, except standby members. */
   get holders(): readonly NodeId[] {
     return this.#known.holders;
   }
@@ -188,7 +211,13 @@ export class MemberDirectory {
   hint(configuration: Configuration, from: NodeId): void {
     if (this.#parting.has(from) && !this.#hinted.has(from)) return;
     if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
-    for (const [id, text] of Object.entries(configuration.addresses)) {
+    if (membersOf(configuration).includes(this.#options.node))
+      this.#isAnnouncedStandby = standbyOf(configuration).includes(this.#options.node);
+    this.#addHints(configuration.addresses);
+  }
+
+  #addHints(addresses: Readonly<Record<string, string>>): void {
+    for (const [id, text] of Object.entries(addresses)) {
       const address = parsePeerAddress(text);
       if (address !== null) this.#hinted.set(id as NodeId, address);
     }
@@ -213,10 +242,12 @@ export class MemberDirectory {
     const members = this.#findMembers();
     const others = members.map(({ id }) => id).filter((id) => id !== node);
     const { witnesses = [] } = this.#configuration ?? {};
+    const standby = members.filter(({ id, part }) => id !== node && part === 'standby').map(({ id }) => id);
     return {
       members,
-      holders: others.filter((id) => !witnesses.includes(id)),
-      witnesses: others.filter((id) => witnesses.includes(id)),
+      standby,
+      holders: others.filter((id) => !witnesses.includes(id) && !standby.includes(id)),
+      witnesses: others.filter((id) => witnesses.includes(id) && !standby.includes(id)),
       peers: this.#findPeers(members),
     };
   }
@@ -323,13 +354,15 @@ export class MemberDirectory {
   /** Logs differences between the operator's configuration and the members of the cluster. */
   tellDifferences(): void {
     const { node, configured } = this.#options;
+    // The files of one site need not name the other site.
+    const hasStandby = this.members.some(({ part }) => part === 'standby');
     const members = this.members.map(({ id }) => id);
     const named = configured.map(({ id }) => id);
     const { log } = this.#ports;
     if (named.length !== members.length || !named.every((id) => members.includes(id))) {
       const alone = named.length === 1 && named[0] === node;
       // A configuration that names only this node is normal after the founding.
-      const tell = alone ? log.info : log.warn;
+      const tell = alone || hasStandby ? log.info : log.warn;
       tell(
         `the configuration lists the members ${named.join(', ')}, but the cluster has ${members.join(', ')}: the configured list is ignored`,
       );
@@ -348,7 +381,9 @@ export class MemberDirectory {
   }
 }
 
-function partOf({ voters, votersNext, votersOutgoing, learners, witnesses }: Configuration, id: NodeId): MemberRole {
+function partOf(configuration: Configuration, id: NodeId): MemberRole {
+  const { voters, votersNext, votersOutgoing, learners, witnesses } = configuration;
+  if (standbyOf(configuration).includes(id)) return 'standby';
   const goes = votersNext.length > 0 && !votersNext.includes(id) && voters.includes(id);
   if (goes || (!voters.includes(id) && votersOutgoing.includes(id))) return 'leaving';
   if (learners.includes(id)) return votersNext.includes(id) ? 'joining' : 'learner';

@@ -17,6 +17,7 @@ const duplicateMs = 5000;
 /** Tracks the state of the members, notices the removal of this node, and raises the feature level. */
 export class MembershipDriver {
   readonly #context: DriverContext;
+  readonly #standbyLagMs: (member: NodeId) => number | null;
   /** Feature levels of recently connected nodes, including refused ones. */
   readonly #recentLevels: PeerLevels;
   /** Texts that members announce about themselves. */
@@ -31,8 +32,9 @@ export class MembershipDriver {
   #committedAt = 0;
   #upgradeAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: DriverContext) {
+  constructor(context: DriverContext, standbyLagMs: (member: NodeId) => number | null = () => null) {
     this.#context = context;
+    this.#standbyLagMs = standbyLagMs;
     this.#recentLevels = new PeerLevels(context.clock);
   }
 
@@ -48,7 +50,9 @@ export class MembershipDriver {
       }
       const obstacle = this.obstacle(member.id);
       const problem = obstacle === null ? {} : { obstacle };
-      return { ...member, ...peerStatus(member.id, raft, context.isReachable(member.id)), ...problem };
+      const lagMs = member.part === 'standby' ? this.#standbyLagMs(member.id) : null;
+      const lag = lagMs === null ? {} : { lagMs };
+      return { ...member, ...peerStatus(member.id, raft, context.isReachable(member.id)), ...problem, ...lag };
     });
     if (this.#duplicates.size === 0) return statuses;
     return statuses.map((status) => {

@@ -16,9 +16,10 @@ import type { Address, NodeId } from '@lockstep/kernel';
 import type { MembershipChange } from '../../node/index.ts';
 import type { PendingReads } from '../cluster/pending-reads.ts';
 import type { DriverContext } from '../context.ts';
-import { configurationLevel } from '../levels.ts';
+import { configurationLevel, standbyLevel } from '../levels.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { ApplicationQuestions } from './application-questions.ts';
+import type { MemberQuestions } from './application-questions.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import { PeerRequests } from './peer-requests.ts';
 import type { RequestMessage } from '../peers/messages.ts';
@@ -76,7 +77,7 @@ const isChange = withFields<MembershipChange>({
     arrayOf(
       withFields<NonNullable<MembershipChange['add']>[number]>({
         id: isNodeId,
-        role: either(exactly('voter'), exactly('learner')),
+        role: either(exactly('voter'), either(exactly('learner'), exactly('standby'))),
         witness: isFlag,
         address: isText,
       }),
@@ -84,6 +85,7 @@ const isChange = withFields<MembershipChange>({
   ),
   remove: orAbsent(arrayOf(isNodeId)),
   promote: orAbsent(arrayOf(isNodeId)),
+  demote: orAbsent(arrayOf(isNodeId)),
   addresses: orAbsent((json): json is Record<string, string> => isObject(json) && Object.values(json).every(isText)),
   // Only the leader knows which level all members support.
   level: (json) => json === undefined,
@@ -100,7 +102,9 @@ const isView = withFields<MembersView>({
 });
 
 /** The public part of `OperatorRequests`. No promise rejects. */
-export type MemberControl = Pick<OperatorRequests, 'change' | 'transfer' | 'view' | 'questions'>;
+export type MemberControl = Pick<OperatorRequests, 'change' | 'transfer' | 'view'> & {
+  readonly questions: MemberQuestions;
+};
 
 /**
  * Changes membership and leadership, and provides linearizable views of the members. Works on any member: requests are
@@ -108,6 +112,8 @@ export type MemberControl = Pick<OperatorRequests, 'change' | 'transfer' | 'view
  */
 export class OperatorRequests {
   readonly questions: ApplicationQuestions;
+  /** Serves the requests about standby members. */
+  onStandbyRequest: (request: unknown) => Promise<unknown> = async () => null;
   readonly #context: DriverContext;
   readonly #membership: MembershipDriver;
   readonly #reads: PendingReads;
@@ -171,6 +177,11 @@ export class OperatorRequests {
     return { by: this.#context.options.node, confirmed: false, members: this.#membership.statuses };
   }
 
+  /** See `PeerRequests.ask`. */
+  ask(to: NodeId, question: unknown, timeoutMs: number): Promise<unknown> {
+    return this.#requests.ask(to, question, timeoutMs);
+  }
+
   receive(message: RequestMessage, from: NodeId): void {
     this.#requests.receive(message, from);
   }
@@ -191,7 +202,9 @@ export class OperatorRequests {
     this.#pending = waiting;
   }
 
-  stop(): void {
+  /** `isReopening`: the node goes on, so its callers need their outcomes. */
+  stop(isReopening = false): void {
+    if (isReopening) this.#requests.expire();
     this.#requests.stop();
     for (const { resolve } of this.#pending) resolve(outcomeUnknown);
     this.#pending = [];
@@ -217,6 +230,7 @@ export class OperatorRequests {
   async #serve(request: unknown): Promise<unknown> {
     const { type, question, leader, to = null, change } = isObject(request) ? request : {};
     if (type === 'ping') return true;
+    if (type === 'standby') return this.onStandbyRequest(question);
     if (type === 'members') return this.#viewHere();
     if (type === 'own') return this.questions.serve({ type, question, leader: leader === true });
     if (!this.#leads) return noLeader;
@@ -249,7 +263,12 @@ export class OperatorRequests {
   }
 
   /** Refuses to add a node that can't take part: the change would wait for it and block all others. */
-  #refuseIfHindered({ add = [] }: MembershipChange): MemberChangeResult | null {
+  #refuseIfHindered({ add = [], demote = [] }: MembershipChange): MemberChangeResult | null {
+    const { level } = this.#context.members;
+    if (level < standbyLevel && (demote.length > 0 || add.some(({ role }) => role === 'standby')))
+      return refusal(
+        `standby members need feature level ${standbyLevel}, and level ${level} is in use: upgrade and start all members first`,
+      );
     for (const { id } of add) {
       const obstacle = this.#membership.obstacle(id);
       if (obstacle !== null) return refusal(`node ${id}: ${obstacle}`);
@@ -300,6 +319,8 @@ function refusal(reason: string): MemberChangeResult {
 const busyTexts: Readonly<Record<string, string>> = {
   'change-under-way': 'another membership change is in progress',
   'no-quorum': 'the master has not heard from a majority recently',
+  'not-caught-up':
+    'a standby member has not caught up, or the line between the sites is too slow: see `lockstep members`',
   transferring: 'mastership is being transferred',
 };
 

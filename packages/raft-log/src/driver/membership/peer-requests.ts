@@ -58,6 +58,12 @@ export class PeerRequests {
     this.#context.sendNow(from, { type: 'answer', request, body: encodeText(JSON.stringify(answer)) });
   }
 
+  /** Ends all requests as if no reply had come in time. */
+  expire(): void {
+    for (const { resolve } of this.#pending.values()) resolve(undefined);
+    this.stop();
+  }
+
   /** Stops waiting for replies. */
   stop(): void {
     for (const { timer } of this.#pending.values()) timer.cancel();

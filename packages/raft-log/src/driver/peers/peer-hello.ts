@@ -1,6 +1,7 @@
 import { decodeText, decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type { FeatureLevelRange } from '../levels.ts';
+import type { TakeoverNotice } from '../standby/takeover-notice.ts';
 
 /**
  * The layout of a hello. 1: the first version; its sender supports feature level 1 only. 2: contains the sender's
@@ -51,6 +52,8 @@ export interface LocalIdentity {
   readonly witness: boolean;
   /** Changes whenever the process starts; empty in layout 1, which lacks it. */
   readonly run: string;
+  /** The takeover that has made or replaced the node's cluster; left out: none. */
+  readonly takeover?: TakeoverNotice;
 }
 
 export interface PeerHello extends LocalIdentity {
@@ -214,9 +217,28 @@ function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint
     .short(new Uint8Array(0));
   if (version === 2) writer.short(boundedText(hello.run));
   writer.raw(hello.nonce);
-  // Reserved for extensions by later programs.
-  if (version === 2) writer.short(new Uint8Array(0));
+  if (version === 2) writer.short(writeExtension(hello));
   return writer.done();
+}
+
+const takeoverTag = 1;
+
+/** Programs below feature level 5 ignore these bytes, and this one ignores all that follow the notice. */
+function writeExtension({ takeover }: PeerHello): Uint8Array {
+  if (takeover === undefined) return new Uint8Array(0);
+  const { number, clusterId, formers } = takeover;
+  const writer = new Writer().byte(takeoverTag).count(number).short(boundedText(clusterId)).byte(formers.length);
+  for (const former of formers) writer.short(boundedText(former.clusterId)).count(former.position);
+  return writer.done();
+}
+
+function readExtension(bytes: Uint8Array): Pick<PeerHello, 'takeover'> {
+  const reader = new Reader(bytes);
+  if (reader.byte() !== takeoverTag) return {};
+  const number = reader.count();
+  const clusterId = reader.text();
+  const formers = Array.from({ length: reader.byte() }, () => ({ clusterId: reader.text(), position: reader.count() }));
+  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers } } : {};
 }
 
 /** Texts are cut at 255 bytes. */
@@ -306,11 +328,11 @@ function readHello(reader: Reader, version: HelloVersion): PeerHello | null {
   reader.text();
   const run = version === 1 ? '' : reader.text();
   const nonce = reader.take(nonceBytes);
-  if (version === 2) reader.short();
+  const extension = version === 2 ? readExtension(reader.short()) : {};
   if (!reader.ok || kind === undefined || kind === null || state === undefined) return null;
   const clusterId = cluster === '' ? null : cluster;
   if ((clusterId === null) !== (state === 'blank') || levels.min < 1 || levels.max < levels.min) return null;
   if (witness > 1) return null;
   const common = { broker, node, clusterId, state, incarnation, about, levels, level, run };
-  return { ...common, witness: witness === 1, kind, nonce };
+  return { ...common, ...extension, witness: witness === 1, kind, nonce };
 }

@@ -39,6 +39,10 @@ export interface PeerEvents {
   authenticated(hello: PeerHello): void;
   /** A node has identified itself, whether it was accepted or refused. */
   identified(hello: PeerHello): void;
+  /** A node of this broker has proved who it is, whatever its cluster, before it is accepted or refused. */
+  greeted?(hello: PeerHello): void;
+  /** A process at the peer's address and this node do not accept each other. Called at every attempt. */
+  rejected?(peer: NodeId, refusal: HelloRefusal): void;
   /** A member reports that this node is no longer a member, with its history if it sends one. Called at every attempt. */
   removed(by: NodeId, history: readonly number[] | null): void;
   /** Returns this node's history (`encodeHistory`), for the refusal of a removed member. */
@@ -143,6 +147,11 @@ export class PeerTransport {
     }
   }
 
+  /** Milliseconds since the last byte from that peer; null: it has no connection to this node. */
+  silenceOf(peer: NodeId): number | null {
+    return this.#peers.get(peer)?.incoming?.silentMs ?? null;
+  }
+
   isUp(peer: NodeId): boolean {
     return this.#peers.get(peer)?.outgoing.isUp === true;
   }
@@ -201,6 +210,16 @@ export class PeerTransport {
     return dialChannel(this.#options, address, kind, (hello, connection) => this.#validate(hello, connection, to));
   }
 
+  /** Exchanges hellos with a node that is no peer, so that both learn of takeovers. Never rejects. */
+  async greet(address: Address): Promise<void> {
+    const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null => {
+      const refusal = this.#validate(hello, connection, hello.node);
+      // The other side reads this node's hello only if the handshake goes on.
+      return refusal?.code === 'cluster' ? null : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
+    };
+    await dialChannel(this.#options, address, 'sessions', validate).then(discardConnection, () => {});
+  }
+
   /** The listener closes first, so that peers that reconnect learn immediately that this process has ended. */
   async close(): Promise<void> {
     this.#closed = true;
@@ -255,6 +274,7 @@ export class PeerTransport {
   }
 
   #handleRejection(id: NodeId, address: Address, refusal: HelloRefusal, byPeer: boolean): void {
+    this.#events.rejected?.(id, refusal);
     if (byPeer && refusal.code === 'removed') this.#events.removed(id, refusal.history ?? null);
     if (byPeer && refusal.text.startsWith(duplicateRefusal)) {
       this.#events.duplicate(this.#options.local().node, 'this is the second one, and the other members refuse it');
@@ -287,6 +307,7 @@ export class PeerTransport {
     const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
     const isPeer = this.#peers.has(hello.node) && !this.#events.hasLeft(hello.node);
     const refusal = validateHello(hello, names, expected, this.#options.local(), isPeer);
+    if (refusal?.code !== 'broker' && refusal?.code !== 'certificate') this.#events.greeted?.(hello);
     // These refusals mean that the certificate, if required, is valid.
     const isKnown = refusal === null || refusal.code === 'version' || refusal.code === 'node';
     if (isKnown && hello.kind === 'raft') this.#events.identified(hello);

@@ -1,5 +1,6 @@
 import type { NodeId } from '@lockstep/kernel';
 import { explainLevelRefusal } from '../levels.ts';
+import { keptPosition } from '../standby/takeover-notice.ts';
 import type { PeerHello, LocalIdentity, HelloRefusal } from './peer-hello.ts';
 
 /**
@@ -22,6 +23,8 @@ export function validateHello(
     const text = `it identifies itself as node ${hello.node}, but its certificate is for ${certificateNames.slice(0, 120)}`;
     return { code: 'certificate', text };
   }
+  const replaced = refuseReplaced(hello, local);
+  if (replaced !== null) return replaced;
   if (expected !== null && hello.node !== expected) {
     return { code: 'node', text: `it is node ${hello.node}, but node ${expected} is expected at this address` };
   }
@@ -36,6 +39,14 @@ export function validateHello(
     };
   }
   return null;
+}
+
+/** A node whose cluster a takeover has replaced has no peers, whichever of the two sides knows of it. */
+function refuseReplaced(hello: PeerHello, local: LocalIdentity): HelloRefusal | null {
+  const notices = [hello.takeover, local.takeover];
+  const replaced = [hello, local].find(({ clusterId }) => notices.some((one) => keptPosition(one, clusterId) !== null));
+  if (replaced === undefined) return null;
+  return { code: 'cluster', text: `node ${replaced.node} belongs to a cluster that a takeover has replaced` };
 }
 
 function refuseNonMember({ node, clusterId, state }: PeerHello, local: LocalIdentity): HelloRefusal {

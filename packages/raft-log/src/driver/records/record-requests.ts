@@ -79,17 +79,18 @@ export async function findMissingRecords(context: DriverContext, live: LivePosit
 /**
  * The members in the order in which to ask them. The leader has applied most, so it comes first, but it is spared the
  * work of a download (`downloadLeader`). Witnesses have few records, but possibly some that all others have lost.
+ * Standby members come last, because they are far away.
  */
 export function orderSources(
   { members, raft }: DriverContext,
   downloadLeader: NodeId | null,
   unhelpful: ReadonlySet<NodeId>,
 ): readonly NodeId[] {
-  const { holders, witnesses } = members;
+  const { holders, witnesses, standby } = members;
   const leader = downloadLeader ?? holders.find((id) => id === raft?.leader);
   const ordered = holders.filter((id) => id !== leader);
   if (leader !== undefined) ordered.splice(downloadLeader === null ? 0 : ordered.length, 0, leader);
-  ordered.push(...witnesses.filter((id) => id !== leader));
+  ordered.push(...[...witnesses, ...standby].filter((id) => id !== leader));
   const last = [...unhelpful].filter((id) => ordered.includes(id));
   return [...ordered.filter((id) => !last.includes(id)), ...last];
 }

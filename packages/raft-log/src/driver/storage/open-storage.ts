@@ -104,7 +104,7 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   opened.push(records);
   const beforeSkip = (damage: CorruptionError): void => reportDamage(damage, costBelowSnapshot);
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
-    // `options.alone` does not count: `becomeSoleMember` also opens the data of members that were installing a
+    // `options.alone` does not count: `takeOver` also opens the data of members that were installing a
     // snapshot.
     if (identity !== null && isOnlyMember) throw damage;
     if (isTorn) await beforeLoss(damage);

@@ -111,6 +111,14 @@ export class Storage {
     return this.#writer.runTask(() => this.#writeIdentity(identity));
   }
 
+  /** Changes the identity of a member, after all changes that were requested before. */
+  changeIdentity(change: (identity: Identity) => Identity): Promise<void> {
+    return this.#writer.runTask(async () => {
+      await this.#journal.sync();
+      await this.#writeIdentity(change(this.#identity!));
+    });
+  }
+
   async #writeIdentity(identity: Identity): Promise<void> {
     await writeIdentity(this.#options.disk, identity);
     this.#identity = identity;

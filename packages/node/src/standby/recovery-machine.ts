@@ -1,0 +1,57 @@
+import { discardCommand, Replica, storedFormats } from '@lockstep/core';
+import type { LogLosses } from '@lockstep/core';
+import type { Clock, LogPosition } from '@lockstep/kernel';
+import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
+
+const discardBatchMax = 10_000;
+
+/**
+ * The state machine with which a takeover, `recover` and `repair` continue a log that has lost something. In its
+ * snapshot, links have a new incarnation.
+ */
+export function createRecoveryMachine(
+  clock: Pick<Clock, 'wallMs'>,
+  known: LogLosses = { isEndLost: true, records: new Set() },
+): RecoveryMachine {
+  const replica = new Replica();
+  let losses = known;
+  return {
+    formats: storedFormats,
+    apply: (commands, records) => {
+      for (const { position, payload } of commands) replica.apply(position, payload, records);
+      return commands.length;
+    },
+    loseEnd: (missing, position, records) => {
+      losses = { isEndLost: true, records: new Set(missing) };
+      discard(replica, losses.records, position, records);
+      replica.linkRecovery.markAllQueued();
+    },
+    snapshot: () => {
+      replica.linkRecovery.finish(clock.wallMs(), losses);
+      return replica.snapshot();
+    },
+    restore: (refersTo) => {
+      const restore = replica.restore(refersTo);
+      return { write: (chunk) => restore.write(chunk), finish: () => restore.finish() };
+    },
+    leadershipChanged: () => {},
+  };
+}
+
+/** Removes the messages with these records from their queues, by commands from position `first` on. */
+function discard(replica: Replica, missing: ReadonlySet<number>, first: number, records: LivePositionSource): void {
+  if (missing.size === 0) return;
+  const byQueue = new Map<string, number[]>();
+  for (const { position, destination } of replica.messages()) {
+    if (!missing.has(position)) continue;
+    if (!byQueue.has(destination)) byQueue.set(destination, []);
+    byQueue.get(destination)!.push(position);
+  }
+  let next = first;
+  for (const [queue, positions] of byQueue) {
+    for (let from = 0; from < positions.length; from += discardBatchMax) {
+      const command = discardCommand(queue, positions.slice(from, from + discardBatchMax), 'lost');
+      replica.apply(next++ as LogPosition, command, records);
+    }
+  }
+}

@@ -1,0 +1,199 @@
+import type { NodeId } from '@lockstep/kernel';
+
+import type { RaftStatus } from '../../node/index.ts';
+import type { DriverContext } from '../context.ts';
+import { parsePeerAddress } from '../membership/member-directory.ts';
+import type { PeerHello } from '../peers/peer-hello.ts';
+import type { Identity } from '../storage-types.ts';
+import type { StandbyLag } from './standby-lag.ts';
+import { keptPosition, sharedPosition } from './takeover-notice.ts';
+import type { TakeoverNotice } from './takeover-notice.ts';
+
+/** How standby members and takeovers concern this node. */
+export interface SiteStatus {
+  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
+  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
+  /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
+  readonly asking: readonly NodeId[];
+  /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
+  readonly takeover: { readonly number: number; readonly position: number } | null;
+  readonly isReplaced: boolean;
+  /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
+  readonly rival: { readonly by: NodeId; readonly position: number } | null;
+}
+
+const askMs = 5000;
+const greetEveryMs = 3000;
+/** A rival that has not been heard for this long has been stopped. */
+const rivalMs = 30_000;
+
+/**
+ * Learns of takeovers from the hellos of other nodes. A member of the replaced cluster joins the new one if it has
+ * agreed to that, and otherwise never serves again.
+ */
+export class SiteWatch {
+  /** Called when `status` has changed in more than a lag. */
+  onChange: () => void = () => {};
+  readonly #context: DriverContext;
+  readonly #lag: StandbyLag;
+  #asking: readonly NodeId[] = [];
+  #askUntilMs = 0;
+  /** In force before it is on disk. */
+  #replacedBy: TakeoverNotice | null = null;
+  /** A takeover that a peer has reported for its own cluster, which this node is in or about to join. */
+  #heard: TakeoverNotice | null = null;
+  #rival: { readonly by: NodeId; readonly position: number; readonly seenAtMs: number } | null = null;
+  #isJoining = false;
+  #greetedAtMs = -Infinity;
+  #reported = '';
+
+  constructor(context: DriverContext, lag: StandbyLag) {
+    this.#context = context;
+    this.#lag = lag;
+  }
+
+  /** Call it when the members are known, before any connection is open. */
+  begin(): void {
+    const { storage, members, clock } = this.#context;
+    const { takeover, clusterId = null } = storage.identity ?? {};
+    if (keptPosition(takeover, clusterId) !== null) this.#replacedBy = takeover!;
+    else if (!members.isStandby(true)) this.#asking = members.standby;
+    this.#askUntilMs = clock.monotonicMs() + askMs;
+    this.#fence();
+  }
+
+  /** For this node's hellos. */
+  get notice(): TakeoverNotice | undefined {
+    return this.#replacedBy ?? this.#context.storage.identity?.takeover;
+  }
+
+  get isReplaced(): boolean {
+    return this.#replacedBy !== null;
+  }
+
+  /** Null: there is nothing to report. */
+  status(raft: RaftStatus | null): SiteStatus | null {
+    const { notice, isReplaced } = this;
+    const isStandby = !isReplaced && this.#isStandby(raft);
+    if (!isStandby && notice === undefined && this.#asking.length === 0) return null;
+    const kept = keptPosition(notice, this.#context.storage.identity?.clusterId ?? null);
+    return {
+      standby: isStandby ? { lagMs: this.#lag.ownMs, hasCaughtUp: this.#lag.hasCaughtUp } : null,
+      asking: this.#asking,
+      takeover:
+        notice === undefined ? null : { number: notice.number, position: kept ?? notice.formers.at(-1)!.position },
+      isReplaced,
+      rival: this.#rival && { by: this.#rival.by, position: this.#rival.position },
+    };
+  }
+
+  /** See `PeerEvents.greeted`. */
+  greeted({ node, takeover, clusterId }: PeerHello): void {
+    const { storage, clock, isStopped } = this.#context;
+    const { identity } = storage;
+    if (isStopped || this.isReplaced || this.#isJoining) return;
+    if (takeover?.clusterId === clusterId) this.#heard = takeover;
+    if (identity?.state !== 'founded') return;
+    const kept = keptPosition(takeover, identity.clusterId);
+    if (kept !== null) {
+      const mayJoin = identity.joins === takeover!.clusterId && storage.lastIndex <= kept;
+      return mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept);
+    }
+    const position = takeover && identity.takeover ? sharedPosition(takeover, identity.takeover) : null;
+    if (position !== null) this.#rival = { by: node, position, seenAtMs: clock.monotonicMs() };
+    if (this.#asking.includes(node)) this.#stopAsking(this.#asking.filter((id) => id !== node));
+  }
+
+  tick(raft: RaftStatus | null): void {
+    const { clock, storage, log } = this.#context;
+    const nowMs = clock.monotonicMs();
+    if (this.#asking.length > 0 && nowMs >= this.#askUntilMs) {
+      log.warn(
+        `no answer from the standby members ${this.#asking.join(', ')}: this node assumes that they have not taken over`,
+      );
+      this.#stopAsking([]);
+    }
+    if (this.#rival !== null && nowMs - this.#rival.seenAtMs > rivalMs) this.#rival = null;
+    const takeover = this.#heard;
+    if (takeover !== null && takeover.clusterId === storage.identity?.clusterId) {
+      this.#heard = null;
+      if (storage.identity.takeover === undefined) this.#store((identity) => ({ ...identity, takeover }));
+    }
+    if (raft !== null) this.#lag.tick(raft, this.#isStandby(raft));
+    if (nowMs - this.#greetedAtMs >= greetEveryMs) this.#greetLeftBehind(nowMs);
+    this.report(raft);
+  }
+
+  /** Calls `onChange` if there is a change. */
+  report(raft: RaftStatus | null): void {
+    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.isReplaced}`;
+    if (state === this.#reported) return;
+    this.#reported = state;
+    this.onChange();
+  }
+
+  #isStandby(raft: RaftStatus | null): boolean {
+    return this.#context.members.isStandby(raft?.standing === 'voter');
+  }
+
+  #stopAsking(remaining: readonly NodeId[]): void {
+    this.#asking = remaining;
+    this.#fence();
+  }
+
+  #fence(): void {
+    this.#context.isFenced = this.isReplaced || this.#asking.length > 0;
+    if (this.#context.raft !== null) this.#context.requestTurn();
+  }
+
+  #beReplaced(takeover: TakeoverNotice, by: NodeId, position: number): void {
+    const { log, clock, raft } = this.#context;
+    log.error(
+      `node ${by} reports that the standby site has taken over with the entries up to ${position}: this node no longer serves`,
+    );
+    this.#replacedBy = takeover;
+    this.#stopAsking([]);
+    this.#store((identity) => ({ ...identity, takeover }));
+    // Not within the handshake. The new hellos tell the other members of this site.
+    clock.atTurnEnd(() => {
+      this.#reconnect();
+      this.report(raft?.status ?? null);
+    });
+  }
+
+  #join(takeover: TakeoverNotice): void {
+    const { clusterId } = takeover;
+    this.#isJoining = true;
+    this.#store(
+      ({ joins: _joined, ...identity }) => ({ ...identity, clusterId, takeover }),
+      () => {
+        this.#isJoining = false;
+        this.#context.log.info(`the standby site has taken over: this node is a member of cluster ${clusterId}`);
+        this.#reconnect();
+      },
+    );
+  }
+
+  #store(change: (identity: Identity) => Identity, done: () => void = () => {}): void {
+    this.#context.storage.changeIdentity(change).then(done, this.#context.fail);
+  }
+
+  /** Connections were accepted for the cluster as it was. */
+  #reconnect(): void {
+    const { transport, members } = this.#context;
+    transport?.setPeers(new Map());
+    transport?.setPeers(members.peers);
+  }
+
+  /** The former members dial this node too, but a firewall may let only one side connect, and a rival dials nobody. */
+  #greetLeftBehind(nowMs: number): void {
+    const { storage, members, clock, transport } = this.#context;
+    const { leftBehind } = storage.identity ?? {};
+    this.#greetedAtMs = nowMs;
+    if (leftBehind === undefined || this.isReplaced || clock.wallMs() > leftBehind.untilMs) return;
+    for (const [id, text] of Object.entries(leftBehind.addresses)) {
+      const address = parsePeerAddress(text);
+      if (address !== null && !members.members.some((member) => member.id === id)) void transport!.greet(address);
+    }
+  }
+}

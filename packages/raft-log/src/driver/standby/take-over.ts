@@ -1,0 +1,213 @@
+import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep/kernel';
+
+import { configurationOf, entryKind, withStandby } from '../../node/index.ts';
+import type { Configuration } from '../../node/index.ts';
+import { makeClusterId } from '../cluster/cluster-bootstrap.ts';
+import { loadState } from '../data-directory.ts';
+import { supportedLevels } from '../levels.ts';
+import { LiveSet } from '../live-set.ts';
+import type { Identity } from '../storage-types.ts';
+import { openStorage } from '../storage/open-storage.ts';
+import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
+import type { Storage } from '../storage/storage.ts';
+import type { RecoveryMachine, StateMachine } from '../types.ts';
+import { nextNotice } from './takeover-notice.ts';
+import type { TakeoverIdentity } from './takeover-notice.ts';
+import { siteOf } from './takeover-plan.ts';
+
+/** More entries than a log is expected to have lost at its end. */
+const lostEntriesMax = 1_000_000_000;
+const readBytesMax = 4 * 1024 * 1024;
+/** How long the node that has taken over dials the members that it has left behind. */
+const greetingMs = 30 * 24 * 3600 * 1000;
+
+/** The ports for the data directory of a node whose log is closed. */
+export interface ClosedLogPorts {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+export interface TakeoverOrder {
+  readonly clusterId: string;
+  /** Later than all terms that the followers have seen. */
+  readonly term: number;
+  /** The other members of the new cluster. They vote when they have caught up. */
+  readonly followers: readonly NodeId[];
+}
+
+/**
+ * Turns a data directory into that of a new cluster with this node as its only voter. All entries in its log, committed
+ * or not, become valid, and the log continues far behind them. If the node was a standby member, the nodes of the old
+ * cluster stop serving when they meet the new one. Returns the new cluster id.
+ *
+ * The first write decides. After a crash, the next start or another call does the rest.
+ * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
+ */
+export async function takeOver(
+  ports: ClosedLogPorts & { readonly random: Random },
+  machine: RecoveryMachine,
+  order: TakeoverOrder = { clusterId: makeClusterId(ports.random), term: 0, followers: [] },
+): Promise<string> {
+  const clusterId = await withStorage(ports, async (storage) => {
+    const { identity } = storage;
+    if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
+    if (identity.unfinished !== undefined) return identity.clusterId;
+    // The identity separates this node from the old cluster, so that it cannot outvote the old members even if a later
+    // step fails.
+    await storage.writeIdentity(nextIdentity(storage, order, makeClusterId(ports.random), ports.clock.wallMs()));
+    return order.clusterId;
+  });
+  await finishTakeover(ports, machine);
+  return clusterId;
+}
+
+/** Takes the steps of a takeover that are left. @throws CorruptionError, NewerFormatError, DiskError */
+export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMachine): Promise<void> {
+  await withStorage(ports, async (storage) => {
+    if (storage.recovered.lastIndex <= storage.identity!.unfinished!.position) await appendConfiguration(storage);
+  });
+  await withStorage(ports, async (storage) => {
+    const { snapshotIndex, lastIndex } = storage.recovered;
+    if (snapshotIndex <= storage.identity!.unfinished!.position) {
+      const live = await replay(storage, machine);
+      const missing = findMissing(storage, live);
+      if (missing.length > 0)
+        ports.log.warn(`${missing.length} messages are dropped, because this node has not received their records`);
+      machine.loseEnd(missing, lastIndex as LogPosition, live);
+      await skip(storage, machine, live);
+    }
+    await storage.changeIdentity(({ unfinished: _finished, ...identity }) => identity);
+  });
+}
+
+/**
+ * For the only member, whose log may have lost its end: continues the log far behind it, so that no position is used
+ * twice. `machine` gets all commands, and its snapshot replaces the log. After a crash, the log is as it was before or
+ * as it is afterwards.
+ * @throws CorruptionError, NewerFormatError, DiskError
+ */
+export function skipLostEntries(ports: ClosedLogPorts, machine: StateMachine): Promise<void> {
+  return withStorage(ports, async (storage) => skip(storage, machine, await replay(storage, machine)));
+}
+
+async function withStorage<Result>(
+  { disk, clock, log }: ClosedLogPorts,
+  work: (storage: Storage) => Promise<Result>,
+): Promise<Result> {
+  // The segment size matters only for the little that is written here.
+  const storage = await openStorage({ disk, clock, log, segmentBytes: 1024 * 1024, fsync: 'always', alone: true });
+  try {
+    return await work(storage);
+  } finally {
+    await storage.close();
+  }
+}
+
+function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: string, nowMs: number): Identity {
+  const { broker, node } = storage.identity!;
+  const { hardState, lastIndex: position, terms } = storage.recovered;
+  const { clusterId, followers } = order;
+  // Above all earlier terms, so that this node's earlier votes do not matter.
+  const term = Math.max(order.term, hardState.term + 1, (terms.at(-1)?.term ?? 0) + 1);
+  return {
+    formatVersion: 1,
+    broker,
+    node,
+    clusterId,
+    members: [node],
+    state: 'founded',
+    incarnation,
+    unfinished: { position, term, followers },
+    ...describeTakeover(storage, order, nowMs),
+  };
+}
+
+/**
+ * Only a standby member replaces its cluster. A voter that is recovered may be a copy, and must not stop the members
+ * that still run. It keeps replacing the clusters that its own has replaced.
+ */
+function describeTakeover(storage: Storage, { clusterId, followers }: TakeoverOrder, nowMs: number): TakeoverIdentity {
+  const { node, clusterId: formerId, takeover: known } = storage.identity!;
+  const { lastIndex: position, configurations } = storage.recovered;
+  const configuration = configurations.at(-1)?.configuration;
+  // A node that was replaced itself holds the notice of the other side.
+  if (known !== undefined && known.clusterId !== formerId) return {};
+  if (configuration === undefined || siteOf(configuration, node).length === 0)
+    return known === undefined ? {} : { takeover: { ...known, clusterId } };
+  const others = Object.entries(configuration.addresses).filter(
+    ([id]) => id !== node && !followers.includes(id as NodeId),
+  );
+  return {
+    takeover: nextNotice(known, { clusterId: formerId, position }, clusterId),
+    leftBehind: { addresses: Object.fromEntries(others), untilMs: Math.floor(nowMs) + greetingMs },
+  };
+}
+
+async function appendConfiguration(storage: Storage): Promise<void> {
+  const { lastIndex, configurations } = storage.recovered;
+  const { node, unfinished } = storage.identity!;
+  const { term, followers } = unfinished!;
+  const configuration = nextConfiguration(configurations.at(-1)?.configuration, node, followers);
+  const entry = makeConfigurationEntry(lastIndex + 1, term, configuration);
+  await new Promise<void>((resolve, reject) => {
+    storage.onFailure(reject);
+    storage.write({ hardState: { term, votedFor: node, standing: 'voter' }, entries: [entry] }, resolve);
+  });
+}
+
+function nextConfiguration(
+  former: Configuration | undefined,
+  node: NodeId,
+  followers: readonly NodeId[],
+): Configuration {
+  const alone = { ...configurationOf([node]), level: former?.level ?? supportedLevels.max };
+  if (former === undefined || followers.length === 0) return alone;
+  const members = [node, ...followers];
+  const witnesses = former.witnesses.filter((id) => followers.includes(id));
+  // Witnesses must be fewer than half of the voters.
+  const standby = 2 * witnesses.length < members.length ? [] : witnesses;
+  const voters = members.filter((id) => !standby.includes(id));
+  const addresses = Object.fromEntries(
+    Object.entries(former.addresses).filter(([id]) => members.includes(id as NodeId)),
+  );
+  const votersNext = voters.length > 1 ? voters : [];
+  return withStandby({ ...alone, votersNext, learners: followers, witnesses, addresses }, standby);
+}
+
+/** Gives the machine the whole log. Returns the records that its state refers to. */
+async function replay(storage: Storage, machine: StateMachine): Promise<LiveSet> {
+  const { snapshotIndex, lastIndex } = storage.recovered;
+  const live = snapshotIndex === 0 ? new LiveSet() : await loadState(storage, machine, snapshotIndex);
+  for (let next = snapshotIndex + 1; next <= lastIndex;) {
+    const entries = await storage.read(next, lastIndex, readBytesMax);
+    next = entries.at(-1)!.index + 1;
+    for (const entry of entries)
+      if (entry.kind === entryKind.command)
+        machine.apply([{ position: entry.index as LogPosition, payload: entryPayload(entry) }], live);
+  }
+  return live;
+}
+
+/** A snapshot arrives without the records that have died since it was taken, and the entries that say so may be lost. */
+function findMissing(storage: Storage, live: LiveSet): readonly LogPosition[] {
+  const missing: LogPosition[] = [];
+  for (let at = live.next(1); at !== null;) {
+    const held = storage.reader.heldThrough(at, storage.recovered.lastIndex);
+    if (held < at) missing.push(at as LogPosition);
+    at = live.next(Math.max(at, held) + 1);
+  }
+  return missing;
+}
+
+async function skip(storage: Storage, machine: StateMachine, live: LiveSet): Promise<void> {
+  const { hardState, lastIndex, configurations } = storage.recovered;
+  const configuration = configurations.at(-1) ?? null;
+  const snapshot = await storage.snapshots.create(
+    lastIndex + lostEntriesMax,
+    hardState.term,
+    configuration,
+    machine.snapshot(),
+  );
+  await storage.installSnapshot(snapshot, null, { committedIndex: lastIndex, live });
+}

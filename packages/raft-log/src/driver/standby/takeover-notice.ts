@@ -1,0 +1,64 @@
+import type { NodeId } from '@lockstep/kernel';
+
+/** A cluster that a takeover has replaced. Its successor has its entries up to `position`. */
+export interface FormerCluster {
+  readonly clusterId: string;
+  readonly position: number;
+}
+
+/** The takeover from which a cluster stems. Its members send this in each hello, and so do the nodes that it replaced. */
+export interface TakeoverNotice {
+  /** Counts the takeovers of the broker. */
+  readonly number: number;
+  /** The cluster that the takeover made. */
+  readonly clusterId: string;
+  /** The latest ones, oldest first. Never empty. */
+  readonly formers: readonly FormerCluster[];
+}
+
+/** As many as fit into a hello. */
+export const formersMax = 5;
+
+/** The notice of a takeover that replaces `former`, which itself stems from `previous`. */
+export function nextNotice(
+  previous: TakeoverNotice | undefined,
+  former: FormerCluster,
+  clusterId: string,
+): TakeoverNotice {
+  const formers = [...(previous?.formers ?? []), former].slice(-formersMax);
+  return { number: (previous?.number ?? 0) + 1, clusterId, formers };
+}
+
+/** The last entry of that cluster that the takeover has kept; null: it has not replaced that cluster. */
+export function keptPosition(notice: TakeoverNotice | undefined, clusterId: string | null): number | null {
+  const formers = notice?.formers ?? [];
+  const at = formers.findIndex((former) => former.clusterId === clusterId);
+  // A later takeover can have kept less, if its members had not caught up with the one before.
+  return at === -1 ? null : Math.min(...formers.slice(at).map(({ position }) => position));
+}
+
+/** The last entry that two clusters share if both have replaced the same one, and neither the other; otherwise null. */
+export function sharedPosition(one: TakeoverNotice, other: TakeoverNotice): number | null {
+  const isLine = keptPosition(one, other.clusterId) !== null || keptPosition(other, one.clusterId) !== null;
+  const shared = one.formers.findLast(({ clusterId }) => keptPosition(other, clusterId) !== null);
+  if (one.clusterId === other.clusterId || isLine || shared === undefined) return null;
+  return Math.min(keptPosition(one, shared.clusterId)!, keptPosition(other, shared.clusterId)!);
+}
+
+/** What an `Identity` holds about takeovers. */
+export interface TakeoverIdentity {
+  /** The takeover from which this node's cluster stems, or the one that has replaced it. */
+  readonly takeover?: TakeoverNotice;
+  /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
+  readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
+  /** The cluster that this standby member has agreed to join, if a takeover makes it. */
+  readonly joins?: string;
+  /** This node has begun to become the only voter, and must finish that before it opens its log. */
+  readonly unfinished?: {
+    /** The end of the log before. */
+    readonly position: number;
+    /** Later than all terms that this node and `followers` have seen. */
+    readonly term: number;
+    readonly followers: readonly NodeId[];
+  };
+}
