@@ -19,6 +19,8 @@ export const measurements = {
   reattach: 'time of a change of master while the other nodes have thousands of sessions',
   'recovery-times': 'time of a restart of one node with many waiting messages',
   'session-costs': 'CPU time with clients on the master, on a slave, and on all nodes',
+  'standby-receipts': 'time until a receipt without a standby member, and with one that is up, slow or down',
+  'standby-trials': 'takeovers under load between two sites with a slow line that loses packets',
   'surviving-clients': 'pauses of clients while another node than theirs fails',
 } as const;
 

@@ -31,3 +31,4 @@ export { lockstepDialect } from './systems/cluster.ts';
 export { startLockstep } from './systems/lockstep.ts';
 export { startActiveMq, startRabbitMq } from './systems/peers.ts';
 export type { Place, System } from './systems/system.ts';
+export { runTakeoverTrial } from './sites/takeover-trial.ts';

@@ -17,7 +17,7 @@ export const linkLogin = { login: 'link', passcode: 'test' } as const;
 export const adminLogin = 'operator:test';
 
 const password = 'scrypt$ln=14,r=8,p=1$+q7CHF3O1aXOB0BvibS0pw$0lrEurnHA2TCY7AvU+FLK0S36uJKIHWWFR29/kZE034';
-const access = {
+export const access: { readonly users: readonly object[]; readonly permissions: readonly object[] } = {
   users: [
     { name: 'operator', password, groups: ['ops'] },
     { name: clientLogin.login, password, groups: ['apps'] },

@@ -53,6 +53,7 @@ export class BrokerNode implements RunningNode {
   readonly #topicDrops: TopicDrops;
   readonly #clients: ClientServer;
   readonly #siteRole = new SiteRole({
+    monotonicMs: () => this.#options.clock.monotonicMs(),
     endSessions: async (boundMs) => {
       await this.#clients.finishConnections(this.#options.clock.monotonicMs());
       await this.#host.closeSessions(boundMs);
@@ -374,9 +375,9 @@ export class BrokerNode implements RunningNode {
   get #waiting(): MasterWait | null {
     const { masterOutage } = this.#host;
     // A standby member does not attach to the master.
-    return masterOutage === null || siteRoleOf(this.log.status) !== null
-      ? null
-      : { clients: this.#clients.connections.open, ...masterOutage };
+    if (masterOutage === null || siteRoleOf(this.log.status) !== null) return null;
+    const forMs = Math.min(masterOutage.forMs, this.#siteRole.promotedMs);
+    return { clients: this.#clients.connections.open, ...masterOutage, forMs };
   }
 
   #leadershipChanged(leadership: LeadershipState): void {

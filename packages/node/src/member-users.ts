@@ -85,7 +85,7 @@ export class MemberUsers {
     }
     const before = this.withUsers?.join() ?? '';
     const isKnown = hasMaster();
-    const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
+    const others = members().filter(({ id, part }) => id !== node && part !== 'witness' && part !== 'standby');
     for (const id of this.#answers.keys()) if (!others.some((other) => other.id === id)) this.#answers.delete(id);
     const alive = others.filter((other) => other.alive);
     await Promise.all(

@@ -55,7 +55,7 @@ class StandbyRun {
     clients.consume();
     await sites.until('empty queues', () => sites.master?.queues().every(({ depth }) => depth === 0) === true);
     if (clients.missing.length > 0)
-      throw new InvariantViolation('no confirmed message is lost', clients.missing.join(' '));
+      throw new InvariantViolation('no confirmed message is lost', clients.missing.join('; '));
     const holders = sites.all.filter(({ witness }) => !witness);
     await sites.until('equal states', () => new Set(holders.map(({ node }) => node?.digest().digest)).size === 1);
   }
@@ -128,11 +128,14 @@ class StandbyRun {
       const isOver = (): boolean =>
         asked.node !== node || (site.some((one) => roleOf(one) === 'master') && this.#random.chance(0.01));
       const result = node && (await sites.settle('the takeover', node.takeOver(request), isOver));
+      // The line may be slower than the load.
+      this.clients.isSending = tries < 1;
       if (result?.done === true) plan = result;
       else if (tries > 40) throw new InvariantViolation('liveness', `the takeover fails: ${result?.reason}`);
       else await sites.pass(500);
     }
     disarm();
+    this.clients.isSending = true;
     return plan;
   }
 
@@ -162,7 +165,11 @@ class StandbyRun {
       if (isCutOff) wires.cut(one.id, 'clients');
       else sites.kill(one, isPowerFailure);
     }
-    const absent = sites.standby.length > 1 && this.#random.chance(0.25) ? [sites.standby[1]!] : [];
+    // A witness with only one other member stays a standby member.
+    const absent =
+      sites.standby.length > 1 && !sites.standby.some(({ witness }) => witness) && this.#random.chance(0.25)
+        ? [sites.standby[1]!]
+        : [];
     for (const one of absent) sites.kill(one);
     const site = sites.standby.filter((one) => !absent.includes(one));
     [sites.active, sites.standby] = [site, [...lost, ...absent]];
@@ -188,6 +195,8 @@ class StandbyRun {
     );
     for (const { id } of lost) for (const other of sites.active) wires.heal(id, other.id);
     for (const { id } of lost) for (const other of absent) wires.heal(id, other.id);
+    // A RECEIPT that has waited in the cut line would arrive after the takeover.
+    for (const { id } of lost) wires.breakConnections(id, 'clients');
     if (!isCutOff) this.#returned = lost;
     for (const one of lost) sites.start(one);
     await sites.until('the lost site to be replaced', () => lost.every((one) => roleOf(one) === 'replaced'));

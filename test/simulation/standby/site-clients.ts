@@ -61,9 +61,11 @@ export class SiteClients {
     return this.#unconfirmed.size === 0;
   }
 
-  /** The numbers of confirmed messages that must still arrive. */
-  get missing(): readonly number[] {
-    return [...this.#owed.keys()].filter((number) => !this.#delivered.has(number));
+  /** The confirmed messages that must still arrive. */
+  get missing(): readonly string[] {
+    return [...this.#owed].flatMap(([number, { commitIndex, atMs }]) =>
+      this.#delivered.has(number) ? [] : [`${number}, confirmed at ${atMs} with entry ${commitIndex}`],
+    );
   }
 
   consume(destination: string = queues[1]): void {

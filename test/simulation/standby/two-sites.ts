@@ -34,7 +34,7 @@ export interface SitesOptions {
   readonly log?: ((node: string, nowMs: () => number) => Logger) | undefined;
 }
 
-const checkEveryMs = 10;
+const checkEveryMs = 30;
 const waitMsMax = 120_000;
 
 export function roleOf({ node }: SiteNode): NodeRole | null {
@@ -75,6 +75,9 @@ export class TwoSites {
     };
     this.active = first.map(machine);
     this.standby = second.map(machine);
+    // The reported time of a takeover is compared with that of the clients.
+    const { clock: reference } = this.world.host('clients');
+    for (const { host } of this.all) host.clock.jump(reference.wallMs() - host.clock.wallMs());
     for (const [from, to] of this.#linesBetweenSites()) {
       Object.assign(this.world.wires.link(from, to), { latencyMinMs: latencyMs, latencyMaxMs: latencyMs * 1.1 });
     }
@@ -139,6 +142,7 @@ export class TwoSites {
     for (const one of machines) this.start(one);
     for (const { id, witness } of machines) {
       while (this.master?.log.isMember(id) !== true) {
+        await this.pass(100);
         await this.until('a master', () => this.master !== null);
         const address = { host: id, port: 61619 };
         await this.settle(
@@ -191,7 +195,7 @@ export class TwoSites {
     one.rejoin = null;
     const log = this.#options.log?.(one.id, () => this.world.simulation.nowMs) ?? silentLogger;
     const options = nodeOptions(one.id, one.configured, process, process.disk, log, false, this.#scenario);
-    const cluster = { ...options.cluster, witness: one.witness };
+    const cluster = { ...options.cluster, witness: one.witness, secret: Uint8Array.of(1) };
     const node = await BrokerNode.start({ ...options, cluster, checksInvariants: true, alarms: { finders: [] } });
     if (one.process !== process) return;
     one.node = node;

@@ -16,7 +16,8 @@ const asidePrefix = 'replaced-';
 const identityName = 'identity.json';
 const rejoinName = 'rejoin.json';
 /** Other files stay, such as the export or `lost+found`. */
-const nodeFiles = /^(?:journal|records|snapshot|hard-state|committed|damaged|(?:settings|standby|formats)\.json)$/;
+const nodeFiles =
+  /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
 
 /**
  * Exports the messages that only this node of a replaced site has, and moves its data into a folder of the data

@@ -4,6 +4,7 @@ import type { LeadershipState, ReplicatedLogStatus } from '@lockstep/raft-log';
 const answersWaitMs = 5000;
 
 export interface SiteRolePorts {
+  readonly monotonicMs: () => number;
   /** Ends the sessions in order, and resolves when the master has answered them or after `boundMs`. */
   readonly endSessions: (boundMs: number) => Promise<void>;
   /** Tells the sessions' host which master to attach to. */
@@ -19,6 +20,7 @@ export class SiteRole {
   #leadership: Pick<LeadershipState, 'leading' | 'leader'> = { leading: false, leader: null };
   #state: 'serving' | 'leaving' | 'standby' = 'serving';
   #departures = 0;
+  #promotedAtMs = -Infinity;
 
   constructor(ports: SiteRolePorts) {
     this.#ports = ports;
@@ -27,6 +29,11 @@ export class SiteRole {
   /** Whether sessions are being ended in order. */
   get isLeaving(): boolean {
     return this.#state === 'leaving';
+  }
+
+  /** The time since this node was a standby member, which misses no master. */
+  get promotedMs(): number {
+    return Math.round(this.#ports.monotonicMs() - this.#promotedAtMs);
   }
 
   leadershipChanged(leadership: LeadershipState): void {
@@ -38,6 +45,7 @@ export class SiteRole {
   update({ site }: Pick<ReplicatedLogStatus, 'site'>, hasServed: boolean): void {
     const isStandby = (site?.standby ?? null) !== null;
     if (isStandby === (this.#state !== 'serving')) return;
+    if (!isStandby) this.#promotedAtMs = this.#ports.monotonicMs();
     this.#state = isStandby ? (hasServed ? 'leaving' : 'standby') : 'serving';
     if (this.#state === 'leaving') void this.#leave(++this.#departures);
     else this.#follow();

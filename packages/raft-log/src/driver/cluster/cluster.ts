@@ -82,7 +82,13 @@ export class Cluster {
     });
     this.run = makeClusterId(options.random);
     this.leaders = new LeaderHistory(clock);
-    this.electionLogger = new ElectionLogger(log, options.node, () => members.voterCount, this.leaders);
+    this.electionLogger = new ElectionLogger(
+      log,
+      options.node,
+      () => members.voterCount,
+      this.leaders,
+      () => members.isStandby(true),
+    );
     this.reads = new PendingReads(context);
     const lag = new StandbyLag(
       context,

@@ -8,6 +8,7 @@ type ElectionView = Pick<LeadershipState, 'role' | 'term' | 'leader'>;
 export class ElectionLogger {
   readonly #log: Logger;
   readonly #node: NodeId;
+  readonly #isStandby: () => boolean;
   readonly #voterCount: () => number;
   readonly #history: LeaderHistory;
   #logged: ElectionView = { role: 'follower', term: 0, leader: null };
@@ -20,7 +21,14 @@ export class ElectionLogger {
   readonly #down: Set<NodeId> = new Set();
   readonly #seen: Set<NodeId> = new Set();
 
-  constructor(log: Logger, node: NodeId, voterCount: () => number, history: LeaderHistory) {
+  constructor(
+    log: Logger,
+    node: NodeId,
+    voterCount: () => number,
+    history: LeaderHistory,
+    isStandby: () => boolean = () => false,
+  ) {
+    this.#isStandby = isStandby;
     this.#log = log;
     this.#node = node;
     this.#voterCount = voterCount;
@@ -92,7 +100,9 @@ export class ElectionLogger {
     } else {
       const why = this.#down.has(leader) ? 'its process has ended' : 'it has been silent for too long';
       this.#history.noteEnd(why);
-      this.#log.warn(`lost contact with the master, node ${leader}: ${why}; starting an election`);
+      this.#log.warn(
+        `lost contact with the master, node ${leader}: ${why}${this.#isStandby() ? '' : '; starting an election'}`,
+      );
     }
   }
 }

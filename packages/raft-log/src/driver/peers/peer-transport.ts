@@ -215,7 +215,9 @@ export class PeerTransport {
     const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null => {
       const refusal = this.#validate(hello, connection, hello.node);
       // The other side reads this node's hello only if the handshake goes on.
-      return refusal?.code === 'cluster' ? null : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
+      return refusal?.code === 'cluster' || refusal?.code === 'node'
+        ? null
+        : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
     };
     await dialChannel(this.#options, address, 'sessions', validate).then(discardConnection, () => {});
   }

@@ -201,7 +201,10 @@ export class Snapshots {
    */
   get #heldIndex(): number | null {
     const index = Math.min(this.#sender.heldIndex ?? Infinity, this.#retention.index ?? Infinity);
-    return index === Infinity || this.#context.diskLimits.state.pressure === 'hard' ? null : index;
+    const { pressure } = this.#context.diskLimits.state;
+    // The soft limit slows producers, who must not wait for a standby member.
+    const isShort = pressure === 'hard' || (pressure !== 'none' && this.#context.members.standby.length > 0);
+    return index === Infinity || isShort ? null : index;
   }
 
   #tickSending(): void {
