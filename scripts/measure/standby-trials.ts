@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
 import { runTakeoverTrial } from '@lockstep/test/chaos';
 
@@ -23,7 +24,7 @@ const { takeovers, rate, nodes, roundTrip, loss } = measurement(
 const isInside = 'STANDBY_TRIALS_HAVE_NAMESPACES';
 
 if (process.env[isInside] === undefined) {
-  const command = ['--user', '--map-root-user', '--net', '--mount', ...process.argv];
+  const command = ['--user', '--map-root-user', '--net', '--mount', process.execPath, fileURLToPath(import.meta.url), ...process.argv.slice(2)];
   process.exitCode =
     spawnSync('unshare', command, { env: { ...process.env, [isInside]: 'yes' }, stdio: 'inherit' }).status ?? 1;
 } else {

@@ -98,6 +98,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['POST /api/v1/import', undefined, { id: 'described', number: 0, text: '' }],
   ['POST /api/v1/import', undefined, { id: 'described', number: -1, text: '' }],
   ['POST /api/v1/transfer', undefined, {}],
+  ['POST /api/v1/takeover', undefined, {}],
   ['POST /api/v1/members', undefined, { id: 'c', address: `127.0.0.1:${farPort}` }],
   ['POST /api/v1/members/{id}/promote', '/api/v1/members/c/promote', {}],
   ['DELETE /api/v1/members/{id}', '/api/v1/members/c'],

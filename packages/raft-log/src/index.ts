@@ -14,6 +14,7 @@ export type {
   ReplicatedLogOptions,
   ReplicatedLogSettings,
   ReplicatedLogStatus,
+  SiteStatus,
 } from './driver/replicated-log-options.ts';
 export { ReplicatedLog } from './driver/replicated-log.ts';
 export type { MemberControl, MemberChangeResult, MembersView } from './driver/membership/operator-requests.ts';
@@ -55,6 +56,5 @@ export type {
   RaftStatus,
   Standing,
 } from './node/index.ts';
-export type { SiteStatus } from './driver/standby/site-watch.ts';
 export type { TakeoverPlan, TakeoverRequest, TakeoverResult } from './driver/standby/takeover-plan.ts';
 export type { RemovedEntries } from './driver/history.ts';

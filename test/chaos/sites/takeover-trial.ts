@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-// oxlint-disable-next-line import/no-nodejs-modules -- the pace of a load
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { connect } from '@lockstep/client';
@@ -159,7 +158,9 @@ class TakeoverTrial {
 
   async #send(producer: StompClient): Promise<void> {
     this.#isSending = true;
-    for (let lastMs = Date.now(); this.#isSending; await pause(paceMs)) {
+    let lastMs = Date.now();
+    while (this.#isSending) {
+      await pause(paceMs);
       const due = Math.round(((Date.now() - lastMs) * this.#options.rate) / 1000);
       lastMs = Date.now();
       for (let i = 0; i < due && this.#sent - this.#confirmedAtMs.size < unconfirmedMax; i++) {

@@ -3,7 +3,6 @@ import type { RaftNode } from '../node/raft-node.ts';
 import type { RaftStatus, Standing } from '../node/types.ts';
 import type { MemberState } from './peers/peer-hello.ts';
 import type { OnReplicated } from './loop/replication-times.ts';
-import type { SiteStatus } from './standby/site-watch.ts';
 import type { RecoveryMachine, StateMachine } from './types.ts';
 
 export interface MemberAddress {
@@ -163,6 +162,19 @@ export interface ReplicatedLogStatus {
   readonly site?: SiteStatus;
   /** Sorted by id. */
   readonly members: readonly MemberStatus[];
+}
+
+/** How standby members and takeovers concern this node. */
+export interface SiteStatus {
+  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
+  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
+  /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
+  readonly asking: readonly NodeId[];
+  /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
+  readonly takeover: { readonly number: number; readonly position: number } | null;
+  readonly isReplaced: boolean;
+  /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
+  readonly rival: { readonly by: NodeId; readonly position: number } | null;
 }
 
 /**

@@ -4,23 +4,11 @@ import type { RaftStatus } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
 import { parsePeerAddress } from '../membership/member-directory.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
+import type { SiteStatus } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
 import type { StandbyLag } from './standby-lag.ts';
 import { keptPosition, sharedPosition } from './takeover-notice.ts';
 import type { TakeoverNotice } from './takeover-notice.ts';
-
-/** How standby members and takeovers concern this node. */
-export interface SiteStatus {
-  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
-  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
-  /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
-  readonly asking: readonly NodeId[];
-  /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
-  readonly takeover: { readonly number: number; readonly position: number } | null;
-  readonly isReplaced: boolean;
-  /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
-  readonly rival: { readonly by: NodeId; readonly position: number } | null;
-}
 
 const askMs = 5000;
 const greetEveryMs = 3000;
@@ -73,7 +61,8 @@ export class SiteWatch {
 
   /** Null: there is nothing to report. */
   status(raft: RaftStatus | null): SiteStatus | null {
-    const { notice, isReplaced } = this;
+    const { notice } = this;
+    const isReplaced = this.#isReplacedOnDisk;
     const isStandby = !isReplaced && this.#isStandby(raft);
     if (!isStandby && notice === undefined && this.#asking.length === 0) return null;
     const kept = keptPosition(notice, this.#context.storage.identity?.clusterId ?? null);
@@ -96,8 +85,10 @@ export class SiteWatch {
     if (identity?.state !== 'founded') return;
     const kept = keptPosition(takeover, identity.clusterId);
     if (kept !== null) {
-      const mayJoin = identity.joins === takeover!.clusterId && storage.lastIndex <= kept;
-      return mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept);
+      const { joins } = identity;
+      // Entries that have arrived since may be the only copies, and `members rejoin` saves them.
+      const mayJoin = joins?.clusterId === takeover!.clusterId && storage.lastIndex <= Math.max(kept, joins.position);
+      return void (mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept));
     }
     const position = takeover && identity.takeover ? sharedPosition(takeover, identity.takeover) : null;
     if (position !== null) this.#rival = { by: node, position, seenAtMs: clock.monotonicMs() };
@@ -117,7 +108,7 @@ export class SiteWatch {
     const takeover = this.#heard;
     if (takeover !== null && takeover.clusterId === storage.identity?.clusterId) {
       this.#heard = null;
-      if (storage.identity.takeover === undefined) this.#store((identity) => ({ ...identity, takeover }));
+      if (storage.identity.takeover === undefined) void this.#store((identity) => ({ ...identity, takeover }));
     }
     if (raft !== null) this.#lag.tick(raft, this.#isStandby(raft));
     if (nowMs - this.#greetedAtMs >= greetEveryMs) this.#greetLeftBehind(nowMs);
@@ -126,10 +117,15 @@ export class SiteWatch {
 
   /** Calls `onChange` if there is a change. */
   report(raft: RaftStatus | null): void {
-    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.isReplaced}`;
+    const state = `${this.#isStandby(raft)} ${this.#lag.hasCaughtUp} ${this.#isReplacedOnDisk}`;
     if (state === this.#reported) return;
     this.#reported = state;
     this.onChange();
+  }
+
+  /** Operators learn it only then, because they stop the node next, and `members rejoin` reads the notice. */
+  get #isReplacedOnDisk(): boolean {
+    return this.isReplaced && this.#context.storage.identity?.takeover === this.#replacedBy;
   }
 
   #isStandby(raft: RaftStatus | null): boolean {
@@ -146,36 +142,32 @@ export class SiteWatch {
     if (this.#context.raft !== null) this.#context.requestTurn();
   }
 
-  #beReplaced(takeover: TakeoverNotice, by: NodeId, position: number): void {
+  async #beReplaced(takeover: TakeoverNotice, by: NodeId, position: number): Promise<void> {
     const { log, clock, raft } = this.#context;
     log.error(
       `node ${by} reports that the standby site has taken over with the entries up to ${position}: this node no longer serves`,
     );
     this.#replacedBy = takeover;
     this.#stopAsking([]);
-    this.#store((identity) => ({ ...identity, takeover }));
     // Not within the handshake. The new hellos tell the other members of this site.
-    clock.atTurnEnd(() => {
-      this.#reconnect();
-      this.report(raft?.status ?? null);
-    });
+    clock.atTurnEnd(() => this.#reconnect());
+    await this.#store((identity) => ({ ...identity, takeover }));
+    if (!this.#context.isStopped) this.report(raft?.status ?? null);
   }
 
-  #join(takeover: TakeoverNotice): void {
+  async #join(takeover: TakeoverNotice): Promise<void> {
     const { clusterId } = takeover;
     this.#isJoining = true;
-    this.#store(
-      ({ joins: _joined, ...identity }) => ({ ...identity, clusterId, takeover }),
-      () => {
-        this.#isJoining = false;
-        this.#context.log.info(`the standby site has taken over: this node is a member of cluster ${clusterId}`);
-        this.#reconnect();
-      },
-    );
+    await this.#store(({ joins: _joined, ...identity }) => ({ ...identity, clusterId, takeover }));
+    if (this.#context.isStopped) return;
+    this.#isJoining = false;
+    this.#context.log.info(`the standby site has taken over: this node is a member of cluster ${clusterId}`);
+    this.#reconnect();
   }
 
-  #store(change: (identity: Identity) => Identity, done: () => void = () => {}): void {
-    this.#context.storage.changeIdentity(change).then(done, this.#context.fail);
+  /** Never rejects: a failure stops the log. */
+  #store(change: (identity: Identity) => Identity): Promise<void> {
+    return this.#context.storage.changeIdentity(change).catch(this.#context.fail);
   }
 
   /** Connections were accepted for the cluster as it was. */

@@ -11,12 +11,10 @@ import { openStorage } from '../storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { RecoveryMachine, StateMachine } from '../types.ts';
-import { nextNotice } from './takeover-notice.ts';
+import { lostEntriesMax, nextNotice } from './takeover-notice.ts';
 import type { TakeoverIdentity } from './takeover-notice.ts';
 import { siteOf } from './takeover-plan.ts';
 
-/** More entries than a log is expected to have lost at its end. */
-const lostEntriesMax = 1_000_000_000;
 const readBytesMax = 4 * 1024 * 1024;
 /** How long the node that has taken over dials the members that it has left behind. */
 const greetingMs = 30 * 24 * 3600 * 1000;

@@ -16,6 +16,9 @@ export interface TakeoverNotice {
   readonly formers: readonly FormerCluster[];
 }
 
+/** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
+export const lostEntriesMax = 1_000_000_000;
+
 /** As many as fit into a hello. */
 export const formersMax = 5;
 
@@ -51,8 +54,11 @@ export interface TakeoverIdentity {
   readonly takeover?: TakeoverNotice;
   /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
   readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
-  /** The cluster that this standby member has agreed to join, if a takeover makes it. */
-  readonly joins?: string;
+  /**
+   * The cluster that this standby member has agreed to join if a takeover makes it, and the end of its log then. That
+   * can be after the takeover's position, because a witness or a member without a complete state does not lead.
+   */
+  readonly joins?: { readonly clusterId: string; readonly position: number };
   /** This node has begun to become the only voter, and must finish that before it opens its log. */
   readonly unfinished?: {
     /** The end of the log before. */

@@ -229,9 +229,10 @@ export class Takeovers {
     return null;
   }
 
-  async #follow(joins: string): Promise<boolean> {
+  async #follow(clusterId: string): Promise<boolean> {
     const { storage, raft, isStopped } = this.#context;
     if (raft === null || isStopped || this.#parts.watch.isReplaced) return false;
+    const joins = { clusterId, position: storage.lastIndex };
     return storage
       .changeIdentity((identity) => ({ ...identity, joins }))
       .then(
