@@ -57,6 +57,9 @@ class StandbyRun {
     if (clients.missing.length > 0)
       throw new InvariantViolation('no confirmed message is lost', clients.missing.join('; '));
     const holders = sites.all.filter(({ witness }) => !witness);
+    // On the slowest line, the standby members are minutes behind.
+    const positions = (): number => new Set(holders.map(({ node }) => node?.applied)).size;
+    await sites.until('equal positions', () => positions() === 1, 600_000);
     await sites.until('equal states', () => new Set(holders.map(({ node }) => node?.digest().digest)).size === 1);
   }
 

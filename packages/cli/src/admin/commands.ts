@@ -132,7 +132,7 @@ function addStandbyCommands(program: Command, members: Command): void {
     )
     .option('--planned', 'both sites run, and exchange their roles without a loss')
     .option('--without <id...>', 'go on without these standby members, which are stopped')
-    .action(async (flags: TakeoverFlags) => (await import('./takeover.ts')).takeOver(flags));
+    .action(async (flags: TakeoverFlags) => (await import('./takeover.ts')).requestTakeover(flags));
 }
 
 /** Adds commands that change the members of a broker and its master. */

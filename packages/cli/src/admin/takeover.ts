@@ -15,7 +15,7 @@ export interface TakeoverFlags extends AdminFlags {
   readonly without?: readonly string[];
 }
 
-export async function takeOver(flags: TakeoverFlags): Promise<void> {
+export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
   const { yes = false, planned = false } = flags;
   const without = (flags.without ?? []).flatMap((ids) => ids.split(',')).map(checkedId);
   const body = { yes, planned, without };

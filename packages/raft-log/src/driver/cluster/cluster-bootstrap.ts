@@ -6,7 +6,7 @@ import { encodeConfiguration } from '../membership/configuration-codec.ts';
 import type { PeerHello, MemberState } from '../peers/peer-hello.ts';
 import type { MemberMessage } from '../peers/messages.ts';
 import type { RejoinFile } from '../standby/standby-files.ts';
-import { lostEntriesMax } from '../standby/takeover-notice.ts';
+import { skippedEntries } from '../standby/takeover-notice.ts';
 import type { Identity } from '../storage-types.ts';
 import type { DivergentPeers } from './divergent-peers.ts';
 
@@ -277,7 +277,7 @@ export class ClusterBootstrap {
   #announceTo(id: NodeId): void {
     const { members, storage } = this.#context;
     // Until it has the snapshot of a takeover, a member knows only the members of the replaced cluster.
-    const isOutdated = storage.lastIndex < (storage.identity?.takeover?.formers.at(-1)?.position ?? -Infinity) + lostEntriesMax;
+    const isOutdated = storage.lastIndex < (storage.identity?.takeover?.formers.at(-1)?.position ?? -Infinity) + skippedEntries;
     const inUse = isOutdated ? null : members.configuration;
     const configuration = inUse === null ? null : encodeConfiguration(inUse);
     const history = this.#divergent.announcement;

@@ -11,7 +11,7 @@ import { openStorage } from '../storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { RecoveryMachine, StateMachine } from '../types.ts';
-import { lostEntriesMax, nextNotice } from './takeover-notice.ts';
+import { skippedEntries, nextNotice } from './takeover-notice.ts';
 import type { TakeoverIdentity } from './takeover-notice.ts';
 import { siteOf } from './takeover-plan.ts';
 
@@ -202,7 +202,7 @@ async function skip(storage: Storage, machine: StateMachine, live: LiveSet): Pro
   const { hardState, lastIndex, configurations } = storage.recovered;
   const configuration = configurations.at(-1) ?? null;
   const snapshot = await storage.snapshots.create(
-    lastIndex + lostEntriesMax,
+    lastIndex + skippedEntries,
     hardState.term,
     configuration,
     machine.snapshot(),

@@ -17,7 +17,7 @@ export interface TakeoverNotice {
 }
 
 /** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
-export const lostEntriesMax = 1_000_000_000;
+export const skippedEntries = 1_000_000_000;
 
 /** As many as fit into a hello. */
 export const formersMax = 5;
