@@ -24,7 +24,15 @@ const { takeovers, rate, nodes, roundTrip, loss } = measurement(
 const isInside = 'STANDBY_TRIALS_HAVE_NAMESPACES';
 
 if (process.env[isInside] === undefined) {
-  const command = ['--user', '--map-root-user', '--net', '--mount', process.execPath, fileURLToPath(import.meta.url), ...process.argv.slice(2)];
+  const command = [
+    '--user',
+    '--map-root-user',
+    '--net',
+    '--mount',
+    process.execPath,
+    fileURLToPath(import.meta.url),
+    ...process.argv.slice(2),
+  ];
   process.exitCode =
     spawnSync('unshare', command, { env: { ...process.env, [isInside]: 'yes' }, stdio: 'inherit' }).status ?? 1;
 } else {

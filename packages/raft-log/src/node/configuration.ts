@@ -64,7 +64,10 @@ export function standbyOf({ standby = [], learners }: Configuration): readonly N
 }
 
 /** Replaces `standby`, which is left out if it is empty. */
-export function withStandby({ standby: _replaced, ...others }: Configuration, standby: readonly NodeId[]): Configuration {
+export function withStandby(
+  { standby: _replaced, ...others }: Configuration,
+  standby: readonly NodeId[],
+): Configuration {
   return standby.length === 0 ? others : { ...others, standby };
 }
 

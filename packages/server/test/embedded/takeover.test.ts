@@ -17,10 +17,19 @@ async function freeAddress(): Promise<string> {
 
 t.test('an embedded standby member takes over, and a link that names both sites follows', async (t) => {
   const members = { a: await freeAddress(), b: await freeAddress() };
-  const first = { broker: 'hub', node: 'a', data: t.testdir(), admin: '127.0.0.1:0', cluster: { members: { a: members.a } } };
+  const first = {
+    broker: 'hub',
+    node: 'a',
+    data: t.testdir(),
+    admin: '127.0.0.1:0',
+    cluster: { members: { a: members.a } },
+  };
   const a = await createBroker(first);
   const b = await createBroker({ broker: 'hub', node: 'b', cluster: { members } });
-  const branch = await createBroker({ broker: 'branch', links: [{ name: 'hub', uri: `failover:(${a.url},${b.url})` }] });
+  const branch = await createBroker({
+    broker: 'branch',
+    links: [{ name: 'hub', uri: `failover:(${a.url},${b.url})` }],
+  });
   const request = { method: 'POST', headers: { 'content-type': 'application/json' } };
   const body = JSON.stringify({ id: 'b', address: members.b, standby: true });
   while (!(await fetch(`${a.adminUrl}/api/v1/members`, { ...request, body })).ok) await a.ready();
@@ -28,7 +37,8 @@ t.test('an embedded standby member takes over, and a link that names both sites 
   const orders = await consumer.subscribe('/queue/orders');
   const receive = async (text: string): Promise<void> => {
     await producer.send('/queue/orders', text);
-    for (let { value } = await orders.next(); value?.text() !== text; { value } = await orders.next()) await value?.ack();
+    for (let { value } = await orders.next(); value?.text() !== text; { value } = await orders.next())
+      await value?.ack();
   };
   await receive('before');
   // Each request to the master takes a turn of the event loop, so the standby member gets time to catch up.

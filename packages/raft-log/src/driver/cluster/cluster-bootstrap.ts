@@ -277,7 +277,8 @@ export class ClusterBootstrap {
   #announceTo(id: NodeId): void {
     const { members, storage } = this.#context;
     // Until it has the snapshot of a takeover, a member knows only the members of the replaced cluster.
-    const isOutdated = storage.lastIndex < (storage.identity?.takeover?.formers.at(-1)?.position ?? -Infinity) + skippedEntries;
+    const isOutdated =
+      storage.lastIndex < (storage.identity?.takeover?.formers.at(-1)?.position ?? -Infinity) + skippedEntries;
     const inUse = isOutdated ? null : members.configuration;
     const configuration = inUse === null ? null : encodeConfiguration(inUse);
     const history = this.#divergent.announcement;
