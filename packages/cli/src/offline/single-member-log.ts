@@ -15,7 +15,7 @@ import {
 import type { ImportedMessage, LogLosses, SettingsRevision } from '@lockstep/core';
 import { isRetainedQueue, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, Network, NodeId, Random } from '@lockstep/kernel';
-import { entryBytesMax } from '@lockstep/node';
+import { createRecoveryMachine, entryBytesMax } from '@lockstep/node';
 import type { ExportedBinding, ExportedStream } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
@@ -98,14 +98,7 @@ export class SingleMemberLog {
     clock: Clock,
     losses: LogLosses = { isEndLost: true, records: new Set() },
   ): Promise<void> {
-    const singleLog = new SingleMemberLog(clock);
-    const machine = singleLog.#createStateMachine();
-    const snapshot = (): Iterable<Uint8Array> => {
-      singleLog.#replica.linkRecovery.finish(clock.wallMs(), losses);
-      if (losses.isEndLost) singleLog.#replica.loseEnd();
-      return machine.snapshot();
-    };
-    await skipLostEntries({ disk, clock, log: silentLogger }, { ...machine, snapshot });
+    await skipLostEntries({ disk, clock, log: silentLogger }, createRecoveryMachine(clock, losses));
   }
 
   get messages(): number {

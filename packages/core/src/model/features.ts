@@ -41,6 +41,8 @@ export const featureLevels = {
   artemisHashes: 5,
   /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
   issuerKeys: 5,
+  /** A configuration of the log can have standby members; `raft-log` knows this level as `standbyLevel`. */
+  standbyMembers: 5,
   /** The settings have `exchanges`, and links can include them. */
   exchanges: 5,
   /** The settings have `virtualHosts`, and names have their host in their kind. */

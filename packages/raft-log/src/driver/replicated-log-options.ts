@@ -3,7 +3,7 @@ import type { RaftNode } from '../node/raft-node.ts';
 import type { RaftStatus, Standing } from '../node/types.ts';
 import type { MemberState } from './peers/peer-hello.ts';
 import type { OnReplicated } from './loop/replication-times.ts';
-import type { StateMachine } from './types.ts';
+import type { RecoveryMachine, StateMachine } from './types.ts';
 
 export interface MemberAddress {
   readonly id: NodeId;
@@ -37,6 +37,8 @@ export interface ReplicatedLogOptions {
   readonly network: Network;
   readonly log: Logger;
   readonly machine: StateMachine;
+  /** Makes the second, empty state machine that a takeover needs. Left out: this node can't lead one. */
+  readonly recoveryMachine?: () => RecoveryMachine;
   readonly settings?: Partial<ReplicatedLogSettings>;
   /**
    * The program's version, stored in the data directory so that an older program can name it. Left out: no version is
@@ -156,15 +158,30 @@ export interface ReplicatedLogStatus {
    * leader contacts this node.
    */
   readonly removed: boolean;
+  /** Left out: neither standby members nor takeovers concern this node. */
+  readonly site?: SiteStatus;
   /** Sorted by id. */
   readonly members: readonly MemberStatus[];
+}
+
+/** How standby members and takeovers concern this node. */
+export interface SiteStatus {
+  /** Null: this node is not a standby member. See `StandbyLag` for the fields. */
+  readonly standby: { readonly lagMs: number; readonly hasCaughtUp: boolean } | null;
+  /** The standby members that this node has not heard since its start. It does not serve while it waits for them. */
+  readonly asking: readonly NodeId[];
+  /** The takeover that has made or replaced this node's cluster, and the last entry that it has kept. */
+  readonly takeover: { readonly number: number; readonly position: number } | null;
+  readonly isReplaced: boolean;
+  /** Another takeover has replaced the same cluster. `by` reports it, and both have the entries up to `position`. */
+  readonly rival: { readonly by: NodeId; readonly position: number } | null;
 }
 
 /**
  * Role of a member in the cluster. `joining`: it gets a vote when it has caught up. `leaving`: until the change is
  * complete.
  */
-export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving';
+export type MemberRole = 'voter' | 'learner' | 'witness' | 'joining' | 'leaving' | 'standby';
 
 export interface MemberStatus {
   readonly id: NodeId;
@@ -181,6 +198,8 @@ export interface MemberStatus {
   readonly matchIndex: number | null;
   /** Number of entries that it is behind. */
   readonly lag: number | null;
+  /** For a standby member, on the leader: how long ago the oldest entry that it lacks was committed. */
+  readonly lagMs?: number;
   /**
    * Why it cannot take part, which also blocks a membership change that waits for it, and the remedy; left out: no
    * problem is known.
