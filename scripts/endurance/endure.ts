@@ -55,6 +55,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
     const probes = brokers.nodes.map((node) => new NodeProbe(brokers, node));
     await Promise.all(probes.map(async (probe) => probe.sample()));
     for (let round = 0, isOver = false; !isOver; round++) {
+      await Promise.all(probes.map(async (probe) => probe.begin()));
       const beganMs = monotonicMs();
       const isDisturbed = plan.isDisturbed(round);
       const { messages, verdict } = await playRound(brokers, plan, round, isDisturbed);

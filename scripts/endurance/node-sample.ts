@@ -38,7 +38,20 @@ export class NodeProbe {
     return this.#named.name;
   }
 
-  /** Ends a round, and begins the next one. */
+  /**
+   * Begins a round. Call it after `sample` of all nodes, because counting a node's objects blocks it for seconds, which
+   * must not count as its latency or CPU time.
+   */
+  async begin(): Promise<void> {
+    const { node } = this.#named;
+    const pid = node.process!.pid!;
+    this.#metrics = await readMetrics(node);
+    [this.#cpuSeconds, this.#waitedSeconds] = await Promise.all([cpuSecondsOf(pid), waitedSecondsOf(pid)]);
+    // From here on the kernel keeps the peak anew.
+    await writeFile(`/proc/${pid}/clear_refs`, '5');
+  }
+
+  /** Ends a round. */
   async sample(): Promise<NodeSample> {
     const { node } = this.#named;
     const pid = node.process!.pid!;
@@ -49,7 +62,7 @@ export class NodeProbe {
       waitedSecondsOf(pid),
     ]);
     const p99 = (histogram: string): number => quantileBetween(histogram, 0.99, this.#metrics, metrics);
-    const sample = {
+    return {
       ...(await this.#brokers.memoryInUse(this.#named)),
       residentBytes,
       diskBytes: await bytesIn(node.data),
@@ -59,10 +72,6 @@ export class NodeProbe {
       eventLoopMs: p99('lockstep_event_loop_delay_seconds'),
       receiptMs: p99('lockstep_receipt_seconds'),
     };
-    [this.#metrics, this.#cpuSeconds, this.#waitedSeconds] = [metrics, cpuSeconds, waitedSeconds];
-    // From here on the kernel keeps the peak anew.
-    await writeFile(`/proc/${pid}/clear_refs`, '5');
-    return sample;
   }
 }
 
