@@ -76,6 +76,8 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['POST /api/v1/queues/{name}/move', '/api/v1/queues/idle/move', { to: 'other' }],
   ['POST /api/v1/queues/{name}/retry', '/api/v1/queues/idle/retry'],
   ['POST /api/v1/retry'],
+  ['POST /api/v1/queues/{name}/messages/{id}/retry', '/api/v1/queues/other/messages/1/retry'],
+  ['DELETE /api/v1/queues/{name}/messages/{id}', '/api/v1/queues/other/messages/1'],
   ['DELETE /api/v1/queues/{name}/messages', '/api/v1/queues/other/messages'],
   ['DELETE /api/v1/queues/{name}', '/api/v1/queues/other'],
   ['DELETE /api/v1/queues/{name}', '/api/v1/queues/orders'],

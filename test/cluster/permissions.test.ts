@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { lockstep, ProgramRun } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
 
 /** Users with different permissions. */
 const users = ['nobody', 'guest', 'reader', 'writer', 'operator', 'root'] as const;
@@ -67,6 +69,8 @@ const requests: readonly (readonly [request: string, may: readonly User[]])[] = 
   ['POST topics/a/messages', ['writer', 'root']],
   ['DELETE queues/a/messages', ['operator', 'root']],
   ['DELETE queues/b/messages', ['root']],
+  ['DELETE queues/a/messages/x', ['operator', 'root']],
+  ['POST queues/a/messages/x/retry', ['operator', 'root']],
   ['DELETE queues/a', ['operator', 'root']],
   ['POST queues/a/move', ['operator', 'root']],
   ['POST queues/a/retry', ['operator', 'root']],
@@ -124,6 +128,22 @@ t.test('STOMP allows each user exactly what the permissions grant', async (t) =>
     if (browsed.code === 0) receives.push(user);
   }
   t.same([sends, receives], [['writer'], ['reader']]);
+});
+
+t.test('the list of connections names only the destinations that the user may see', async (t) => {
+  const client = await RawClient.open(Number(stomp.split(':')[1]));
+  t.teardown(() => client.drop());
+  client.say('CONNECT\naccept-version:1.2\nhost:h\nlogin:writer\npasscode:secret\n\n\0');
+  const sendsTo = async (user: User): Promise<string> => {
+    const answer = await fetch(`http://${admin}/api/v1/connections`, { headers: headersOf(user) });
+    return [...(await answer.text()).matchAll(/\/queue\/\w+/g)].join();
+  };
+  const seen = await until('the rates of the client', async () => {
+    client.say('SEND\ndestination:/queue/b\n\n\0SEND\ndestination:/queue/a\n\n\0');
+    const [ofOperator, ofRoot] = [await sendsTo('operator'), await sendsTo('root')];
+    return ofOperator !== '' && ofRoot.includes('/queue/b') ? ofOperator : null;
+  });
+  t.equal(seen, '/queue/a');
 });
 
 t.test('a login opens a session, which is used by cookie or token until the logout', async (t) => {

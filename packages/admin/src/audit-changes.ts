@@ -27,6 +27,8 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'POST /api/v1/queues/:name/messages': 'send',
   'POST /api/v1/topics/:name/messages': 'send',
   'DELETE /api/v1/queues/:name/messages': 'purge',
+  'DELETE /api/v1/queues/:name/messages/:id': 'delete-message',
+  'POST /api/v1/queues/:name/messages/:id/retry': 'retry-message',
   'DELETE /api/v1/queues/:name': 'delete',
   'POST /api/v1/queues/:name/move': 'move',
   'POST /api/v1/queues/:name/retry': 'retry',
@@ -104,6 +106,7 @@ function addressOf(request: FastifyRequest): string {
 
 function subjectOf({ params, body, routeOptions: { url = '' } }: FastifyRequest): string | null {
   const { name, id } = (params ?? {}) as { readonly name?: string; readonly id?: string };
+  if (name !== undefined && url.includes('/messages/:id')) return `${parseQueueName(name) ?? name} ${id}`;
   if (name !== undefined && url.startsWith('/api/v1/queues/')) return parseQueueName(name) ?? name;
   if (name !== undefined && url.startsWith('/api/v1/topics/')) return parseTopicName(name) ?? name;
   const values = (body ?? {}) as Readonly<Partial<Record<'id' | 'to' | 'name', unknown>>>;

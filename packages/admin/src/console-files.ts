@@ -17,13 +17,14 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.svg': 'image/svg+xml',
+  '.png': 'image/png',
   '.md': plainText,
 };
 
 /** The pages of the manual are HTML under the names of their sources. The examples that they link to are shown as text. */
 function typeOf(path: string): string | undefined {
   const ending = extname(path);
-  if (!path.startsWith('/docs/') || ending === '.svg') return contentTypes[ending];
+  if (!path.startsWith('/docs/') || ending === '.svg' || ending === '.png') return contentTypes[ending];
   return ending === '.md' ? contentTypes['.html'] : plainText;
 }
 

@@ -73,7 +73,7 @@ export function textWhere(
 /** Sort fields of each list; the first is the default. */
 const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'connections', readonly string[]>> = {
   queues: ['name', 'depth', 'bytes', 'consumers', 'unsettled', 'topic', 'inPerSecond', 'outPerSecond', 'growth'],
-  topics: ['name', 'consumers', 'waitingMessages', 'waitingBytes', 'droppedMessages'],
+  topics: ['name', 'consumers', 'waitingMessages', 'waitingBytes', 'droppedMessages', 'inPerSecond', 'outPerSecond'],
   subscriptions: [
     'destination',
     'connection',
@@ -84,7 +84,18 @@ const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'conne
     'waitingBytes',
     'droppedMessages',
   ],
-  connections: ['id', 'node', 'client', 'user', 'subscriptions', 'unsettled', 'unsentBytes'],
+  connections: [
+    'id',
+    'node',
+    'client',
+    'user',
+    'subscriptions',
+    'unsettled',
+    'unsentBytes',
+    'inPerSecond',
+    'outPerSecond',
+    'ageMs',
+  ],
 };
 
 const rowsMax = 1000;

@@ -82,6 +82,7 @@ export {
   hasInnerMultiLevelWildcard,
   hasWildcard,
 } from './model/destinations/destination-pattern.ts';
+export { Meter, TrafficTime } from './state/queue-traffic.ts';
 export { DestinationIndex } from './model/destinations/destination-index.ts';
 export { joinComposite, isComposite, isOneTopic, splitComposite } from './model/destinations/composite.ts';
 export type { FilterKey, MessageFilter } from './model/message-filter.ts';

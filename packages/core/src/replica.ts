@@ -1,4 +1,4 @@
-import { jobQueue } from '@lockstep/kernel';
+import { isDurableQueue, isNamedQueue, jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { DamagedImports } from './model/commands/damaged-imports.ts';
 import { DestinationNames } from './model/commands/destination-names.ts';
@@ -185,6 +185,16 @@ export class Replica {
     return sources.flatMap(({ kind, queue, topic, selector }) =>
       kind === 'collector' ? [{ queue, topic, selector }] : [],
     );
+  }
+
+  /** Up to `countMax` of the durable subscriptions and queues that receive the topic's messages. */
+  queuesOf(topic: string, countMax: number): readonly string[] {
+    const queues = new Set<string>();
+    for (const { queue } of this.#state.declarations.matching(topic)) {
+      if (queues.size === countMax) break;
+      if (isNamedQueue(queue) || isDurableQueue(queue)) queues.add(queue);
+    }
+    return [...queues];
   }
 
   /** The topics whose messages the queue receives, as one destination; null: none. */

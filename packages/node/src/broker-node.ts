@@ -25,6 +25,7 @@ import type { BrokerNodeOptions } from './node-options.ts';
 import type { BoundListener, RunningNode } from './running-node.ts';
 import type { MembersAnswer, NodeRole, NodeStatus, Readiness } from './status-types.ts';
 import { TopicDrops } from './watch/topic-drops.ts';
+import { withDetails } from './watch/node-details.ts';
 
 /**
  * Replaces `NodeLimits.windowBytes` while disk space is short. Producers then send no faster than the slowest disk of a
@@ -171,8 +172,9 @@ export class BrokerNode implements RunningNode {
   }
 
   async members(): Promise<MembersAnswer> {
-    const [view, versions] = await Promise.all([this.log.members.view(), this.services.overview.versions()]);
-    return membersAnswer(view, versions, this.status());
+    const { overview, nodeDetails } = this.services;
+    const [view, versions, details] = await Promise.all([this.log.members.view(), overview.versions(), nodeDetails()]);
+    return withDetails(membersAnswer(view, versions, this.status()), details);
   }
 
   async changeMembers(change: MembersChange): Promise<MemberChangeResult> {

@@ -172,6 +172,7 @@ export class ClientServer {
     const { host, turns, sessionIds, statistics, onLink } = this.#parts;
     const served: StompConnection = new StompConnection(connection, host, {
       session: sessionIds.next(),
+      usesTls: kind === 'stomps' || kind === 'wss',
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
       limits,
       budget: this.budget,

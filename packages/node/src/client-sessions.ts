@@ -1,11 +1,14 @@
 import type { AdvisoryEvent } from '@lockstep/core';
-import type { SessionId } from '@lockstep/kernel';
+import type { Clock, SessionId } from '@lockstep/kernel';
 import type { InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
 
 import { SessionOutbox } from './session-outbox.ts';
 import type { LocalConnection } from './admin/client-service.ts';
+import type { Traffic } from './watch/traffic.ts';
 
 export interface ClientSessionsOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly traffic: Pick<Traffic, 'readRateTime'>;
   /** Spreads work that concerns all sessions over several turns. */
   readonly turns: Pick<InputScheduler, 'runClose'>;
   /** Ends the session in the broker. Its unacknowledged messages return to the queues. */
@@ -32,7 +35,7 @@ export class ClientSessions {
   }
 
   add(session: SessionId, endpoint: SessionEndpoint): void {
-    this.#outboxes.set(session, new SessionOutbox(session, endpoint));
+    this.#outboxes.set(session, new SessionOutbox(session, endpoint, this.#options.clock.monotonicMs()));
     this.#adviseConnection(session, endpoint, 'started');
   }
 
@@ -69,9 +72,12 @@ export class ClientSessions {
 
   /** Connections of this node's clients, in no particular order. */
   *connections(): Generator<LocalConnection, void> {
-    for (const { session, endpoint } of this.#outboxes.values()) {
-      const { client, user, groups = [], unsentBytes } = endpoint;
-      yield { session, client, user, groups, unsentBytes };
+    const time = this.#options.traffic.readRateTime();
+    for (const { session, endpoint, traffic, sinceMs } of this.#outboxes.values()) {
+      const { client, user, groups = [], unsentBytes, protocol } = endpoint;
+      const ageMs = Math.round(this.#options.clock.monotonicMs() - sinceMs);
+      const activity = { ...protocol, ageMs, ...traffic.rates(time) };
+      yield { session, client, user, groups, unsentBytes, activity };
     }
   }
 

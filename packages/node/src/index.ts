@@ -75,6 +75,7 @@ export type {
   MembersAnswer,
   NodeRole,
   NodeStatus,
+  ProcessDetails,
   Readiness,
 } from './status-types.ts';
 export { DurationCounts } from './watch/duration-counts.ts';

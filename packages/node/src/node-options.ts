@@ -20,6 +20,7 @@ import type { AlarmCheck } from './alarms/types.ts';
 import type { DestinationDirectory } from './destination-directory.ts';
 import type { DestinationPolicies } from './destination-policies.ts';
 import type { LinkSettings } from './links/link-settings.ts';
+import type { ProcessDetails } from './status-types.ts';
 
 /**
  * Everything that a node consists of. Nothing here is specific to Node.js, because simulated nodes use the same
@@ -55,6 +56,8 @@ export interface BrokerNodeOptions {
   readonly exchangeNames?: () => ExchangeNames;
   /** Absent: the node does not check for alarms. */
   readonly alarms?: AlarmOptions;
+  /** Must not reject. Absent: the node reports nothing about its process. */
+  readonly describeProcess?: () => Promise<ProcessDetails>;
   /** Absent: core's defaults. */
   readonly duplicates?: DuplicateOptions;
   /** Absent: this broker opens no links, but accepts those of others. */

@@ -95,6 +95,8 @@ export class SessionHost implements BrokerPort {
     const { wake } = this;
     this.#wakeTimer = new WakeTimer(clock, wake);
     this.sessions = new ClientSessions({
+      clock,
+      traffic: this.traffic,
       turns: options.turns,
       endSession: (session) => {
         broker.edge.handle({ type: 'endSession', session, how: 'clean' }, this.#effects);

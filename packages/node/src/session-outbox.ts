@@ -3,6 +3,7 @@ import type { SessionId } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
 import type { SessionEndpoint } from '@lockstep/stomp-server';
 
+import { SessionTraffic } from './watch/session-traffic.ts';
 import type { WatchedSend, WatchedSession } from './watch/traffic.ts';
 
 /** An effect for a session, in the order in which the session gets it. */
@@ -26,6 +27,9 @@ export class SessionOutbox implements WatchedSession {
   readonly session: SessionId;
   readonly endpoint: SessionEndpoint;
   readonly watched: WatchedSend[] = [];
+  readonly traffic: SessionTraffic = new SessionTraffic();
+  /** When the session began, by the monotonic clock. */
+  readonly sinceMs: number;
   /**
    * Bytes of stored messages that are requested but not delivered, plus output that the client had not received when
    * this was last updated.
@@ -40,7 +44,8 @@ export class SessionOutbox implements WatchedSession {
   /** The records of all effects before this index have been requested. */
   #requestedEnd = 0;
 
-  constructor(session: SessionId, endpoint: SessionEndpoint) {
+  constructor(session: SessionId, endpoint: SessionEndpoint, sinceMs: number) {
+    this.sinceMs = sinceMs;
     this.session = session;
     this.endpoint = endpoint;
   }

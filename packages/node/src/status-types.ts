@@ -77,10 +77,36 @@ export interface MembersAnswer {
   /** Whether the view comes from the master, which has confirmed that it still leads. */
   readonly confirmed: boolean;
   readonly members: readonly MemberWithRole[];
+  /** The masters that the running nodes have seen, newest first. Absent in answers of earlier versions. */
+  readonly masters?: readonly MasterTerm[];
+}
+
+/** An amount and its limit. */
+export interface ResourceUse {
+  readonly used: number;
+  readonly max: number;
+}
+
+/** What a node's process uses of its machine. */
+export interface NodeUsage {
+  /** Resident bytes, and the memory of the control group or the machine. */
+  readonly memory: ResourceUse;
+  /** Bytes of the main thread's JavaScript heap. */
+  readonly heap: ResourceUse;
+  /** Open files and sockets; null: the operating system does not tell, or sets no limit. */
+  readonly files: ResourceUse | null;
+  readonly uptimeMs: number;
+}
+
+/** What a node reports about its process. Witnesses and earlier versions report nothing. */
+export interface ProcessDetails {
+  readonly usage?: NodeUsage;
+  /** Absent if the node has no admin port. */
+  readonly consoleUrl?: string;
 }
 
 /** `part` is the member's role in the cluster; see raft-log's `MemberRole`. */
-export interface MemberWithRole extends ClusterMemberStatus {
+export interface MemberWithRole extends ClusterMemberStatus, ProcessDetails {
   readonly part: MemberRole;
   /**
    * What prevents the member from taking part, and thereby a membership change that waits for it, and the remedy;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 
 export interface Usage {
   readonly used: number;
@@ -11,6 +12,8 @@ export interface Usage {
 export interface ProcessUsage {
   /** Resident bytes, and the memory of the control group or the machine. */
   readonly memory: Usage;
+  /** Bytes of this thread's JavaScript heap. */
+  readonly heap: Usage;
   readonly files: Usage | null;
   readonly threads: Usage | null;
   readonly uptimeMs: number;
@@ -23,7 +26,9 @@ export async function readProcessUsage(): Promise<ProcessUsage> {
     readLimit('/proc/self/limits', /^Max processes\s+(\d+)/m),
     readLimit('/proc/sys/kernel/threads-max', /^(\d+)/),
   ]);
+  const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
   return {
+    heap: { used, max },
     memory: { used: process.memoryUsage.rss(), max: Math.min(totalmem(), process.constrainedMemory() || Infinity) },
     files: usageOf(files, openFilesMax()),
     threads: usageOf(threads, Math.min(ofUser, ofSystem)),

@@ -1,6 +1,13 @@
 import type { DestinationPolicy, DestinationSendStatus, Effect, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
+/** How a client is connected. */
+export interface ClientProtocol {
+  readonly transport: 'tcp' | 'websocket';
+  readonly tls: boolean;
+  readonly stompVersion: string;
+}
+
 /** Receives the broker's effects for a connection. */
 export interface SessionEndpoint {
   /** Called in order for each effect of the session. */
@@ -9,6 +16,8 @@ export interface SessionEndpoint {
   flush(): void;
   /** The client's address, `host:port`, for display. */
   readonly client: string;
+  /** For display; absent: unknown. */
+  readonly protocol?: ClientProtocol;
   /** The login name; null for an anonymous client. */
   readonly user: string | null;
   /** See `Access.groups`. */

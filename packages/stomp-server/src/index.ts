@@ -18,7 +18,7 @@ export type {
   Permission,
   RenewableToken,
 } from './access.ts';
-export type { BrokerPort, SessionEndpoint } from './broker-port.ts';
+export type { BrokerPort, ClientProtocol, SessionEndpoint } from './broker-port.ts';
 export { GroupedTimers } from './connection/grouped-timers.ts';
 export { HeartBeats } from './connection/heart-beats.ts';
 export { InputScheduler } from './connection/input-scheduler.ts';

@@ -43,6 +43,8 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/queues/:name/messages': 'write',
   'POST /api/v1/topics/:name/messages': 'write',
   'DELETE /api/v1/queues/:name/messages': 'manage',
+  'DELETE /api/v1/queues/:name/messages/:id': 'manage',
+  'POST /api/v1/queues/:name/messages/:id/retry': 'manage',
   'DELETE /api/v1/queues/:name': 'end',
   'POST /api/v1/queues/:name/move': 'manage',
   'POST /api/v1/queues/:name/retry': 'manage',

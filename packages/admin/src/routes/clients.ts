@@ -1,6 +1,8 @@
 import { z } from 'zod';
+import { splitComposite } from '@lockstep/core';
 import { topicNamed } from '@lockstep/kernel';
 import type { ConnectionView, SubscriptionView, TopicDropView, TopicView } from '@lockstep/node';
+import type { Access } from '@lockstep/stomp-server';
 
 import {
   countSchema,
@@ -23,6 +25,25 @@ const waiting = {
   droppedMessages: countSchema('Messages dropped because too many waited'),
 };
 
+const rate = (what: string): z.ZodNumber => z.number().meta({ description: `${what} per second, over the last 5 s` });
+const rates = {
+  inPerSecond: rate('Messages from clients').exactOptional(),
+  outPerSecond: rate('Messages to clients').exactOptional(),
+};
+
+/** A node of an earlier version reports none of these. */
+const activity = {
+  transport: z.enum(['tcp', 'websocket']).exactOptional(),
+  tls: z.boolean().exactOptional(),
+  stompVersion: z.string().exactOptional().meta({ example: '1.2' }),
+  ageMs: countSchema('Time since the client connected').exactOptional(),
+  ...rates,
+  sendsTo: z
+    .array(z.object({ destination: z.string(), perSecond: rate('Messages') }))
+    .exactOptional()
+    .meta({ description: 'Up to 10 destinations to which the client sends, the busiest first' }),
+};
+
 const connectionView: z.ZodType<ConnectionView> = z
   .object({
     id: z.string().meta({ description: 'Session id, as in CONNECTED' }),
@@ -37,6 +58,7 @@ const connectionView: z.ZodType<ConnectionView> = z
     subscriptions: countSchema('Subscriptions of this connection'),
     unsettled: countSchema('Messages delivered and not yet acknowledged or returned'),
     unsentBytes: countSchema('Bytes that the client has not read yet'),
+    ...activity,
   })
   .meta({ id: 'Connection' });
 
@@ -56,6 +78,7 @@ const topicView: z.ZodType<TopicView> = z
   .object({
     name: z.string().meta({ example: topicNamed('prices') }),
     consumers: countSchema('Number of subscriptions'),
+    ...rates,
     ...waiting,
   })
   .meta({ id: 'Topic' });
@@ -101,6 +124,12 @@ function withoutOthersGroups(row: ClientRow, user: string | null): ClientRow {
   return shown;
 }
 
+function withVisibleDestinations(row: ClientRow, access: Access): ClientRow {
+  if (!('user' in row) || row.sendsTo === undefined) return row;
+  const isVisible = (destination: string): boolean => splitComposite(destination).every((one) => sees(access, one));
+  return { ...row, sendsTo: row.sendsTo.filter(({ destination }) => isVisible(destination)) };
+}
+
 /** Adds the lists of clients on all nodes. Every node answers them. */
 export function addClientRoutes(server: TypedServer): void {
   for (const kind of ['topics', 'subscriptions', 'connections'] as const) {
@@ -117,7 +146,7 @@ export function addClientRoutes(server: TypedServer): void {
       if (found.missing.length > 0) reply.header(missingMembersHeader, found.missing.join(','));
       const shown = (rows: readonly ClientRow[]): readonly ClientRow[] =>
         kind === 'connections' && access.denies('manage', null) !== null
-          ? rows.map((one) => withoutOthersGroups(one, access.user))
+          ? rows.map((one) => withoutOthersGroups(withVisibleDestinations(one, access), access.user))
           : rows;
       if ('page' in found) return reply.send({ ...found.page, items: shown(found.page.items) });
       return reply.type('application/json').send(streamList(inSlices(shown(found.items), isVisible)));

@@ -40,6 +40,22 @@ const part = z
   .enum(['voter', 'learner', 'witness', 'joining', 'leaving'])
   .meta({ description: 'Role in the membership' });
 
+const masterTerm = z.object({
+  node: nodeIdSchema('Master of the term'),
+  term: z.int(),
+  sinceMs: timestampSchema('Start of its mastership'),
+  endedMs: timestampSchema('End of its mastership; null: it is still the master').nullable(),
+  why: z.string().nullable().meta({ description: 'Reason for the end' }),
+});
+
+const resourceUse = z.object({ used: z.number(), max: z.number() });
+const usage = z.object({
+  memory: resourceUse.meta({ description: 'Resident bytes, and the memory of the container or the machine' }),
+  heap: resourceUse.meta({ description: 'Bytes of the JavaScript heap' }),
+  files: resourceUse.nullable().meta({ description: 'Open files and sockets; null: unknown, or without a limit' }),
+  uptimeMs: countSchema('Time since the process started'),
+});
+
 const membersSchema: z.ZodType<MembersAnswer> = z
   .object({
     by: nodeIdSchema('Node that answered'),
@@ -52,8 +68,17 @@ const membersSchema: z.ZodType<MembersAnswer> = z
         part,
         obstacle: z.string().exactOptional().meta({ description: 'Why the member cannot take part, with a remedy' }),
         version: z.string().exactOptional().meta({ description: 'Version of the member’s program, if it reports it' }),
+        usage: usage.exactOptional().meta({ description: 'What the member’s process uses, if it reports it' }),
+        consoleUrl: z
+          .string()
+          .exactOptional()
+          .meta({ description: 'Address of the member’s console, if it reports one' }),
       }),
     ),
+    masters: z
+      .array(masterTerm)
+      .exactOptional()
+      .meta({ description: 'Masters that the running nodes have seen, the newest first' }),
   })
   .meta({ id: 'Members' });
 
@@ -89,15 +114,7 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
       })
       .nullable(),
     masters: z
-      .array(
-        z.object({
-          node: nodeIdSchema('Master of the term'),
-          term: z.int(),
-          sinceMs: timestampSchema('Start of its mastership'),
-          endedMs: timestampSchema('End of its mastership; null: it is still the master').nullable(),
-          why: z.string().nullable().meta({ description: 'Reason for the end' }),
-        }),
-      )
+      .array(masterTerm)
       .meta({ description: 'Masters since this node started, as seen by it, the newest first' }),
     waiting: waiting.exactOptional(),
   })

@@ -7,7 +7,7 @@ import type { QueueAdminRequest } from '@lockstep/node';
 
 import { queueAdminDone, sendOutcome, done } from '../answers.ts';
 import { refuseCrossOriginRequests, requireJson } from '../guards.ts';
-import { queueName, inputOf, topicName } from '../inputs.ts';
+import { numberFrom, queueName, inputOf, topicName } from '../inputs.ts';
 import { remoteAddressOf } from '../login/require-login.ts';
 import { invalidRequest } from '../problems.ts';
 import { parseTargetQueue } from '../queue-names.ts';
@@ -53,6 +53,10 @@ const move = {
 
 const purge = { summary: 'Delete all messages except unacknowledged ones', params, answers };
 
+const messageParams = inputOf({ name: queueName, id: numberFrom(1, Number.MAX_SAFE_INTEGER, 'Id of the message') });
+const removeOne = { summary: 'Delete one message, unless a consumer holds it', params: messageParams, answers };
+const retryOne = { summary: 'Return one dead letter to its original queue', params: messageParams, answers };
+
 const remove = {
   summary: 'Delete a queue with all its messages',
   params,
@@ -84,6 +88,14 @@ export function addQueueAdminRoutes(server: TypedServer): void {
 
   server.delete('/api/v1/queues/:name/messages', { preValidation, schema: purge }, (request, reply) =>
     runOperation(request, reply, { type: 'purge', queue: request.params.name }),
+  );
+
+  server.delete('/api/v1/queues/:name/messages/:id', { preValidation, schema: removeOne }, (request, reply) =>
+    runOperation(request, reply, { type: 'delete-message', queue: request.params.name, id: request.params.id }),
+  );
+
+  server.post('/api/v1/queues/:name/messages/:id/retry', { preValidation, schema: retryOne }, (request, reply) =>
+    runOperation(request, reply, { type: 'retry-message', queue: request.params.name, id: request.params.id }),
   );
 
   server.delete('/api/v1/queues/:name', { preValidation, schema: remove }, (request, reply) =>

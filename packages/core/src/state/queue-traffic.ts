@@ -35,7 +35,7 @@ export interface TrafficRates {
 }
 
 /** Counts one kind of message, in total and in the last two intervals. */
-class Meter {
+export class Meter {
   total = 0;
   /** The interval to which `#current` belongs. */
   #span = 0;
@@ -52,6 +52,11 @@ class Meter {
   recent({ span, elapsedPart }: TrafficTime): number {
     if (this.#span !== span) this.#startInterval(span);
     return this.#current + this.#previous * (1 - elapsedPart);
+  }
+
+  /** Messages per second over the last five seconds. */
+  rate(time: TrafficTime): number {
+    return perSecond(this.recent(time));
   }
 
   #startInterval(span: number): void {

@@ -4,9 +4,11 @@ import type { Clock, NodeId, SessionId, Steps } from '@lockstep/kernel';
 
 import type { AskingNode, ClientListRequest } from '../requests/node-requests.ts';
 import type { NodeAnswers } from '../requests/request-router.ts';
+import type { TopicRates } from '../watch/traffic.ts';
 import { PageMaker, withCost } from './paging.ts';
 import type { ListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
-import type { CloseRequest, ConnectionView, SubscriptionView, TopicView } from './types.ts';
+import { withRates } from './topic-rates.ts';
+import type { CloseRequest, ConnectionActivity, ConnectionView, SubscriptionView, TopicView } from './types.ts';
 
 /** A page that combines the answers of all nodes. */
 export interface NodePageAnswers<Item> {
@@ -25,6 +27,7 @@ export interface LocalConnection {
   readonly user: string | null;
   readonly groups?: readonly string[];
   readonly unsentBytes: number;
+  readonly activity?: ConnectionActivity;
 }
 
 export interface ClientServicePorts extends AskingNode {
@@ -33,6 +36,8 @@ export interface ClientServicePorts extends AskingNode {
   /** Connections of this node's clients. Both lists are read over several turns. */
   readonly connections: () => Iterable<LocalConnection>;
   readonly subscriptions: () => Iterable<SubscriptionDetails>;
+  /** Absent: this node reports none. */
+  readonly topicRates?: () => TopicRates;
   /** Returns false if this node has no such session. */
   readonly close: (session: SessionId) => boolean;
   /** Drops this node's cached logins of a user, or with null of all users. Absent: it caches none. */
@@ -54,6 +59,8 @@ interface ClientList<Row> extends RowDescription<Row> {
   readonly rows: () => RowSource<Row>;
   /** Combines the rows of all nodes. */
   readonly merge: (pages: readonly (readonly Row[])[]) => Steps<readonly Row[]>;
+  /** Adds what the single nodes do not know to the combined rows. */
+  readonly complete?: (rows: readonly Row[]) => Promise<readonly Row[]>;
 }
 
 /** The cost of a row in the units of `Steps`. */
@@ -91,18 +98,21 @@ export class ClientService {
         request: requests.listTopics,
         rows: () => this.#topics(),
         merge: mergeTopics,
+        complete: async (topics) =>
+          runInTurns(ports.clock, withRates(topics, (await requests.topicRates.collect()).items)),
         keyOf: ({ name }) => name,
         textsOf: ({ name }) => [name],
       }),
     };
     requests.firstConnections.serve(async () => (await this.#page(this.#lists.connections, firstRows)).items);
     requests.firstSubscriptions.serve(async () => (await this.#page(this.#lists.subscriptions, firstRows)).items);
+    requests.topicRates.serve(() => (ports.topicRates === undefined ? [] : [ports.topicRates()]));
     requests.closeConnection.serve((request) => this.#closeHere(request));
   }
 
   /** Returns a complete list. Topics are those, patterns included, that have subscribers. */
   async all<What extends ListKind>(what: What, search: string = ''): Promise<NodeAnswers<RowTypes[What]>> {
-    const { node, members, clock } = this.#ports;
+    const { node, members } = this.#ports;
     const list = this.#lists[what];
     const others = members().filter(({ id, part }) => id !== node && part !== 'witness');
     const asked = [{ id: node, alive: true }, ...others];
@@ -110,7 +120,13 @@ export class ClientService {
       asked.map(async ({ id, alive }) => (alive ? this.#readPages(id, list, search) : null)),
     );
     const missing = asked.filter((_, i) => lists[i] === null).map(({ id }) => id);
-    return { items: await runInTurns(clock, list.merge(lists.flatMap((pages) => pages ?? []))), missing };
+    return {
+      items: await this.#combine(
+        list,
+        lists.flatMap((pages) => pages ?? []),
+      ),
+      missing,
+    };
   }
 
   /**
@@ -129,7 +145,10 @@ export class ClientService {
       return { page: await this.#ports.pager.page(query, list, withCost(items, rowCost, isVisible)), missing };
     }
     const { items: pages, missing } = await list.request.collect(query);
-    const merged = await runInTurns(this.#ports.clock, list.merge(pages.map(({ items }) => items)));
+    const merged = await this.#combine(
+      list,
+      pages.map(({ items }) => items),
+    );
     const maker = new PageMaker(query, list);
     for (const row of merged) maker.add(row);
     const counts = pages.map(({ matched }) => matched);
@@ -161,6 +180,11 @@ export class ClientService {
   /** All nodes that answer ask the directory at the next login of this user, or with null of every user. */
   async forgetLogins(user: string | null): Promise<void> {
     await this.#ports.requests.closeConnection.collect({ close: '', forget: user });
+  }
+
+  async #combine<Row>(list: ClientList<Row>, pages: readonly (readonly Row[])[]): Promise<readonly Row[]> {
+    const rows = await runInTurns(this.#ports.clock, list.merge(pages));
+    return rows.length === 0 || list.complete === undefined ? rows : list.complete(rows);
   }
 
   #serveList<Row extends object>(list: ClientList<Row>): ClientList<Row> {
@@ -198,10 +222,20 @@ export class ClientService {
       bySession.set(session, { subscriptions: totals.subscriptions + 1, unsettled: totals.unsettled + unsettled });
       yield rowCost;
     }
-    for (const { session, client, user, groups = [], unsentBytes } of connections()) {
+    for (const { session, client, user, groups = [], unsentBytes, activity } of connections()) {
       const totals = bySession.get(session) ?? { subscriptions: 0, unsettled: 0 };
       const more = groups.length > groupsMax ? { moreGroups: groups.length - groupsMax } : {};
-      yield { id: session, node, client, user, groups: groups.slice(0, groupsMax), ...more, ...totals, unsentBytes };
+      yield {
+        id: session,
+        node,
+        client,
+        user,
+        groups: groups.slice(0, groupsMax),
+        ...more,
+        ...totals,
+        unsentBytes,
+        ...activity,
+      };
       yield rowCost;
     }
   }

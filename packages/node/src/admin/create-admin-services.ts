@@ -57,6 +57,7 @@ export function createAdminServices(parts: NodeParts): AdminServices {
     ...common,
     connections: () => host.sessions.connections(),
     subscriptions: () => broker.edge.eachSubscription(null),
+    topicRates: () => host.traffic.topicRates,
     close: (session) => host.sessions.close(session),
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
   });

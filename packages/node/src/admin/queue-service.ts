@@ -99,6 +99,10 @@ export class QueueService {
     for (let attempts = 1; ;) {
       const asked = await this.#ports.requests.changeQueue.ask({ order, cursor });
       const step: QueueAdminStep | undefined = asked.reply;
+      if (asked.failure === 'declined' && 'id' in order && attempts === attemptsMax) {
+        const reason = 'the master does not change single messages: upgrade it, or transfer mastership to a newer node';
+        return { done: false, why: 'refused', reason, messages };
+      }
       if (step?.unknownQueue !== undefined) found = { unknownQueue: step.unknownQueue };
       if (step !== undefined && (step.done || (step.why !== 'no-leader' && step.why !== 'unknown'))) {
         messages += step.messages;

@@ -6,6 +6,7 @@ import type { Clock, Steps } from '@lockstep/kernel';
 import { findSimilarName } from '../explain/queue-reasons.ts';
 import { formatQuantity } from '../explain/wording.ts';
 import type { DeliveryRecordSource } from '../effect-delivery.ts';
+import { changeMessage } from './change-message.ts';
 import type { QueueAdminCursor, QueueAdminRequest, QueueAdminRefusal, QueueAdminStep, UnknownQueue } from './types.ts';
 
 export interface QueueWorkPorts {
@@ -114,6 +115,7 @@ export class QueueWork {
     }
     const endMs = clock.monotonicMs() + stepMs;
     if (cursor === null) await this.#awaitEarlierCommands();
+    if (order.type === 'retry-message' || order.type === 'delete-message') return changeMessage(order, this);
     this.#turnSinceMs = clock.monotonicMs();
     const { through, left } = cursor ?? {
       through: broker.replica.applied,

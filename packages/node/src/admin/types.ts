@@ -1,8 +1,10 @@
 import type { DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
+import type { ClientProtocol } from '@lockstep/stomp-server';
 
 import type { DestinationRule } from '../destination-policies.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
+import type { ConnectionRates } from '../watch/session-traffic.ts';
 
 /** An operator's request that changes queues. Names are canonical: `/queue/NAME`. */
 export type QueueAdminRequest =
@@ -18,9 +20,17 @@ export type QueueAdminRequest =
     }
   /** Returns dead letters to their original queues: those that are in `queue` or came from it; null: all. */
   | { readonly type: 'retry'; readonly queue: string | null }
+  | MessageRequest
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
   /** Deletes the queue with all its messages. `forced`: even if it has consumers. */
   | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean };
+
+/** Returns one dead letter to its original queue, or deletes one message. Earlier versions decline these types. */
+export interface MessageRequest {
+  readonly type: 'retry-message' | 'delete-message';
+  readonly queue: string;
+  readonly id: number;
+}
 
 export interface QueueAdminRefusal {
   readonly done: false;
@@ -108,8 +118,14 @@ export interface UnknownQueue {
   readonly nearest: string | null;
 }
 
+/** What a connection does. A node of an earlier version reports none of this. */
+export interface ConnectionActivity extends Partial<ClientProtocol>, Partial<ConnectionRates> {
+  /** Time since the client connected. */
+  readonly ageMs?: number;
+}
+
 /** A client's connection to a node. */
-export interface ConnectionView {
+export interface ConnectionView extends ConnectionActivity {
   /** The session id from CONNECTED. */
   readonly id: string;
   readonly node: NodeId;
@@ -144,6 +160,9 @@ export interface SubscriptionView {
 }
 
 export interface TopicView {
+  /** Messages per second from and to clients, over the last five seconds. Absent in the lists of single nodes. */
+  readonly inPerSecond?: number;
+  readonly outPerSecond?: number;
   readonly name: string;
   readonly consumers: number;
   readonly waitingMessages: number;

@@ -31,16 +31,19 @@ import { scheduledReason } from './delay-reasons.ts';
 import type { JobPorts } from './delay-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
-import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
+import { collectorReasons, nodeReasons, storedReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
 import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
 
 export interface ExplainerPorts {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: {
-    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'scheduledJobs' | 'transfersOf'>;
+    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'queuesOf' | 'scheduledJobs' | 'transfersOf'>;
     readonly edge: Pick<Edge, 'subscriptions' | 'waitsForApply' | 'isAccepting' | 'blockedReason'>;
-    readonly status: Pick<StatusReader, 'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames'>;
+    readonly status: Pick<
+      StatusReader,
+      'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames' | 'queueStatuses'
+    >;
   };
   readonly readRecords: JobPorts['readRecords'];
   readonly requests: NodeRequests;
@@ -65,6 +68,10 @@ export interface ExplainerPorts {
 const subscriptionsMax = 1000;
 /** Expected size of a message if the queue has none from which to estimate it. */
 const expectedMessageBytes = 1024;
+/** Number of a topic's queues that are examined. */
+const boundQueuesMax = 1000;
+/** Reasons that name another destination than the subject, in `queue`. */
+const namingCodes: ReadonlySet<string> = new Set(['collects', 'stored']);
 const anyQueue = (_name: string): boolean => true;
 
 /**
@@ -90,7 +97,7 @@ export class Explainer {
     if (subject === null) return null;
     const { reply } = await this.#ports.requests.explain.ask(subject.name);
     const explanation = reply ?? (await this.#explainWithoutMaster(subject));
-    const visible = explanation.reasons.filter(({ code, queue }) => code !== 'collects' || isVisible(String(queue)));
+    const visible = explanation.reasons.filter(({ code, queue }) => !namingCodes.has(code) || isVisible(String(queue)));
     const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
       // The master has searched all queues for a similar name.
@@ -158,10 +165,12 @@ export class Explainer {
       return { subject: name, kind: 'queue', summary, ...counts, reasons: all };
     }
     if (subject.kind === 'topic') {
+      const queues = broker.status.queueStatuses(broker.replica.queuesOf(name, boundQueuesMax));
       const reasons = [
         ...nodeProblems,
-        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow),
+        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, queues),
         ...this.#refusingQueueReasons(name),
+        ...storedReasons(queues),
         ...collected,
       ];
       return { subject: name, kind: 'topic', summary: summarizeTopic(input, where), reasons };

@@ -53,7 +53,24 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
     ...heldReasons(queue, dispatch, input),
     ...unreadableReason(dispatch),
   ];
-  return reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
+  const all = reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
+  if (!keepsUp(queue, dispatch, input)) return all;
+  return all.map((reason) => (workingCodes.has(reason.code) ? { ...reason, isNormal: true } : reason));
+}
+
+/** Reasons that also apply for moments while consumers work as they should. */
+const workingCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'outpaced']);
+/** A consumer that holds a message for this time may hang. */
+const hangMs = 10_000;
+
+/** Whether no consumer seems to hang, and no backlog builds up. */
+function keepsUp(queue: QueueDetails, { consumers }: DispatchDetails, { nowMs }: ExplainInput): boolean {
+  if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
+  const flow = flowOf(queue, consumers);
+  // At low rates, a single message makes one rate exceed the other.
+  if (queue.depth <= Math.max(consumers.length, flow.outPerSecond)) return true;
+  const remedy = chooseFlowRemedy(flow);
+  return remedy === 'none' || remedy === 'acknowledge';
 }
 
 function formatWaiting(messages: number): string {
@@ -192,10 +209,10 @@ function heldReasons(queue: QueueDetails, dispatch: DispatchDetails, input: Expl
   if (held > 0) {
     const named = describeConsumers(input, dispatch, holding);
     const flow = flowOf(queue, holding);
-    const advice =
-      chooseFlowRemedy(flow) === 'consumers'
-        ? `${formatFlowAdvice(flow)}; a smaller prefetch-count leaves some for the others`
-        : 'If it hangs, stop it: its messages are then redelivered to others';
+    let advice = 'If it hangs, stop it: its messages are then redelivered to others';
+    if (keepsUp(queue, dispatch, input)) advice = 'This is normal while consumers work';
+    else if (chooseFlowRemedy(flow) === 'consumers')
+      advice = `${formatFlowAdvice(flow)}; a smaller prefetch-count leaves some for the others`;
     const text = `no message is ready: ${formatQuantity(holding.length, 'consumer')} ${holding.length === 1 ? 'holds' : 'hold'} ${formatQuantity(held, 'unacknowledged message')}: ${formatOldestHolder(named[0]!, holding.length)}. ${advice}`;
     reasons.push({ code: 'all-held', text, messages: held, count: holding.length, consumers: named });
   }

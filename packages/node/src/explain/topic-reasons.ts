@@ -1,4 +1,4 @@
-import type { Collector, DestinationPolicy } from '@lockstep/core';
+import type { Collector, DestinationPolicy, QueueStatus } from '@lockstep/core';
 
 import { mergeTopicDrops } from '../watch/topic-drops.ts';
 import { slowBytes, formatClient } from './consumer-text.ts';
@@ -39,16 +39,22 @@ const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
 
 /**
  * Why messages of the topic are delivered or not. `backlogBytesMax` limits the messages that wait for one subscriber;
- * `whenSlow` says what happens above it.
+ * `whenSlow` says what happens above it. `queues` are its durable subscriptions and bound queues.
  */
 export function topicReasons(
   name: string,
   input: ExplainInput,
   backlogBytesMax: number,
   whenSlow: WhenSlow,
+  queues: readonly QueueStatus[] = [],
 ): readonly Reason[] {
   const subscribers = subscribersOf(input);
   const missed = missedReasons(name, input);
+  if (subscribers.length === 0 && queues.some(({ consumers }) => consumers > 0)) {
+    const text =
+      'the topic has only durable subscriptions or bound queues, which keep its messages for their consumers';
+    return [{ code: 'moving', text, subscribers: 0 }, ...missed];
+  }
   if (subscribers.length === 0) {
     const text = `${name} has no connected subscriber: messages sent to it are stored for durable subscriptions, bound queues and linked brokers alone, and otherwise discarded`;
     return [{ code: 'no-subscriber', text }, ...missed];
@@ -63,7 +69,7 @@ export function topicReasons(
     missed.length > 0
       ? `no message waits for its ${who}`
       : `${who} ${subscribers.length === 1 ? 'has' : 'have'} received all messages since subscribing`;
-  const text = `nothing blocks the topic: ${state}; earlier messages are not kept`;
+  const text = `nothing blocks the topic: ${state}`;
   return [{ code: 'moving', text, subscribers: subscribers.length }, ...missed];
 }
 
@@ -83,6 +89,19 @@ export function collectorReasons(collectors: readonly Collector[]): readonly Rea
     const text = `${queue} collects ${which} of ${topic}, as \`topics\` in its policy says`;
     return { code: 'collects', text, queue, topic, selector };
   });
+}
+
+/** Names the durable subscriptions and queues that receive a topic and hold messages, the deepest first. */
+export function storedReasons(queues: readonly QueueStatus[]): readonly Reason[] {
+  return queues
+    .filter(({ depth }) => depth > 0)
+    .toSorted((one, other) => other.depth - one.depth)
+    .slice(0, subscribersMax)
+    .map(({ name: queue, depth, consumers }) => {
+      const who = consumers === 0 ? 'has no consumer now' : `has ${formatQuantity(consumers, 'consumer')}`;
+      const text = `${queue} receives this topic, holds ${formatQuantity(depth, 'message')}, and ${who}`;
+      return { code: 'stored', text, queue, depth, count: consumers };
+    });
 }
 
 function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: WhenSlow): Reason {

@@ -45,6 +45,7 @@ export const reasonCodes = [
   'empty',
   'no-subscriber',
   'collects',
+  'stored',
   'subscriber-behind',
   'missed',
   'slow-socket',

@@ -16,7 +16,9 @@ import type {
   RemoteBacklogView,
 } from '../links/link-views.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
+import type { NodeDetails } from '../watch/node-details.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
+import type { TopicRates } from '../watch/traffic.ts';
 import * as check from './request-checks.ts';
 import { fixedAt, RequestRouter, valueAt } from './request-router.ts';
 import type { MasterRequest, NodeRequest, RequestForm } from './request-router.ts';
@@ -82,6 +84,10 @@ export class NodeRequests extends RequestRouter {
     clientList('topics'),
     arrayOf(check.pageOf(check.isTopicView)),
     clientsMs,
+  );
+  readonly topicRates: NodeRequest<[], readonly TopicRates[]> = this.toNode(
+    fixedAt('topicRates'),
+    arrayOf(check.isTopicRates),
   );
   /** The beginning of the list. Only earlier versions ask for it. */
   readonly firstConnections: NodeRequest<[], readonly admin.ConnectionView[]> = this.toNode(
@@ -189,6 +195,10 @@ export class NodeRequests extends RequestRouter {
   readonly figures: NodeRequest<[], readonly NodeFiguresReply[]> = this.toNode(
     fixedAt('figures'),
     arrayOf(check.isFigures),
+  );
+  readonly nodeDetails: NodeRequest<[], readonly NodeDetails[]> = this.toNode(
+    fixedAt('nodeDetails'),
+    arrayOf(check.isNodeDetails),
   );
   readonly topicDrops: NodeRequest<[], readonly TopicDropView[]> = this.toNode(
     fixedAt('topicDrops'),

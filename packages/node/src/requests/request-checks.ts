@@ -43,8 +43,12 @@ import type {
   LinkView,
   RemoteBacklogView,
 } from '../links/link-views.ts';
+import type { MasterTerm } from '../status-types.ts';
+import type { DestinationRate } from '../watch/destination-meters.ts';
 import type { NodeFiguresReply } from '../watch/events.ts';
+import type { NodeDetails } from '../watch/node-details.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
+import type { TopicRates } from '../watch/traffic.ts';
 
 const isTexts = arrayOf(isText);
 
@@ -90,6 +94,8 @@ const isQueueOrder: Readonly<Record<admin.QueueAdminRequest['type'], JsonCheck<u
   purge: withFields({ queue: isQueueName }),
   move: withFields({ queue: isQueueName, to: isQueueName, selector: orNull(isSelector), count: orNull(isCount) }),
   retry: withFields({ queue: orNull(isQueueName) }),
+  'retry-message': withFields({ queue: isQueueName, id: isCount }),
+  'delete-message': withFields({ queue: isQueueName, id: isCount }),
   pause: withFields({ queue: isQueueName }),
   resume: withFields({ queue: isQueueName }),
   delete: withFields({ queue: isQueueName, forced: isFlag }),
@@ -151,11 +157,14 @@ export const isJobOutcome: JsonCheck<admin.JobOutcome> = outcomeWith();
 // Clients
 
 const waitingFields = { waitingMessages: isNumber, waitingBytes: isNumber, droppedMessages: isNumber };
+const isRates = arrayOf(withFields<DestinationRate>({ destination: isText, perSecond: isNumber }));
+export const isTopicRates: JsonCheck<TopicRates> = withFields({ received: isRates, delivered: isRates });
 export const isConnection: JsonCheck<admin.ConnectionView> = withSomeFields<admin.ConnectionView>({
   id: isText,
   client: isText,
   user: orNull(isText),
   groups: orAbsent(isTexts),
+  sendsTo: orAbsent(isRates),
 });
 export const isSubscription: JsonCheck<admin.SubscriptionView> = withSomeFields<admin.SubscriptionView>({
   destination: isText,
@@ -163,7 +172,7 @@ export const isSubscription: JsonCheck<admin.SubscriptionView> = withSomeFields<
   subscription: isNumber,
   client: isText,
 });
-export const isTopicView: JsonCheck<admin.TopicView> = withFields({
+export const isTopicView: JsonCheck<admin.TopicView> = withSomeFields<admin.TopicView>({
   name: isText,
   consumers: isNumber,
   ...waitingFields,
@@ -240,6 +249,19 @@ export const isFigures: JsonCheck<NodeFiguresReply> = withSomeFields<NodeFigures
   bytes: isNumber,
   isMaster: isFlag,
   version: orAbsent(isText),
+});
+export const isNodeDetails: JsonCheck<NodeDetails> = withSomeFields<NodeDetails>({
+  node: isNodeId,
+  consoleUrl: orAbsent(isText),
+  masters: arrayOf(
+    withFields<MasterTerm>({
+      node: isNodeId,
+      term: isCount,
+      sinceMs: isNumber,
+      endedMs: orNull(isNumber),
+      why: orNull(isText),
+    }),
+  ),
 });
 export const isTopicDrop: JsonCheck<TopicDropView> = withSomeFields<TopicDropView>({
   topic: isText,

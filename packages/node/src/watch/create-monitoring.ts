@@ -16,7 +16,8 @@ import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';
 import { figuresEvent, nodesEvent } from './events.ts';
 import type { FiguresEvent } from './events.ts';
-import { RateMeter } from './rates.ts';
+import type { NodeDetails } from './node-details.ts';
+import { RateMeter, withoutFirstReading } from './rates.ts';
 import { AccountAlarms } from '../alarms/account-alarms.ts';
 
 /** Monitoring for operators, available on every node. */
@@ -25,6 +26,8 @@ export interface Monitoring {
   readonly events: EventFeed;
   readonly history: BrokerHistory;
   readonly overview: Pick<BrokerOverview, 'versions'>;
+  /** Asks all nodes that serve clients. */
+  readonly nodeDetails: () => Promise<readonly NodeDetails[]>;
 }
 
 /** Creates the monitoring of a node. */
@@ -42,7 +45,7 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
   const alarms = createAlarms(parts, linking);
   const events = new EventFeed(clock, [
     { event: 'nodes', always: false, read: async () => nodesEvent(status()) },
-    { event: 'figures', always: true, read: createFiguresReader(overview, clock) },
+    { event: 'figures', always: true, read: withoutFirstReading(createFiguresReader(overview, clock), clock) },
     { event: 'links', always: false, read: () => linking.links.list() },
     { event: 'alarms', always: false, read: async () => (await alarms.list()).items },
   ]);
@@ -54,7 +57,9 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
     eachQueue: () => broker.status.eachQueueCounters(),
     readFigures: createFiguresReader(overview, clock),
   });
-  return { alarms, events, history, overview };
+  requests.nodeDetails.serve(async () => [{ node, masters: status().masters, ...(await options.describeProcess?.()) }]);
+  const nodeDetails = async (): Promise<readonly NodeDetails[]> => (await requests.nodeDetails.collect()).items;
+  return { alarms, events, history, overview, nodeDetails };
 }
 
 function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking): AlarmService {

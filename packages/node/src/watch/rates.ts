@@ -1,4 +1,4 @@
-import type { NodeId } from '@lockstep/kernel';
+import type { Clock, NodeId } from '@lockstep/kernel';
 
 import type { NodeFigures, Rates } from './events.ts';
 
@@ -10,10 +10,13 @@ interface Sample extends NodeFigures {
 export class RateMeter {
   #samples: ReadonlyMap<NodeId, Sample> = new Map();
 
-  /** `atMs` is monotonic time. A node that is new has rates from the next measurement on. */
+  /**
+   * `atMs` is monotonic time. A node that is new has rates from the next measurement on; one that has missed a
+   * measurement has them since its last one.
+   */
   update(nodes: readonly NodeFigures[], atMs: number): ReadonlyMap<NodeId, Rates> {
     const previous = this.#samples;
-    this.#samples = new Map(nodes.map((one) => [one.node, { ...one, atMs }]));
+    this.#samples = new Map([...previous, ...nodes.map((one) => [one.node, { ...one, atMs }] as const)]);
     return new Map(nodes.map((one) => [one.node, calculateRates(previous.get(one.node), one, atMs)]));
   }
 }
@@ -28,5 +31,22 @@ function calculateRates(previous: Sample | undefined, current: NodeFigures, atMs
   return {
     receivedPerSecond: perSecond(previous.received, current.received),
     deliveredPerSecond: perSecond(previous.delivered, current.delivered),
+  };
+}
+
+/** After a longer pause, the rates since the previous reading are not the current ones. */
+const pauseMsMax = 5000;
+
+/** Rates need two readings, so the first one, and the first after a pause, returns null. */
+export function withoutFirstReading<Figures>(
+  read: () => Promise<Figures>,
+  clock: Pick<Clock, 'monotonicMs'>,
+): () => Promise<Figures | null> {
+  let readAtMs = -Infinity;
+  return async () => {
+    const hasRates = clock.monotonicMs() - readAtMs <= pauseMsMax;
+    const figures = await read();
+    readAtMs = clock.monotonicMs();
+    return hasRates ? figures : null;
   };
 }

@@ -1,7 +1,12 @@
+import { TrafficTime } from '@lockstep/core';
 import type { Broker, Effect, Request } from '@lockstep/core';
+import { isNamedTopic } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
+import { DestinationMeters } from './destination-meters.ts';
+import type { DestinationRate } from './destination-meters.ts';
 import { DurationCounts } from './duration-counts.ts';
+import type { SessionTraffic } from './session-traffic.ts';
 
 /** Messages since the process started. */
 export interface TrafficCounts {
@@ -35,7 +40,17 @@ export interface WatchedSend {
 /** A session with its measured SENDs in the order in which they were read. */
 export interface WatchedSession {
   readonly watched: WatchedSend[];
+  readonly traffic: SessionTraffic;
 }
+
+/** The rates of the topics to which one node's clients send, and of those whose messages they get. */
+export interface TopicRates {
+  readonly received: readonly DestinationRate[];
+  readonly delivered: readonly DestinationRate[];
+}
+
+/** Number of topics with rates. All of them fit into one message between nodes. */
+const topicsMax = 2000;
 
 /**
  * Counts the messages of this node's clients and measures their latency. SENDs that are read in one turn of the event
@@ -48,6 +63,10 @@ export class Traffic {
   readonly #receipt = new DurationCounts();
   readonly #endToEnd = new DurationCounts();
   readonly #replication = new Map<NodeId, DurationCounts>();
+  readonly #topicsReceived = new DestinationMeters(topicsMax);
+  readonly #topicsDelivered = new DestinationMeters(topicsMax);
+  /** The time of the rates. It is updated for the first SEND and the first delivery of a turn. */
+  readonly #rateTime = new TrafficTime();
   #received = 0;
   #delivered = 0;
   /** The broker's time in this turn; null until it is needed. */
@@ -69,22 +88,49 @@ export class Traffic {
     return { receipt: this.#receipt, endToEnd: this.#endToEnd, replication: this.#replication };
   }
 
+  get topicRates(): TopicRates {
+    const time = this.readRateTime();
+    return { received: this.#topicsReceived.rates(time), delivered: this.#topicsDelivered.rates(time) };
+  }
+
+  /** Returns the current time, for `SessionTraffic.rates`. */
+  readRateTime(): TrafficTime {
+    this.#rateTime.update(this.#clock.monotonicMs());
+    return this.#rateTime;
+  }
+
   countRequest(request: Request, sessions: ReadonlyMap<SessionId, WatchedSession>): void {
-    if (request.type === 'commit') this.#received += request.sends.length;
+    if (request.type === 'commit') {
+      this.readRateTime();
+      const session = sessions.get(request.session);
+      for (const { destination } of request.sends) this.#countReceived(session, destination);
+    }
     if (request.type !== 'send') return;
-    this.#received++;
+    const session = sessions.get(request.session);
     if (this.#sample !== null) this.#sample.count++;
     else {
       this.#sample = { token: request.token, readAtMs: this.#clock.monotonicMs(), count: 1 };
-      sessions.get(request.session)?.watched.push(this.#sample);
+      this.#rateTime.update(this.#sample.readAtMs);
+      session?.watched.push(this.#sample);
     }
+    this.#countReceived(session, request.destination);
   }
 
-  countEffect({ watched }: WatchedSession, effect: Effect): void {
+  #countReceived(session: WatchedSession | undefined, destination: string): void {
+    this.#received++;
+    session?.traffic.countReceived(destination, this.#rateTime);
+    if (isNamedTopic(destination)) this.#topicsReceived.count(destination, this.#rateTime);
+  }
+
+  countEffect({ watched, traffic }: WatchedSession, effect: Effect): void {
     if (effect.type === 'deliver') {
       this.#delivered++;
+      if (this.#timeMs === null) this.readRateTime();
       this.#timeMs ??= this.#brokerTime.now();
-      this.#endToEnd.add(this.#timeMs - effect.message.timestampMs);
+      const { timestampMs, destination } = effect.message;
+      this.#endToEnd.add(this.#timeMs - timestampMs);
+      traffic.countDelivered(this.#rateTime);
+      if (isNamedTopic(destination)) this.#topicsDelivered.count(destination, this.#rateTime);
     } else if (effect.type === 'reply' && watched.length > 0 && effect.token >= watched[0]!.token) {
       // The reply to a topic message may overtake earlier ones.
       let at = 0;

@@ -254,3 +254,14 @@ t.test('a consumer that hangs does not keep up because a limit destroys the mess
   const reasons = queueReasons({ ...queue(20, { ready: 10, consumers }), ...rates }, facts(), null);
   t.match(reasons, [{ code: 'windows-full', text: /It must acknowledge its messages/ }]);
 });
+
+t.test('a consumer is suspected only when it has held a message for long', async (t) => {
+  const after = (heldMs: number, rates = {}): readonly Reason[] => {
+    const consumers = [consumer({ messages: 1, longestSinceMs: nowMs - heldMs })];
+    return queueReasons({ ...queue(1, { consumers }), ...rates }, facts(), null);
+  };
+  const normal = [{ code: 'all-held', isNormal: true, text: /This is normal while consumers work$/ }];
+  t.match(after(0), normal);
+  t.match(after(900, { inPerSecond: 0.4, outPerSecond: 0.2 }), normal, 'one message is no backlog');
+  t.match(after(10_000), [{ code: 'all-held', isNormal: undefined, text: /If it hangs, stop it/ }]);
+});

@@ -209,6 +209,18 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     reply:
       '[{"node":"b","connections":1,"disk":null,"received":2,"delivered":1,"messages":1,"bytes":5,"isMaster":false}]',
   },
+  topicRates: {
+    to: 'node',
+    args: [],
+    request: '{"topicRates":true}',
+    reply: '[{"received":[{"destination":"/topic/t","perSecond":0.2}],"delivered":[]}]',
+  },
+  nodeDetails: {
+    to: 'node',
+    args: [],
+    request: '{"nodeDetails":true}',
+    reply: '[{"node":"b","masters":[{"node":"a","term":1,"sinceMs":1000,"endedMs":null,"why":null}]}]',
+  },
   topicDrops: { to: 'node', args: [], request: '{"topicDrops":true}', reply: `[${drop}]` },
   samplesAfter: { to: 'master', args: [1000], request: '{"historyAfterMs":1000}', reply: '["AAAA"]' },
   clocks: {

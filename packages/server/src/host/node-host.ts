@@ -27,6 +27,7 @@ import type { AuditEvent, NodeProgress, RefusedLogin } from '@lockstep/security'
 import { programLog } from '../logging/program-log.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
 import { claimDataDirectory } from './data-directory.ts';
+import { createProcessReader } from './describe-process.ts';
 import { findDamage, findWrongDate } from './certificate-alarms.ts';
 import { readCertificates } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
@@ -186,6 +187,7 @@ export class NodeHost {
       destinations,
       exchangeNames: () => reloader.exchangeNames ?? exchangeNames,
       alarms: { finders: [...finders, () => security.external.findAlarms()], lookups: () => lookupAlarms(lookups) },
+      describeProcess: createProcessReader(settings, this.#admin?.port, clock),
       links: { settings: settings.links, dialOf: links.dialOf },
       version,
       clock,

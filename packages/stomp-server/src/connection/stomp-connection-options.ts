@@ -20,6 +20,8 @@ export interface IncomingLink {
 }
 
 export interface StompConnectionOptions extends SessionOptions {
+  /** Whether the connection has TLS below it; absent: no. */
+  readonly usesTls?: boolean;
   readonly flow: FlowOptions;
   /** Shared by all connections of the node. */
   readonly producers: BlockedProducers;

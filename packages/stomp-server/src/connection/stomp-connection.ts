@@ -13,7 +13,7 @@ import { SessionDeadlines } from './session-deadlines.ts';
 import { TakeoverProbe } from './takeover-probe.ts';
 import type { Effect } from '@lockstep/core';
 import type { Connection, ConnectionHandlers, NetworkError } from '@lockstep/kernel';
-import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
+import type { BrokerPort, ClientProtocol, SessionEndpoint } from '../broker-port.ts';
 import type { FrameError } from '../session/frame-error.ts';
 import type { HeartBeat } from './heart-beats.ts';
 import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
@@ -169,6 +169,11 @@ export class StompConnection implements SessionEndpoint {
 
   get client(): string {
     return formatAddress(this.#connection.remote);
+  }
+
+  get protocol(): ClientProtocol {
+    const transport = this.#connection.writeMessage === undefined ? 'tcp' : 'websocket';
+    return { transport, tls: this.#options.usesTls === true, stompVersion: this.#writer.version };
   }
 
   get user(): string | null {

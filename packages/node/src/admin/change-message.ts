@@ -1,0 +1,37 @@
+import type { QueueAdmin } from '@lockstep/core';
+
+import type { QueueWork } from './queue-work.ts';
+import type { MessageRequest, QueueAdminRefusal, QueueAdminStep } from './types.ts';
+
+function refusal(why: QueueAdminRefusal['why'], reason: string): QueueAdminRefusal {
+  return { done: false, why, reason, messages: 0 };
+}
+
+/** Carries out a request for one message on the master. */
+export async function changeMessage(
+  request: MessageRequest,
+  work: Pick<QueueWork, 'proposeAndWait'>,
+): Promise<QueueAdminStep> {
+  const { type, queue, id } = request;
+  let obstacle = null as QueueAdminRefusal | null;
+  const done = await work.proposeAndWait((queueAdmin) => {
+    obstacle = findObstacle(request, queueAdmin);
+    if (obstacle !== null) return { messages: 0, through: 0 };
+    return type === 'retry-message' ? queueAdmin.move(queue, [id], null) : queueAdmin.drop(queue, [id], false);
+  });
+  if (typeof done !== 'number') return { ...done, messages: 0 };
+  if (done > 0) return { done: true, messages: done, next: null };
+  return obstacle ?? refusal('busy', `message ${id} cannot be changed now: \`lockstep explain ${id}\` says why`);
+}
+
+function findObstacle({ type, queue, id }: MessageRequest, queueAdmin: QueueAdmin): QueueAdminRefusal | null {
+  const [message] = queueAdmin.browse(queue, id, 1);
+  if (message?.position !== id) return refusal('not-found', `${queue} has no message ${id}`);
+  if (message.state === 'held')
+    return refusal('busy', `a consumer holds message ${id}: wait for it, or close its connection`);
+  if (type === 'delete-message') return null;
+  if (message.deadLetter === null) return refusal('refused', `message ${id} is not a dead letter`);
+  if (queueAdmin.countWithoutOrigin(queue, [id]) === 0) return null;
+  const reason = `the subscription or queue of message ${id} is gone or at another broker: consume, move or delete the message`;
+  return refusal('refused', reason);
+}

@@ -1,0 +1,44 @@
+import { Meter } from '@lockstep/core';
+import type { TrafficTime } from '@lockstep/core';
+
+import { DestinationMeters } from './destination-meters.ts';
+import type { DestinationRate } from './destination-meters.ts';
+
+/** Messages of one connection per second, over the last five seconds. */
+export interface ConnectionRates {
+  /** Messages from the client. */
+  readonly inPerSecond: number;
+  /** Messages to the client. */
+  readonly outPerSecond: number;
+  /** The destinations to which it sends most, the busiest first. */
+  readonly sendsTo: readonly DestinationRate[];
+}
+
+/** A client that answers requests sends to a new destination for each of its own clients. */
+const countedMax = 32;
+/** A page of connections is one message between nodes. */
+const listedMax = 10;
+
+/** Counts the messages of one session. A node can have very many sessions, so each part begins with its first message. */
+export class SessionTraffic {
+  #received: Meter | null = null;
+  #delivered: Meter | null = null;
+  #destinations: DestinationMeters | null = null;
+
+  countReceived(destination: string, time: TrafficTime): void {
+    (this.#received ??= new Meter()).count(time);
+    (this.#destinations ??= new DestinationMeters(countedMax)).count(destination, time);
+  }
+
+  countDelivered(time: TrafficTime): void {
+    (this.#delivered ??= new Meter()).count(time);
+  }
+
+  rates(time: TrafficTime): ConnectionRates {
+    return {
+      inPerSecond: this.#received?.rate(time) ?? 0,
+      outPerSecond: this.#delivered?.rate(time) ?? 0,
+      sendsTo: this.#destinations?.rates(time).slice(0, listedMax) ?? [],
+    };
+  }
+}
