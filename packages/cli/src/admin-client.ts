@@ -9,6 +9,9 @@ import type { LoginFlags } from '@lockstep/config';
 import { withoutCredentials } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
+import { defaultClusterDirectory, findRunningNodes } from './cluster/cluster-file.ts';
+import { LocalNodes } from './cluster/local-nodes.ts';
+
 const DEFAULT_ADMIN = 'http://127.0.0.1:8161';
 /** Timeout of a request. A membership change waits for a master and for a majority's disks. */
 const ANSWER_MS = 20_000;
@@ -27,6 +30,8 @@ export interface AdminFlags extends LoginFlags {
 export class AdminUrl extends URL {
   /** PEM certificates of the trusted authorities; null selects those of Node.js. */
   readonly ca: Buffer | null;
+  /** Not null if the URL is the default, and belongs to the cluster that runs in the working directory. */
+  localNodes: LocalNodes | null = null;
 
   constructor(text: string, ca: Buffer | null) {
     super(text);
@@ -36,7 +41,8 @@ export class AdminUrl extends URL {
 
 /** Reads `--admin`, or else the environment. `HOST:PORT` is accepted too. @throws CommandError */
 export function adminUrlOf(flags: AdminFlags): AdminUrl {
-  const text = flags.admin ?? process.env['LOCKSTEP_ADMIN_URL'] ?? DEFAULT_ADMIN;
+  const given = flags.admin ?? process.env['LOCKSTEP_ADMIN_URL'];
+  const text = given ?? DEFAULT_ADMIN;
   const { login = '', passcode = '' } = credentials(flags, process.env);
   const ca = flags.ca === undefined ? null : readConfigOrExit(flags.ca, '--ca');
   // `new URL` would turn a port without a host into an IPv4 address.
@@ -51,6 +57,8 @@ export function adminUrlOf(flags: AdminFlags): AdminUrl {
       url.username = encodeURIComponent(login);
       url.password = encodeURIComponent(passcode);
     }
+    const nodes = given === undefined ? findRunningNodes(defaultClusterDirectory, url.host) : [];
+    if (nodes.length > 0) url.localNodes = new LocalNodes(nodes);
     if (url.protocol === 'http:' || url.protocol === 'https:') return url;
   } catch {
     // The error below covers this case.
@@ -59,6 +67,11 @@ export function adminUrlOf(flags: AdminFlags): AdminUrl {
     exitCodes.usage,
     `--admin: '${withoutCredentials(text)}': must be a URL such as ${DEFAULT_ADMIN}`,
   );
+}
+
+/** Returns the same login at another admin port. */
+function withHost(url: AdminUrl, host: string): AdminUrl {
+  return Object.assign(new AdminUrl(url.href, url.ca), { host });
 }
 
 interface ErrorAnswer {
@@ -79,6 +92,10 @@ export async function askAdmin(
   answerMs: number = ANSWER_MS,
   onHeaders: (headers: Headers) => void = () => {},
 ): Promise<unknown> {
+  if (url.localNodes !== null)
+    return url.localNodes.ask(method !== 'GET', (host) =>
+      askAdmin(withHost(url, host), method, path, body, answerMs, onHeaders),
+    );
   const answered = new AbortController();
   try {
     const response = await sendRequest(url, method, path, body, answerMs, answered.signal);
@@ -100,6 +117,7 @@ export async function readAdmin(
   url: AdminUrl,
   path: string,
 ): Promise<{ readonly headers: Headers; readonly body: AsyncIterable<Uint8Array> }> {
+  if (url.localNodes !== null) return url.localNodes.ask(false, (host) => readAdmin(withHost(url, host), path));
   const answered = new AbortController();
   try {
     const response = await sendRequest(url, 'GET', path, undefined, null, answered.signal);

@@ -21,6 +21,7 @@ import type { BenchFlags } from './client/bench.ts';
 import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
 import type { SendFlags } from './client/send.ts';
 import type { ClusterFlags } from './cluster.ts';
+import { defaultClusterDirectory } from './cluster/cluster-file.ts';
 import { addOfflineCommands } from './offline/commands.ts';
 import { reloadSignal } from './reload-signal.ts';
 
@@ -223,7 +224,11 @@ function addClusterCommands(program: Command): void {
       '--base-port <port>',
       'node i: STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, admin at 8161+i, or base+7+10i with another base (default: 61613)',
     )
-    .option('--data <dir>', 'directory for the data and logs of the nodes, reused by later runs', '.lockstep/cluster')
+    .option(
+      '--data <dir>',
+      'directory for the data and logs of the nodes, reused by later runs',
+      defaultClusterDirectory,
+    )
     .option('--fresh', 'delete the data of earlier runs first')
     .addHelpText(
       'after',

@@ -112,13 +112,13 @@ t.test('clients of all nodes are printed, with the nodes that did not answer', a
   const topics = await lockstep(['topics'], environment);
   t.equal(
     topics.stdout,
-    'topic     subscribers  waiting  size       dropped\n/topic/t  2            3        300 bytes  0\n',
+    'topic     subscribers  waiting  size       dropped  in/s  out/s\n/topic/t  2            3        300 bytes  0        –     –\n',
   );
   node.missing = ['c' as NodeId];
   const connections = await lockstep(['connections'], environment);
   t.match(
     connections.stdout,
-    /^b-1-1 +b +127\.0\.0\.1:5000 +ann +1 +2 +0 bytes\n\nThis list is incomplete: node c did not answer\.$/m,
+    /^b-1-1 +b +127\.0\.0\.1:5000 +ann +1 +2 +0 bytes( +–){6}\n\nThis list is incomplete: node c did not answer\.$/m,
   );
   node.missing = [];
   const consumers = await lockstep(['consumers', '--json'], environment);

@@ -25,3 +25,10 @@ t.test('a refusal ends send --lines while its input stays open, and its hint is 
 t.test('send --lines takes no other bodies', async (t) => {
   t.match(await lockstep(['send', '--lines', uri, 'q', 'body']), { code: 2, stderr: /give no body and no --count/ });
 });
+
+t.test('send without a body says that it does not read its input', async (t) => {
+  const { child, ended } = started(['send', uri, '/queue/piped']);
+  child.stdin.write('{"a":1}\n');
+  t.match(await ended, { code: 0, stderr: /standard input is not read, so the message is empty: add `--file -`/ });
+  t.equal((await started(['send', uri, '/queue/piped', 'body']).ended).stderr, '');
+});

@@ -22,11 +22,9 @@ function addClientCommands(program: Command): void {
   addWatchCommand(program, 'consumers', 'show the subscriptions on all nodes').action(async (flags: StatusFlags) =>
     (await import('./lists.ts')).consumers(flags),
   );
-  const connections = addWatchCommand(
-    program,
-    'connections',
-    'show the client connections on all nodes, or close one',
-  ).action(async (flags: StatusFlags) => (await import('./lists.ts')).connections(flags));
+  const connections = addWatchCommand(program, 'connections', 'show the client connections on all nodes, or close one')
+    .option('--sort <column>', 'sort by a column, such as in, out or age; numbers begin with the largest')
+    .action(async (flags: StatusFlags) => (await import('./lists.ts')).connections(flags));
   connections
     .command('close')
     .description('close a connection; its unacknowledged messages go to other consumers')

@@ -14,6 +14,7 @@ import type {
 import { jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
+import { connectionOrder, connectionRow, connectionTitles } from './connection-columns.ts';
 import { showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 
@@ -36,13 +37,15 @@ async function showItems<Item>(
   path: string,
   none: string,
   format: (items: readonly Item[]) => string,
+  order?: (one: Item, other: Item) => number,
 ): Promise<void> {
   const url = adminUrlOf(flags);
   await showOrWatch(flags, async () => {
     let missing: readonly string[] = [];
     const items = (await askAdmin(url, 'GET', `/api/v1/${path}`, undefined, undefined, (headers) => {
       missing = headers.get(missingMembersHeader)?.split(',') ?? [];
-    })) as readonly Item[];
+    })) as Item[];
+    if (order !== undefined) items.sort(order);
     if (flags.json === true) return jsonText(items);
     const text = items.length === 0 ? none : format(items);
     if (missing.length === 0) return text;
@@ -67,13 +70,15 @@ function missedMessages(flags: StatusFlags): Promise<void> {
 
 export function topics(flags: TopicsFlags): Promise<void> {
   if (flags.missed === true) return missedMessages(flags);
-  const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped'];
+  const head = ['topic', 'subscribers', 'waiting', 'size', 'dropped', 'in/s', 'out/s'];
   return listClients<TopicView>(flags, 'topics', head, 'no topic has subscribers', (topic) => [
     topic.name,
     String(topic.consumers),
     String(topic.waitingMessages),
     formatByteCount(topic.waitingBytes),
     String(topic.droppedMessages),
+    String(topic.inPerSecond ?? '–'),
+    String(topic.outPerSecond ?? '–'),
   ]);
 }
 
@@ -89,17 +94,14 @@ export function consumers(flags: StatusFlags): Promise<void> {
   ]);
 }
 
-export function connections(flags: StatusFlags): Promise<void> {
-  const head = ['connection', 'node', 'client', 'user', 'subscriptions', 'unsettled', 'unsent'];
-  return listClients<ConnectionView>(flags, 'connections', head, 'no clients are connected', (connection) => [
-    connection.id,
-    connection.node,
-    connection.client,
-    connection.user ?? '–',
-    String(connection.subscriptions),
-    String(connection.unsettled),
-    formatByteCount(connection.unsentBytes),
-  ]);
+export interface ConnectionsFlags extends StatusFlags {
+  readonly sort?: string;
+}
+
+export function connections(flags: ConnectionsFlags): Promise<void> {
+  const order = flags.sort === undefined ? undefined : connectionOrder(flags.sort);
+  const format = (items: readonly ConnectionView[]): string => textTable(connectionTitles, items.map(connectionRow));
+  return showItems<ConnectionView>(flags, 'connections', 'no clients are connected', format, order);
 }
 
 export async function closeConnection(id: string, flags: StatusFlags): Promise<void> {

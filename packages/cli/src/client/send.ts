@@ -1,8 +1,8 @@
-import { createReadStream, openSync, readFileSync } from 'node:fs';
+import { createReadStream, fstatSync, openSync, readFileSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 
 import type { LoginFlags } from '@lockstep/config';
-import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
+import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
 
 import { clientFailure, connectClient, parseCount, parseHeaders } from './client.ts';
 
@@ -60,6 +60,15 @@ function openLines(texts: readonly string[], { file = '-', count }: SendFlags): 
   }
 }
 
+/** Reads nothing, because the input may belong to a loop of the shell, or never end. */
+function hasRedirectedInput(): boolean {
+  const input = fstatSync(0);
+  return input.isFIFO() || input.isSocket() || (input.isFile() && input.size > 0);
+}
+
+const unreadInput =
+  'lockstep: standard input is not read, so the message is empty: add `--file -` to send the input as one message, or `--lines` to send each line';
+
 function* repeat(bodies: readonly Buffer[], count: number): Generator<Buffer, void> {
   for (let round = 0; round < count; round += 1) yield* bodies;
 }
@@ -75,6 +84,7 @@ export async function send(
   const headers = parseHeaders(flags.header);
   const input = flags.lines === true ? openLines(texts, flags) : null;
   const bodies = input === null ? readBodies(texts, flags.file) : [];
+  if (input === null && texts.length === 0 && flags.file === undefined && hasRedirectedInput()) printError(unreadInput);
   const client = await connectClient({ uri, login: flags, patient: false });
   let [sent, acknowledged] = [0, 0];
   const errors: unknown[] = [];

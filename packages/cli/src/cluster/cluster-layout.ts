@@ -1,10 +1,12 @@
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 import { lockDataDirectory } from '@lockstep/platform';
 import type { DataLock } from '@lockstep/platform';
+
+import { readNodeIds, writeClusterFile } from './cluster-file.ts';
 
 const DEFAULT_BASE_PORT = 61_613;
 const FIRST_DEFAULT_ADMIN = 8161;
@@ -90,14 +92,6 @@ export async function findTakenPort(layout: readonly NodeLayout[]): Promise<stri
   return null;
 }
 
-const LAYOUT_FILE = 'cluster.json';
-
-function readNodeIds(path: string): readonly string[] | null {
-  if (!existsSync(path)) return null;
-  const { nodes } = JSON.parse(readFileSync(path, 'utf8')) as { nodes?: unknown };
-  return Array.isArray(nodes) ? nodes.map(String) : null;
-}
-
 /**
  * Locks the directory for one local cluster. With `fresh`, removes the data of the nodes of an earlier cluster, and
  * nothing else.
@@ -111,9 +105,8 @@ export async function claimClusterDirectory(
 ): Promise<DataLock> {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const lock = await lockDataDirectory(directory);
-  const layoutFile = join(directory, LAYOUT_FILE);
   const ids = layout.map(({ id }) => id);
-  const previousIds = readNodeIds(layoutFile);
+  const previousIds = readNodeIds(directory);
   if (fresh) {
     for (const id of previousIds ?? []) rmSync(join(directory, id), { recursive: true, force: true });
   } else if (previousIds !== null && previousIds.join() !== ids.join()) {
@@ -123,6 +116,6 @@ export async function claimClusterDirectory(
     );
   }
   for (const id of new Set([...ids, ...(previousIds ?? [])])) rmSync(join(directory, `${id}.log`), { force: true });
-  writeFileSync(layoutFile, `${JSON.stringify({ nodes: ids })}\n`);
+  writeClusterFile(directory, layout);
   return lock;
 }

@@ -1,0 +1,47 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The default of `lockstep cluster --data`. */
+export const defaultClusterDirectory = '.lockstep/cluster';
+
+const fileName = 'cluster.json';
+
+/** A node of a local cluster, with its admin port as `host:port`. */
+export interface LocalNode {
+  readonly id: string;
+  readonly admin: string;
+}
+
+/** Records the nodes that this process runs in the directory. */
+export function writeClusterFile(directory: string, nodes: readonly LocalNode[]): void {
+  const content = { nodes: nodes.map(({ id }) => id), admin: nodes.map(({ admin }) => admin), pid: process.pid };
+  writeFileSync(join(directory, fileName), `${JSON.stringify(content)}\n`);
+}
+
+function readClusterFile(directory: string): Readonly<Partial<Record<'nodes' | 'admin' | 'pid', unknown>>> {
+  const path = join(directory, fileName);
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as object) : {};
+}
+
+/** Returns the nodes whose data the directory holds; null if it has no cluster. */
+export function readNodeIds(directory: string): readonly string[] | null {
+  const { nodes } = readClusterFile(directory);
+  return Array.isArray(nodes) ? nodes.map(String) : null;
+}
+
+/**
+ * Returns the nodes of the cluster that runs in the directory, if one of them has this admin port. Commands send their
+ * login to these nodes, so only addresses on this machine count.
+ */
+export function findRunningNodes(directory: string, admin: string): readonly LocalNode[] {
+  try {
+    const { nodes, admin: ports, pid } = readClusterFile(directory);
+    if (!Array.isArray(nodes) || !Array.isArray(ports) || !ports.includes(admin) || typeof pid !== 'number') return [];
+    // Throws if the process has ended.
+    process.kill(pid, 0);
+    const found = nodes.map((id, i) => ({ id: String(id), admin: String(ports[i]) }));
+    return found.filter((node) => /^127\.0\.0\.1:\d+$/.test(node.admin));
+  } catch {
+    return [];
+  }
+}
