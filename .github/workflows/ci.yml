@@ -30,7 +30,7 @@ jobs:
           # Tests of upgrades build the released versions.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.part == 'federation'
+      - if: matrix.part == 'federation' || matrix.part == 'cluster'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -1,4 +1,13 @@
-# Three nodes. They need the secret `lockstep`: see docs/start/containers.md.
+# Generated from deploy/helm/lockstep by `pnpm run manifests`. See docs/start/containers.md.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: lockstep
+  labels: { app.kubernetes.io/name: lockstep }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app.kubernetes.io/name: lockstep } }
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -6,10 +15,6 @@ metadata:
   labels: { app.kubernetes.io/name: lockstep }
 data:
   lockstep.yaml: |
-    data: /var/lib/lockstep
-    listeners:
-      - stomp: 0.0.0.0:61613
-      - ws: 0.0.0.0:61614
     admin: 0.0.0.0:8161
     cluster:
       listen: 0.0.0.0:61619
@@ -17,6 +22,10 @@ data:
         lockstep-0: lockstep-0.lockstep-nodes:61619
         lockstep-1: lockstep-1.lockstep-nodes:61619
         lockstep-2: lockstep-2.lockstep-nodes:61619
+    data: /var/lib/lockstep
+    listeners:
+    - stomp: 0.0.0.0:61613
+    - ws: 0.0.0.0:61614
 ---
 # For clients: any node that is ready.
 apiVersion: v1
@@ -46,15 +55,6 @@ spec:
     - { name: stomp, port: 61613, targetPort: stomp }
     - { name: peers, port: 61619, targetPort: peers }
     - { name: admin, port: 8161, targetPort: admin }
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: lockstep
-  labels: { app.kubernetes.io/name: lockstep }
-spec:
-  maxUnavailable: 1
-  selector: { matchLabels: { app.kubernetes.io/name: lockstep } }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -102,10 +102,21 @@ spec:
           # The node serves clients until the service sends no new ones.
           lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
           livenessProbe:
-            { httpGet: { path: /healthz, port: admin }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+            httpGet: { path: /healthz, port: admin }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
-            { httpGet: { path: /readyz, port: admin }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2 }
-          resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -117,4 +128,6 @@ spec:
         - { name: config, configMap: { name: lockstep } }
   volumeClaimTemplates:
     - metadata: { name: data }
-      spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: 10Gi } }

@@ -1,9 +1,11 @@
+# Generated from deploy/helm/lockstep by `pnpm run manifests`. See docs/start/containers.md.
 # For the Prometheus Operator. The secret `lockstep-prometheus` has the name and password of any user of the broker.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: lockstep
-  labels: { app.kubernetes.io/name: lockstep }
+  labels:
+    app.kubernetes.io/name: lockstep
 spec:
   selector: { matchLabels: { app.kubernetes.io/name: lockstep, app.kubernetes.io/component: nodes } }
   endpoints:

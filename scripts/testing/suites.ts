@@ -114,7 +114,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   // Chromium takes both cores at times. So its files take turns, and begin early.
   processSuite('browser', ['test/build/browser'], { needs: ['console'], jobsMax: 1, slowest: ['test/build/browser'] }),
   processSuite('cluster', ['test/build/cluster'], {
-    files: ['test/build/deploy/rolling-update.test.js'],
+    files: ['test/build/deploy/rolling-update.test.js', 'test/build/deploy/chart.test.js'],
     slowest: named('cluster', 'alarms', 'bad-input', 'member-alarms', 'members', 'settings', 'surviving-clients'),
   }),
   // One to two minutes of CPU time, a third of it npm's build from git.

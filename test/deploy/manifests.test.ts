@@ -1,57 +1,20 @@
 /** Compares the files in `deploy` with the schemas of Kubernetes, the Prometheus Operator and Compose. */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor';
 import { Ajv } from 'ajv';
-import { StatefulSet } from 'kubernetes-models/apps/v1';
-import { PodDisruptionBudget } from 'kubernetes-models/policy/v1';
-import { ConfigMap, Service } from 'kubernetes-models/v1';
+import { Service } from 'kubernetes-models/v1';
 import t from 'tap';
 import { parse } from 'yaml';
 
+import { compileAsTypes, validate as validateObject } from './kubernetes-schemas.ts';
 import { readManifests, readPodSettings, root } from './manifests.ts';
-import type { Manifest } from './manifests.ts';
-
-const core = 'kubernetes-models/v1';
-const models = {
-  ConfigMap: { Model: ConfigMap, source: core },
-  Service: { Model: Service, source: core },
-  PodDisruptionBudget: { Model: PodDisruptionBudget, source: 'kubernetes-models/policy/v1' },
-  StatefulSet: { Model: StatefulSet, source: 'kubernetes-models/apps/v1' },
-  ServiceMonitor: {
-    Model: ServiceMonitor,
-    source: '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor',
-  },
-} as const;
 
 const manifests = [...readManifests('lockstep.yaml'), ...readManifests('service-monitor.yaml')];
 
-/** The schemas allow unknown fields, which Kubernetes refuses. The compiler finds them. */
-function compileAsTypes(objects: readonly Manifest[]): string {
-  const folder = mkdtempSync(join(root, 'test/build/manifests-'));
-  t.teardown(() => rmSync(folder, { recursive: true, force: true }));
-  const lines = objects.map((object, i) => {
-    const { source } = models[object.kind as keyof typeof models];
-    return `export const object${i}: import('${source}').I${object.kind} = ${JSON.stringify(object)};`;
-  });
-  writeFileSync(join(folder, 'manifests.ts'), lines.join('\n'));
-  const options = ['--ignoreConfig', '--noEmit', '--strict', '--skipLibCheck', '--types', '', '--module', 'nodenext'];
-  try {
-    execFileSync(join(root, 'node_modules/.bin/tsc'), [...options, join(folder, 'manifests.ts')], { stdio: 'pipe' });
-    return '';
-  } catch (error) {
-    return String((error as { readonly stdout: Buffer }).stdout);
-  }
-}
-
 t.test('Kubernetes accepts the manifests', async (t) => {
   t.equal(manifests.length, 6);
-  for (const manifest of manifests) {
-    const { Model } = models[manifest.kind as keyof typeof models];
-    t.doesNotThrow(() => new Model(manifest as never).validate(), manifest.kind);
-  }
+  for (const manifest of manifests) t.doesNotThrow(() => validateObject(manifest), manifest.kind);
   t.equal(compileAsTypes(manifests), '');
   const misspelt = { ...manifests[0]!, dada: {} };
   t.match(compileAsTypes([misspelt]), /dada.* does not exist/);

@@ -14,7 +14,10 @@ export interface Manifest {
 
 /** Reads the objects of a file in `deploy/kubernetes`. */
 export function readManifests(name: string): readonly Manifest[] {
-  const text = readFileSync(join(root, 'deploy/kubernetes', name), 'utf8');
+  return parseManifests(readFileSync(join(root, 'deploy/kubernetes', name), 'utf8'));
+}
+
+export function parseManifests(text: string): readonly Manifest[] {
   return parseAllDocuments(text).map((document) => document.toJS() as Manifest);
 }
 

@@ -1,0 +1,61 @@
+{{/* Selects the nodes of this release. Kubernetes cannot change the selector of a StatefulSet. */}}
+{{- define "lockstep.label" -}}
+app.kubernetes.io/name: {{ .Release.Name }}
+{{- end }}
+
+{{- define "lockstep.secret" -}}
+{{ .Values.secretName | default .Release.Name }}
+{{- end }}
+
+{{- define "lockstep.tlsSecret" -}}
+{{ .Values.tls.secretName | default (printf "%s-tls" .Release.Name) }}
+{{- end }}
+
+{{- define "lockstep.podSecurity" -}}
+automountServiceAccountToken: false
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $.Values $key }}
+{{ $key }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "lockstep.containerSecurity" -}}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/* The configuration file of the nodes. */}}
+{{- define "lockstep.config" -}}
+{{- $name := .Release.Name }}
+{{- $tls := .Values.tls }}
+{{- $members := dict }}
+{{- range $i := until (int .Values.replicas) }}
+{{- $_ := set $members (printf "%s-%d" $name $i) (printf "%s-%d.%s-nodes:61619" $name $i $name) }}
+{{- end }}
+{{- $stomp := dict (ternary "stomps" "stomp" $tls.enabled) "0.0.0.0:61613" }}
+{{- $ws := dict (ternary "wss" "ws" $tls.enabled) "0.0.0.0:61614" }}
+{{- with .Values.advertise.stomp }}{{ $_ := set $stomp "advertise" . }}{{ end }}
+{{- with .Values.advertise.ws }}{{ $_ := set $ws "advertise" . }}{{ end }}
+{{- $cluster := dict "listen" "0.0.0.0:61619" "members" $members }}
+{{- $config := dict "data" "/var/lib/lockstep" "listeners" (list $stomp $ws) "admin" "0.0.0.0:8161" "cluster" $cluster }}
+{{- if or $tls.enabled (hasKey .Values.config "admin") }}
+{{- $_ := set $config "admin" (dict "listen" "0.0.0.0:8161" "tls" $tls.enabled) }}
+{{- end }}
+{{- if $tls.enabled }}
+{{- $cert := printf "/etc/lockstep-tls/%s" $tls.certKey }}
+{{- $key := printf "/etc/lockstep-tls/%s" $tls.keyKey }}
+{{- $_ := set $config "tls" (dict "cert" $cert "key" $key) }}
+{{- $_ := set $cluster "tls" (dict "cert" $cert "key" $key "ca" (printf "/etc/lockstep-tls/%s" $tls.caKey)) }}
+{{- end }}
+{{- toYaml (mergeOverwrite $config (deepCopy .Values.config)) }}
+{{- end }}

@@ -1,0 +1,77 @@
+{{- $scheme := ternary ", scheme: HTTPS" "" .Values.tls.enabled -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .Release.Name }}
+  labels: { {{ include "lockstep.label" . }} }
+spec:
+  replicas: {{ int .Values.replicas }}
+  serviceName: {{ .Release.Name }}-nodes
+  # The first node becomes ready only when a second one runs. Updates still replace one node at a time.
+  podManagementPolicy: Parallel
+  updateStrategy: { type: RollingUpdate }
+  selector: { matchLabels: { {{ include "lockstep.label" . }} } }
+  template:
+    metadata:
+      labels: { {{ include "lockstep.label" . }} }
+      {{- if .Values.restartOnChange }}
+      annotations: { checksum/config: {{ include "lockstep.config" . | sha256sum | quote }} }
+      {{- end }}
+    spec:
+      # preStop, and up to 10 seconds to transfer mastership and to stop.
+      terminationGracePeriodSeconds: 30
+      {{- include "lockstep.podSecurity" . | nindent 6 }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { {{ include "lockstep.label" . }} } }
+      containers:
+        - name: lockstep
+          image: {{ .Values.image }}
+          env:
+            - { name: LOCKSTEP_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: LOCKSTEP_USERS, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: users } } }
+            - { name: LOCKSTEP_SECRET, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: secret } } }
+            {{- range .Values.env }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - { name: stomp, containerPort: 61613 }
+            - { name: ws, containerPort: 61614 }
+            - { name: peers, containerPort: 61619 }
+            - { name: admin, containerPort: 8161 }
+          # The node serves clients until the service sends no new ones.
+          lifecycle: { preStop: { exec: { command: [sleep, '5'] } } }
+          livenessProbe:
+            httpGet: { path: /healthz, port: admin{{ $scheme }} }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin{{ $scheme }} }
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          {{- include "lockstep.containerSecurity" . | nindent 10 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/lockstep }
+            - { name: config, mountPath: /etc/lockstep }
+            {{- if .Values.tls.enabled }}
+            - { name: tls, mountPath: /etc/lockstep-tls }
+            {{- end }}
+      volumes:
+        - { name: config, configMap: { name: {{ .Release.Name }} } }
+        {{- if .Values.tls.enabled }}
+        - { name: tls, secret: { secretName: {{ include "lockstep.tlsSecret" . }} } }
+        {{- end }}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ .Values.storage.size }} } }
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}

@@ -1,0 +1,66 @@
+# See docs/start/containers.md. The objects have the name of the release, and so do the secrets unless they are named here.
+
+# There is no published image: build one, and push it to a registry that your cluster can reach.
+image: lockstep
+imagePullSecrets: []
+
+# The founding members. Later, also add or remove each node with `lockstep members`.
+replicas: 3
+
+# An existing secret with the keys `users` (as in LOCKSTEP_USERS) and `secret` (which the members share).
+secretName: ''
+
+# Kubernetes cannot change these after the installation.
+storage:
+  size: 10Gi
+  # Empty: the cluster's default.
+  className: ''
+
+# TLS for clients, the admin port and the members.
+tls:
+  enabled: false
+  # An existing secret with a certificate for all nodes. Default: RELEASE-tls.
+  secretName: ''
+  # Its keys. A secret of cert-manager has tls.crt and tls.key.
+  certKey: node.crt
+  keyKey: node.key
+  caKey: ca.crt
+
+# The addresses that clients get for fail-over, as HOST:PORT. Empty: each node's name in this namespace.
+advertise:
+  stomp: ''
+  ws: ''
+
+# Further keys of the nodes' configuration, such as `limits` or `cluster.lease`.
+config: {}
+# Whether a change of the configuration replaces the nodes, one at a time.
+restartOnChange: true
+# Further variables of the nodes, such as LOCKSTEP_SECRETS_NAME.
+env: []
+
+# The broker's settings: users, permissions, destinations, links and so on. If there are any, a job applies them after each
+# installation and upgrade, and so replaces the changes that were made in another way.
+settings: {}
+settingsJob:
+  # An existing secret with the keys `login` and `passcode` of an administrator. Default: that of `secretName`.
+  secretName: ''
+
+resources:
+  requests: { cpu: 500m, memory: 1Gi }
+  limits: { memory: 1Gi }
+nodeSelector: {}
+tolerations: []
+
+service:
+  type: ClusterIP
+
+podDisruptionBudget:
+  enabled: true
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  # An existing secret with the keys `username` and `password` of any user. Default: RELEASE-prometheus.
+  secretName: ''
+  # For an Operator that selects its objects by a label.
+  labels: {}

@@ -1,0 +1,124 @@
+/** Renders the Helm chart, and runs its pods as processes on hosts of their own. No cluster is involved. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import type { IStatefulSet } from 'kubernetes-models/apps/v1';
+import type { IJob } from 'kubernetes-models/batch/v1';
+import type { IConfigMap, ISecret } from 'kubernetes-models/v1';
+import t from 'tap';
+import type { Test } from 'tap';
+
+import { Authority } from '../harness/certificates.ts';
+import { PrivateHosts } from '../harness/private-hosts.ts';
+import { until } from '../harness/until.ts';
+import { lintChart, plainManifests, renderChart } from './helm.ts';
+import { ImitatedPod } from './imitated-pod.ts';
+import type { Ended, Stores } from './imitated-pod.ts';
+import { compileAsTypes, validate } from './kubernetes-schemas.ts';
+import { parseManifests, root } from './manifests.ts';
+
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
+
+const settings = {
+  permissions: [{ match: '>', read: ['ops', 'apps'], write: ['ops'], admin: ['ops'] }],
+  destinations: [{ match: '/queue/orders', maxMessages: 1_000_000 }],
+};
+const everything = {
+  image: 'registry.example/lockstep:1',
+  imagePullSecrets: [{ name: 'registry' }],
+  replicas: 5,
+  storage: { size: '50Gi', className: 'fast' },
+  tls: { enabled: true },
+  advertise: { stomp: 'shop.example:61613' },
+  env: [{ name: 'LOCKSTEP_SECRETS_LYON', value: 'x' }],
+  settings,
+  nodeSelector: { disk: 'ssd' },
+  tolerations: [{ key: 'brokers', operator: 'Exists' }],
+  service: { type: 'LoadBalancer' },
+  serviceMonitor: { enabled: true, labels: { release: 'monitoring' } },
+};
+
+t.test('the plain manifests are those of the chart: run `pnpm run manifests`', async (t) => {
+  for (const [name, text] of Object.entries(plainManifests()))
+    t.equal(readFileSync(join(root, 'deploy/kubernetes', name), 'utf8'), text, name);
+});
+
+t.test('Helm and the schemas of Kubernetes accept the chart with all its options', async (t) => {
+  for (const values of [{}, everything]) t.match(lintChart(values), '0 chart(s) failed');
+  const manifests = parseManifests(renderChart('shop', everything));
+  t.same(manifests.map(({ kind }) => kind).toSorted(), [
+    'ConfigMap',
+    'Job',
+    'PodDisruptionBudget',
+    'Secret',
+    'Service',
+    'Service',
+    'ServiceMonitor',
+    'StatefulSet',
+  ]);
+  for (const manifest of manifests) t.doesNotThrow(() => validate(manifest), manifest.kind);
+  t.equal(compileAsTypes(manifests), '');
+  t.match(
+    manifests.find(({ kind }) => kind === 'StatefulSet'),
+    { spec: { replicas: 5, volumeClaimTemplates: [{ spec: { storageClassName: 'fast' } }] } },
+  );
+  t.throws(() => renderChart('shop', { replica: 3 }), /replica/, 'a misspelt value is refused');
+});
+
+const nodes = ['shop-0', 'shop-1', 'shop-2'];
+const nodeHosts = nodes.map((node) => `${node}.shop-nodes`);
+
+/** Returns the secrets that the guide creates. */
+async function createSecrets(directory: string): Promise<Stores> {
+  const files = await (await Authority.create('shop')).certify(directory, 'shop', 'shop', ...nodes, ...nodeHosts);
+  const [cert, key, ca] = [files.cert, files.key, files.ca].map((file) => readFileSync(file, 'utf8'));
+  return {
+    'Secret/shop': { users: 'ann:one:ops bob:two:apps', secret: 'x'.repeat(32), login: 'ann', passcode: 'one' },
+    'Secret/shop-tls': { 'node.crt': cert!, 'node.key': key!, 'ca.crt': ca! },
+  };
+}
+
+async function install(t: Test, hasTls: boolean): Promise<void> {
+  const values = { tls: { enabled: hasTls }, settings, config: { cluster: { electionMs: '3s' } } };
+  const manifests = parseManifests(renderChart('shop', values));
+  const find = <T>(kind: string): T => manifests.find((manifest) => manifest.kind === kind) as T;
+  // The service leads to the first node.
+  const names = nodeHosts.with(0, `${nodeHosts[0]} shop`);
+  const hosts = await PrivateHosts.make([...names, 'job'], t.testdir({}));
+  t.teardown(() => hosts.remove());
+  const stores = {
+    ...(await createSecrets(hosts.shared)),
+    'ConfigMap/shop': find<IConfigMap>('ConfigMap').data!,
+    'Secret/shop-settings': find<ISecret>('Secret').stringData!,
+  };
+  const ended: Ended[] = [];
+  for (const [i, node] of nodes.entries()) {
+    const running = new ImitatedPod(hosts, names[i]!).run(
+      node,
+      find<IStatefulSet>('StatefulSet').spec!.template.spec!,
+      stores,
+    );
+    void running.then((how) => ended.push(how));
+  }
+  const job = new ImitatedPod(hosts, 'job');
+  await until('the job to succeed', async () => {
+    if (ended.length > 0) throw new Error(`a node has ended: ${ended[0]!.output}`);
+    const { code, output } = await job.run('job', find<IJob>('Job').spec!.template.spec!, stores);
+    if (code !== 0) t.comment(output);
+    return code === 0;
+  });
+
+  const trust = hasTls ? ['--ca', '/etc/lockstep-tls/ca.crt'] : [];
+  const uriOf = (i: number): string => `failover:(${hasTls ? 'ssl' : 'tcp'}://${nodeHosts[i]}:61613)`;
+  t.match(await job.exec('ann', 'one', 'send', uriOf(1), '/queue/orders', 'hello', ...trust), { code: 0 });
+  t.same(await job.exec('bob', 'two', 'receive', uriOf(2), '/queue/orders', ...trust), { code: 0, output: 'hello\n' });
+  const refused = await job.exec('bob', 'two', 'send', uriOf(0), '/queue/orders', 'no', ...trust);
+  t.match(refused, { code: 1, output: /the broker refused/ }, 'the permissions of the settings apply');
+}
+
+t.test('three nodes with users run from the rendered objects, and the job applies the settings', (t) =>
+  install(t, false),
+);
+
+t.test('the same with TLS on all ports', (t) => install(t, true));
