@@ -15,6 +15,8 @@ const config: UserConfig = defineConfig({
   plugins: [renderManual(root)],
   build: {
     rolldownOptions: {
+      // Rendering the manual takes most of the time.
+      checks: { bundlerTimings: false },
       input: { index: join(import.meta.dirname, 'index.html'), manual: join(import.meta.dirname, 'src/manual.ts') },
     },
     outDir: join(root, 'build/console'),

@@ -5,8 +5,12 @@ import { Marked } from 'marked';
 import { gfmHeadingId } from 'marked-gfm-heading-id';
 import type { Plugin } from 'vite';
 
+import { chaptersOf, sectionsOf } from './manual-index.ts';
+
 /** Files outside `docs/` come along if a page links to them. Links to other files, such as tests, become text. */
 const shipped = /^(?:docs\/|deploy\/|examples\/|[A-Z]+\.md$|LICENSE$)/;
+
+const searchFile = 'docs/search.json';
 
 /**
  * Renders `docs/` to pages with the look of the console. A page keeps the path of its source, such as
@@ -25,6 +29,8 @@ export function renderManual(root: string): Plugin {
       const files = new Set(
         pages.filter((name) => name.endsWith('.md')).map((name) => `docs/${name.replaceAll('\\', '/')}`),
       );
+      const chapters = readChapters(root);
+      const sections: object[] = [];
       for (const path of files) {
         const content = readFileSync(join(root, path));
         const linkTo = (target: string): string => posix.relative(posix.dirname(addressOf(path)), target);
@@ -36,11 +42,13 @@ export function renderManual(root: string): Plugin {
           files.add(file);
           return linkTo(addressOf(file)) + (anchor === undefined ? '' : `#${anchor}`);
         };
-        const source = path.endsWith('.md')
-          ? renderPage(content.toString(), resolve, { style, script, linkTo })
-          : content;
+        const html = path.endsWith('.md') ? renderContent(content.toString(), resolve) : null;
+        if (html !== null && path.startsWith('docs/')) sections.push(...sectionsOf(path.slice('docs/'.length), html));
+        const contents = renderContents(chapters, path, linkTo);
+        const source = html === null ? content : renderPage(html, contents, { style, script, linkTo });
         this.emitFile({ type: 'asset', fileName: addressOf(path), source });
       }
+      this.emitFile({ type: 'asset', fileName: searchFile, source: JSON.stringify(sections) });
     },
   };
 }
@@ -66,7 +74,36 @@ interface Frame {
   readonly linkTo: (path: string) => string;
 }
 
-function renderPage(markdown: string, resolve: (href: string) => string | null, frame: Frame): string {
+interface TitledChapter {
+  readonly title: string;
+  /** Titles are HTML. */
+  readonly pages: readonly { readonly path: string; readonly title: string }[];
+}
+
+function readChapters(root: string): readonly TitledChapter[] {
+  const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+  const titleOf = (path: string): string =>
+    new Marked().parseInline(/^# ([^:\n]*)/m.exec(read(path))?.[1] ?? path, { async: false });
+  return chaptersOf(read('docs/README.md')).map(({ title, pages }) => ({
+    title,
+    pages: pages.map((path) => ({ path, title: titleOf(path) })),
+  }));
+}
+
+/** Only the chapter of the current page is open. */
+function renderContents(chapters: readonly TitledChapter[], current: string, linkTo: Frame['linkTo']): string {
+  const rendered = chapters.map(({ title, pages }) => {
+    const links = pages.map(
+      (page) =>
+        `<a href="${linkTo(page.path)}"${page.path === current ? ' aria-current="page"' : ''}>${page.title}</a>`,
+    );
+    const isOpen = pages.some(({ path }) => path === current);
+    return `<details${isOpen ? ' open' : ''}><summary>${title}</summary>${links.join('')}</details>`;
+  });
+  return rendered.join('\n');
+}
+
+function renderContent(markdown: string, resolve: (href: string) => string | null): string {
   const marked = new Marked(gfmHeadingId(), {
     walkTokens(token) {
       if (token.type !== 'link' && token.type !== 'image') return;
@@ -74,10 +111,11 @@ function renderPage(markdown: string, resolve: (href: string) => string | null, 
       Object.assign(token, href === null ? { type: 'text' } : { href });
     },
   });
-  const content = marked
-    .parse(markdown, { async: false })
-    // What scrolls sideways must be reachable with the keyboard.
-    .replaceAll(/<(pre|table)>/g, '<$1 tabindex="0">');
+  // What scrolls sideways must be reachable with the keyboard.
+  return marked.parse(markdown, { async: false }).replaceAll(/<(pre|table)>/g, '<$1 tabindex="0">');
+}
+
+function renderPage(content: string, contents: string, frame: Frame): string {
   const title = /<h1[^>]*>(.*?)<\/h1>/.exec(content)?.[1]?.replaceAll(/<[^>]*>/g, '') ?? 'Manual';
   const { style, script, linkTo } = frame;
   return `<!doctype html>
@@ -91,9 +129,17 @@ function renderPage(markdown: string, resolve: (href: string) => string | null, 
 <script type="module" src="${linkTo(script)}"></script>
 </head>
 <body class="manual">
-<header><b>Lockstep</b> <a href="${linkTo('docs/README.md')}">Manual</a> <a href="${linkTo('.')}/">Console</a></header>
+<header><b>Lockstep</b> <a href="${linkTo('docs/README.md')}">Manual</a> <a href="${linkTo('.')}/">Console</a>
+<button type="button" aria-expanded="false">Contents</button>
+<input type="search" aria-label="Search the manual" placeholder="Search the manual" data-index="${linkTo(searchFile)}"></header>
+<nav class="contents" aria-label="Contents">
+${contents}
+</nav>
 <main>
-${content}</main>
+<section class="results" aria-label="Search results" hidden></section>
+<article>
+${content}</article>
+</main>
 </body>
 </html>
 `;

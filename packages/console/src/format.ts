@@ -37,6 +37,14 @@ export function changeText(perSecond: number): string {
   return perSecond > 0 ? `+${text}` : `−${text}`;
 }
 
+/** `12 s`, `5 min`, `3 h`, `2 d`. */
+export function durationText(ms: number): string {
+  const seconds = Math.floor(ms / 1000);
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${numberText(Math.floor(seconds / 86_400))} d`;
+}
+
 /** By this machine's clock and zone: `2026-12-18 17:05:30`. */
 export function timeText(ms: number): string {
   const at = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);

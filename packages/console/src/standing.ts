@@ -5,6 +5,7 @@ import type { Alarm, NodeStatus } from '@lockstep/admin/types';
 
 import { subscribeToEvents } from './api/events.ts';
 import { PolledResource } from './api/polled-resource.ts';
+import { learnConsoleUrls } from './other-consoles.ts';
 
 /** A node answers about itself at once, unless it hangs or the network is down. */
 const statusMsMax = 5000;
@@ -53,8 +54,10 @@ function startOf(kind: ConnectionProblem['kind']): number {
 export function watchBroker(): void {
   statusFeed.watch();
   alarmsFeed.watch();
+  void learnConsoleUrls();
   subscribeToEvents(() => {
     for (const feed of [statusFeed, alarmsFeed]) void feed.refresh();
+    void learnConsoleUrls();
   });
   effect(() => {
     const kind = kindNow();

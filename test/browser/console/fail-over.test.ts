@@ -29,6 +29,19 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
   await roleOf(next.id, 'master');
   await roleOf(master.id, 'unreachable');
 
+  // The restarted node has seen neither the first master nor the election.
+  cluster.revive(master);
+  await cluster.settled();
+  const restarted = await OpenConsole.at(browser, master);
+  await restarted.go('nodes');
+  const masters = restarted.page.getByRole('table', { name: 'Masters' });
+  await masters
+    .getByRole('row', { name: new RegExp(`^${master.id} \\S+ \\S+ \\d`) })
+    .first()
+    .waitFor();
+  await restarted.close();
+  await cluster.kill(master);
+
   await cluster.kill(third);
   await banner.getByText(`Node ${own.id} has had no connection to a master since`).waitFor();
   t.match(await banner.innerText(), /Nothing can be changed/);
@@ -40,6 +53,8 @@ t.test('the console shows a fail-over, a missing master and an unreachable node,
 
   await cluster.kill(own);
   await banner.getByText('This node has not answered since').waitFor();
+  const link = banner.getByRole('link', { name: `node ${third.id}` });
+  t.equal(await link.getAttribute('href'), `http://127.0.0.1:${third.adminPort}/#/`);
   cluster.revive(own);
   await banner.locator('p').waitFor({ state: 'detached' });
   t.same(

@@ -4,13 +4,14 @@ import type { ConnectionView } from '@lockstep/admin/types';
 
 import { ask } from '../api/ask.ts';
 import { useResource } from '../api/polled-resource.ts';
-import { bytesText, countText } from '../format.ts';
+import { bytesText, countText, durationText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { openDialog } from '../parts/dialog.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { clientColumn, rateColumn } from './client-columns.tsx';
 
 function close({ id, client, unsettled }: ConnectionView): void {
   const held =
@@ -29,14 +30,55 @@ function close({ id, client, unsettled }: ConnectionView): void {
   });
 }
 
+function transportText({ transport, tls }: ConnectionView): string | null {
+  if (transport === undefined) return null;
+  if (transport === 'websocket') return tls === true ? 'WSS' : 'WS';
+  return tls === true ? 'TLS' : 'TCP';
+}
+
+function isShown({ id, client, user, node, sendsTo = [] }: ConnectionView): boolean {
+  return isFound(id, client, user, node, ...sendsTo.map(({ destination }) => destination));
+}
+
 const columns: readonly Column<ConnectionView>[] = [
-  { key: 'client', title: 'Client', isWide: true, value: ({ client }) => client, cell: ({ client }) => client },
+  clientColumn,
   { key: 'id', title: 'Connection', isWide: true, isMinor: true, value: ({ id }) => id, cell: ({ id }) => id },
-  { key: 'user', title: 'User', isMinor: true, value: ({ user }) => user, cell: ({ user }) => user ?? '–' },
-  { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
+  {
+    key: 'user',
+    title: 'User',
+    isWide: true,
+    isMinor: true,
+    value: ({ user }) => user,
+    cell: ({ user }) => user ?? '–',
+  },
+  { key: 'node', title: 'Node', isMinor: true, value: ({ node }) => node, cell: ({ node }) => node },
+  {
+    key: 'transport',
+    title: 'Transport',
+    isMinor: true,
+    value: transportText,
+    cell: (one) => transportText(one) ?? '–',
+  },
+  {
+    key: 'stomp',
+    title: 'STOMP',
+    isMinor: true,
+    value: ({ stompVersion }) => stompVersion ?? null,
+    cell: ({ stompVersion }) => stompVersion ?? '–',
+  },
+  {
+    key: 'age',
+    title: 'Age',
+    isNumber: true,
+    isMinor: true,
+    value: ({ ageMs }) => ageMs ?? null,
+    cell: ({ ageMs }) => (ageMs === undefined ? '–' : durationText(ageMs)),
+  },
+  rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
+  rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
   {
     key: 'subscriptions',
-    title: 'Subscriptions',
+    title: 'Subs',
     isNumber: true,
     isMinor: true,
     value: ({ subscriptions }) => subscriptions,
@@ -44,8 +86,9 @@ const columns: readonly Column<ConnectionView>[] = [
   },
   {
     key: 'unsettled',
-    title: 'Unacknowledged',
+    title: 'Unacked',
     isNumber: true,
+    isMinor: true,
     value: ({ unsettled }) => unsettled,
     cell: ({ unsettled }) => <Count value={unsettled} />,
   },
@@ -83,14 +126,16 @@ export function Connections(): JSX.Element {
       </div>
       <Loaded resource={resource} what="the connections">
         {(connections) => (
-          <Table
-            label="Connections"
-            columns={columns}
-            items={connections.filter(({ id, client, user, node }) => isFound(id, client, user, node))}
-            idOf={({ id }) => id}
-            sort={{ key: 'client', isDescending: false }}
-            none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}
-          />
+          <div class="dense">
+            <Table
+              label="Connections"
+              columns={columns}
+              items={connections.filter(isShown)}
+              idOf={({ id }) => id}
+              sort={{ key: 'client', isDescending: false }}
+              none={connections.length > 0 ? 'No client matches.' : 'No clients are connected.'}
+            />
+          </div>
         )}
       </Loaded>
     </>

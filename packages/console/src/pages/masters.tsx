@@ -20,18 +20,18 @@ const columns: readonly Column<MasterTerm>[] = [
   { key: 'why', title: 'Why it ended', isWide: true, cell: ({ why }) => why ?? '–' },
 ];
 
-/** Shows the masters and the reasons for changes, as seen by the node that served this page since its start. */
-export function Masters({ now }: { readonly now: NodeStatus }): JSX.Element {
+/** Shows the masters and the reasons for changes, as far as the running nodes have seen them. */
+export function Masters({ masters }: Pick<NodeStatus, 'masters'>): JSX.Element {
   return (
     <section class="lines">
       <h2>Masters</h2>
       <Table
         label="Masters"
         columns={columns}
-        items={now.masters}
+        items={masters}
         idOf={({ term }) => String(term)}
         sort={{ key: '', isDescending: false }}
-        none={`Node ${now.node} has not seen a master since it started.`}
+        none="No running node has seen a master."
       />
     </section>
   );

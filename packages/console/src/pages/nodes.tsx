@@ -2,10 +2,9 @@ import type { JSX } from 'preact';
 
 import type { MembersAnswer, NodeStatus, MemberWithRole } from '@lockstep/admin/types';
 
-import { figuresOf } from '../api/events.ts';
 import { useResource } from '../api/polled-resource.ts';
 import { administers } from '../console-session.ts';
-import { bytesText, numberText } from '../format.ts';
+import { numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import { Facts } from '../parts/facts.tsx';
 import { Loaded } from '../parts/loaded.tsx';
@@ -14,6 +13,7 @@ import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { statusFeed } from '../standing.ts';
 import { openAddNode, confirmPromote, confirmRemoveNode, confirmTransfer } from './node-actions.tsx';
+import { NodeResources } from './node-resources.tsx';
 import { Masters } from './masters.tsx';
 import { Role } from './nodes-at-a-glance.tsx';
 
@@ -28,22 +28,6 @@ const columns: readonly Column<MemberWithRole>[] = [
     isMinor: true,
     cell: ({ matchIndex }) => <Count value={matchIndex} />,
   },
-  {
-    key: 'data',
-    title: 'Data',
-    isNumber: true,
-    isMinor: true,
-    value: ({ id }) => diskOf(id)?.ownBytes ?? null,
-    cell: ({ id }) => <Count value={diskOf(id)?.ownBytes ?? null} text={bytesText(diskOf(id)?.ownBytes ?? 0)} />,
-  },
-  {
-    key: 'free',
-    title: 'Free on disk',
-    isNumber: true,
-    isMinor: true,
-    value: ({ id }) => diskOf(id)?.freeBytes ?? null,
-    cell: ({ id }) => <FreeRoom node={id} />,
-  },
   { key: 'lag', title: 'Behind', isNumber: true, cell: ({ lagEntries }) => <Count value={lagEntries} /> },
   {
     key: 'actions',
@@ -53,21 +37,6 @@ const columns: readonly Column<MemberWithRole>[] = [
     cell: (member) => <MemberActions member={member} />,
   },
 ];
-
-/** Null: unknown. */
-function diskOf(node: string): NodeStatus['disk'] {
-  return figuresOf(node)?.disk ?? null;
-}
-
-function FreeRoom({ node }: { readonly node: string }): JSX.Element {
-  const disk = diskOf(node);
-  if (disk === null) return <Count value={null} />;
-  return (
-    <>
-      {bytesText(disk.freeBytes)} <small>of {bytesText(disk.totalBytes)}</small>
-    </>
-  );
-}
 
 /** Shows the members of the broker, with the actions that change them. */
 export function Nodes(): JSX.Element {
@@ -111,10 +80,11 @@ export function Nodes(): JSX.Element {
       {value !== null && !value.confirmed && (
         <p class="quiet">According to node {value.by}; no master has confirmed this.</p>
       )}
+      {value !== null && resource.error === null && !resource.isLate && <NodeResources members={members} />}
       <Loaded resource={statusFeed.known.value} what="the state of this node">
         {(now) => (
           <>
-            <Masters now={now} />
+            <Masters masters={value?.masters ?? now.masters} />
             <ThisNode now={now} />
           </>
         )}

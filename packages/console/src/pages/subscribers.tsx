@@ -9,19 +9,21 @@ import { Count } from '../parts/count.tsx';
 import { Loaded } from '../parts/loaded.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
+import { clientColumn, connectionHref } from './client-columns.tsx';
 
 const columns: readonly Column<SubscriptionView>[] = [
-  { key: 'client', title: 'Client', isWide: true, value: ({ client }) => client, cell: ({ client }) => client },
+  clientColumn,
   {
     key: 'connection',
     title: 'Connection',
+    isWide: true,
     isMinor: true,
-    cell: ({ connection }) => <a href={`#/connections?search=${encodeURIComponent(connection)}`}>{connection}</a>,
+    cell: ({ connection }) => <a href={connectionHref(connection)}>{connection}</a>,
   },
   { key: 'node', title: 'Node', value: ({ node }) => node, cell: ({ node }) => node },
   {
     key: 'unsettled',
-    title: 'Unacknowledged',
+    title: 'Unacked',
     isNumber: true,
     value: ({ unsettled }) => unsettled,
     cell: ({ unsettled }) => <Count value={unsettled} />,

@@ -1,31 +1,61 @@
 import type { JSX } from 'preact';
 
+import type { Page, TopicView } from '@lockstep/admin/types';
+
+import { useResource } from '../api/polled-resource.ts';
 import { useActions } from '../console-session.ts';
+import { numberText, rateText } from '../format.ts';
 import { Explain } from '../parts/explain.tsx';
+import { Figures } from '../parts/facts.tsx';
 import { Policy } from '../parts/policy.tsx';
 import { publish } from '../parts/publish.tsx';
+import { Producers } from './producers.tsx';
 import { shortName } from './queue-cells.tsx';
 import { Subscribers } from './subscribers.tsx';
 import { MissedMessages } from './topic-drops.tsx';
 
 /** The page of a topic: its subscribers and their backlogs. */
 export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
-  const may = useActions(topic);
   return (
     <>
       <div class="head">
         <h1>{shortName(topic)}</h1>
         <span class="quiet">topic</span>
-        {!/[*>]/.test(topic) && may.includes('write') && (
-          <button type="button" class="last" onClick={() => publish(topic)}>
-            Send…
-          </button>
-        )}
+        {!/[*>]/.test(topic) && <SendButton topic={topic} />}
       </div>
       <Explain subject={topic} />
+      <TopicFigures topic={topic} />
+      <Producers destination={topic} />
       <Subscribers destination={topic} />
       <MissedMessages isShown={(name) => name === topic} />
       <Policy destination={topic} />
     </>
+  );
+}
+
+/** Not for patterns, about whose actions the node cannot be asked. */
+function SendButton({ topic }: { readonly topic: string }): JSX.Element | null {
+  if (!useActions(topic).includes('write')) return null;
+  return (
+    <button type="button" class="last" onClick={() => publish(topic)}>
+      Send…
+    </button>
+  );
+}
+
+/** Only topics with subscribers have figures. Outdated ones are not shown, and the rest of the page says why. */
+function TopicFigures({ topic }: { readonly topic: string }): JSX.Element | null {
+  const { value, error, isLate } = useResource<Page<TopicView>>(`api/v1/topics?search=${encodeURIComponent(topic)}`);
+  const found = value?.items.find(({ name }) => name === topic);
+  if (found === undefined || error !== null || isLate) return null;
+  const { inPerSecond = 0, outPerSecond = 0, consumers } = found;
+  return (
+    <Figures
+      figures={[
+        { name: 'In', value: rateText(inPerSecond), note: '/s' },
+        { name: 'Out', value: rateText(outPerSecond), note: '/s' },
+        { name: 'Subscribers', value: numberText(consumers) },
+      ]}
+    />
   );
 }

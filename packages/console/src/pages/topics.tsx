@@ -10,6 +10,7 @@ import { isFound, Search } from '../parts/search.tsx';
 import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
+import { rateColumn } from './client-columns.tsx';
 import { shortName } from './queue-cells.tsx';
 import { MissedMessages } from './topic-drops.tsx';
 
@@ -25,9 +26,12 @@ const columns: readonly Column<TopicView>[] = [
     key: 'consumers',
     title: 'Subscribers',
     isNumber: true,
+    isMinor: true,
     value: ({ consumers }) => consumers,
     cell: ({ consumers }) => <Count value={consumers} />,
   },
+  rateColumn('In/s', ({ inPerSecond }) => inPerSecond),
+  rateColumn('Out/s', ({ outPerSecond }) => outPerSecond),
   {
     key: 'waiting',
     title: 'Waiting',
@@ -47,6 +51,7 @@ const columns: readonly Column<TopicView>[] = [
     key: 'dropped',
     title: 'Dropped',
     isNumber: true,
+    isMinor: true,
     value: ({ droppedMessages: dropped }) => dropped,
     cell: ({ droppedMessages: dropped }) => <Count value={dropped} />,
   },

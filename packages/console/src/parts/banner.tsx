@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
 
-import { countText, listText, timeText } from '../format.ts';
+import { countText, timeText } from '../format.ts';
+import { consoleUrls } from '../other-consoles.ts';
+import { route } from '../route.ts';
 import { alarmsFeed, brokerStatus, connectionProblem } from '../standing.ts';
 import type { ConnectionProblem } from '../standing.ts';
 import { Sentence } from './sentence.tsx';
@@ -27,15 +29,37 @@ export function Banner(): JSX.Element {
 }
 
 function Silent({ problem: { sinceMs } }: ProblemProps): JSX.Element {
-  const others =
-    brokerStatus.value?.members.filter(({ id }) => id !== brokerStatus.value?.node).map(({ id }) => id) ?? [];
   return (
     <p>
       <strong>This node has not answered since {timeText(sinceMs).slice(11)}.</strong> The page shows old data, and
       continues automatically when the node is back.
-      {others.length > 0 &&
-        ` You can also open the console at ${others.length === 1 ? 'node' : 'nodes'} ${listText(others)}.`}
+      <OtherConsoles />
     </p>
+  );
+}
+
+/** Links to the same page at the other nodes. */
+function OtherConsoles(): JSX.Element | null {
+  const { node, members = [] } = brokerStatus.value ?? {};
+  const others = members.filter(({ id, role }) => id !== node && role !== 'witness');
+  if (others.length === 0) return null;
+  const { page, name } = route.value;
+  const place = `#/${page}${name === '' ? '' : `/${encodeURIComponent(name)}`}`;
+  return (
+    <span>
+      {' '}
+      You can also open the console at{' '}
+      {others.map(({ id }, i) => {
+        const url = consoleUrls.value.get(id);
+        return (
+          <span key={id}>
+            {i > 0 && (i === others.length - 1 ? ' or ' : ', ')}
+            {url === undefined ? `node ${id}` : <a href={url + place}>node {id}</a>}
+          </span>
+        );
+      })}
+      .
+    </span>
   );
 }
 
@@ -44,6 +68,7 @@ function Starting({ problem: { sinceMs } }: ProblemProps): JSX.Element {
     <p>
       <strong>This node has been starting since {timeText(sinceMs).slice(11)}.</strong> The more data it has, the longer
       this takes. The page continues automatically.
+      <OtherConsoles />
     </p>
   );
 }
@@ -62,6 +87,7 @@ function NoMaster({ problem: { sinceMs } }: ProblemProps): JSX.Element {
       </strong>{' '}
       {remedy !== undefined && <Sentence text={remedy} />} Nothing can be changed, and the lists show only what this
       node knows.{clients} The page continues automatically when there is a master.
+      <OtherConsoles />
     </p>
   );
 }

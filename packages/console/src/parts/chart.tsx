@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 
-import { numberText } from '../format.ts';
+import { numberText, rateText, timeText } from '../format.ts';
 import { theme } from '../theme.ts';
 import { labelPixels } from './label-width.ts';
 
@@ -24,7 +24,11 @@ function colourOf(element: HTMLElement, name: string): string {
 }
 
 /** uPlot draws on a canvas: colours are looked up, not inherited. */
-function optionsOf(host: HTMLElement, lines: ChartProps['lines']): uPlot.Options {
+function optionsOf(
+  host: HTMLElement,
+  lines: ChartProps['lines'],
+  onPoint: (index: number | null) => void,
+): uPlot.Options {
   const axis = {
     stroke: colourOf(host, '--quiet'),
     font: '11px system-ui',
@@ -36,7 +40,8 @@ function optionsOf(host: HTMLElement, lines: ChartProps['lines']): uPlot.Options
     width: host.clientWidth,
     height,
     legend: { show: false },
-    cursor: { show: false },
+    cursor: { y: false, drag: { x: false, y: false } },
+    hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
     scales: {
       x: { range: (_, min, max) => [Math.min(min, max - spanSecondsMin), max] },
       y: { range: (_, _min, max) => [0, Math.max(4, max * 1.1)] },
@@ -58,7 +63,9 @@ function optionsOf(host: HTMLElement, lines: ChartProps['lines']): uPlot.Options
   };
 }
 
-/** Lines over time. */
+const keySteps: Readonly<Record<string, number>> = { ArrowLeft: -1, ArrowRight: 1 };
+
+/** Lines over time. Shows the values under the pointer, or where the arrow keys lead. */
 export function Chart({ label, times, lines }: ChartProps): JSX.Element {
   const host = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
@@ -66,11 +73,12 @@ export function Chart({ label, times, lines }: ChartProps): JSX.Element {
   const newest = useRef(data);
   newest.current = data;
   const look = theme.value;
+  const [point, setPoint] = useState<number | null>(null);
   useEffect(() => {
     const element = host.current!;
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(optionsOf(element, lines), newest.current, element);
+      plot.current = new uPlot(optionsOf(element, lines, setPoint), newest.current, element);
     };
     draw();
     const system = matchMedia('(prefers-color-scheme: dark)');
@@ -85,7 +93,28 @@ export function Chart({ label, times, lines }: ChartProps): JSX.Element {
     };
   }, [look]);
   useEffect(() => plot.current?.setData(data));
-  return <div class="chart" ref={host} role="img" aria-label={label} />;
+  const move = ({ key }: KeyboardEvent): void => {
+    const timeMs = times[(point ?? times.length) + (keySteps[key] ?? NaN)];
+    if (timeMs !== undefined) plot.current?.setCursor({ left: plot.current.valToPos(timeMs / 1000, 'x'), top: 0 });
+  };
+  const leave = (): void => plot.current?.setCursor({ left: -10, top: -10 });
+  return (
+    <div class="chart-frame">
+      <div class="chart" ref={host} role="img" aria-label={label} tabIndex={0} onKeyDown={move} onBlur={leave} />
+      <p class="readout">{point !== null && readoutOf(point, times, lines)}</p>
+    </div>
+  );
+}
+
+/** `14:05:10 · in 12 · consumed 3`. */
+function readoutOf(point: number, times: ChartProps['times'], lines: ChartProps['lines']): string {
+  const timeMs = times[point];
+  if (timeMs === undefined) return '';
+  const figures = lines.map(({ name, values }) => {
+    const value = values[point] ?? null;
+    return `${name} ${value === null ? 'unknown' : rateText(value)}`;
+  });
+  return [timeText(timeMs).slice(11), ...figures].join(' · ');
 }
 
 /** Legend of the lines. */

@@ -64,6 +64,10 @@ export function ActionDialog({
   const [error, setError] = useState<string | null>(null);
   const [isBusy, setBusy] = useState(false);
   useEffect(() => dialog.current?.showModal(), []);
+  useEffect(() => {
+    // The error is at the end of a form that may be long.
+    if (error !== null) dialog.current?.querySelector('form')?.scrollIntoView({ block: 'end' });
+  }, [error]);
 
   const submit = async (event: TargetedSubmitEvent<HTMLFormElement>): Promise<void> => {
     event.preventDefault();
@@ -88,7 +92,11 @@ export function ActionDialog({
         {text !== undefined && <p>{text}</p>}
         {fields}
         <p class="failure" role="alert">
-          {error !== null && <Sentence text={error} />}
+          {error?.split('\n').map((line, i) => (
+            <span key={i}>
+              <Sentence text={line} />
+            </span>
+          ))}
         </p>
         <div class="buttons">
           <button type="button" onClick={close}>

@@ -73,7 +73,9 @@ function HistoryChart<Figures>(
   const points = samples.flatMap((sample, i) => {
     const previousMs = samples[i - 1]?.atMs ?? sample.atMs;
     const point = { atMs: sample.atMs, sample };
-    return sample.atMs - sample.spanMs - previousMs > gapMs ? [{ atMs: previousMs + 1, sample: null }, point] : [point];
+    return sample.atMs - sample.spanMs - previousMs > gapMs
+      ? [{ atMs: (previousMs + sample.atMs) / 2, sample: null }, point]
+      : [point];
   });
   const current = Object.entries(lines).map(([name, valueOf]) => `${name} ${valueOf(samples.at(-1)!)}`);
   return (

@@ -17,6 +17,8 @@ export interface Column<Item> {
   readonly isMinor?: boolean;
   /** Whether the column takes the remaining width. */
   readonly isWide?: boolean;
+  /** Whether the column has addresses, whose ends tell them apart. They are never truncated on a phone. */
+  readonly isAddress?: boolean;
   /** Absent for users who do not administer the broker. */
   readonly isForAdministrators?: boolean;
 }
@@ -114,7 +116,8 @@ function tooltipOf<Item>({ value }: Column<Item>, item: Item): string | undefine
   return typeof text === 'string' && text.length > wholeLettersMax ? text : undefined;
 }
 
-function classOf<Item>({ isNumber, isMinor, isWide }: Column<Item>): string {
+function classOf<Item>({ isNumber, isMinor, isWide, isAddress }: Column<Item>): string {
+  if (isAddress === true) return 'address';
   return [
     isNumber === true ? 'number' : isWide !== true && 'text',
     isMinor === true && 'minor',

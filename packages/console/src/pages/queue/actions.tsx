@@ -1,4 +1,4 @@
-import type { QueueAdminResult, QueueAdminView } from '@lockstep/admin/types';
+import type { MessageView, QueueAdminResult, QueueAdminView } from '@lockstep/admin/types';
 import { isDurableQueue } from '@lockstep/kernel';
 
 import { ask } from '../../api/ask.ts';
@@ -36,6 +36,32 @@ export function confirmRetry(queue: string): void {
     action: 'Retry',
     carryOut: async () =>
       `${countText(await order('POST', `${queuePath(queue)}/retry`), 'dead letter')} of ${queue} moved back.`,
+  });
+}
+
+export function confirmRetryMessage(queue: string, { id, deadLetter }: MessageView): void {
+  const origin = deadLetter?.originalDestination;
+  openDialog({
+    title: `Retry message ${id}`,
+    text: `This dead letter returns to ${origin} and is delivered again.`,
+    action: 'Retry',
+    carryOut: async () => {
+      await order('POST', `${queuePath(queue)}/messages/${id}/retry`);
+      return `Message ${id} moved back to ${origin}.`;
+    },
+  });
+}
+
+export function confirmDeleteMessage(queue: string, { id }: MessageView): void {
+  openDialog({
+    title: `Delete message ${id}`,
+    text: `This message of ${queue} will be deleted. This cannot be undone.`,
+    action: 'Delete',
+    isDangerous: true,
+    carryOut: async () => {
+      await order('DELETE', `${queuePath(queue)}/messages/${id}`);
+      return `Message ${id} is deleted.`;
+    },
   });
 }
 

@@ -8,7 +8,7 @@ import { bodyOf, formsOf, shownAs, usualForm } from '../../body-forms.ts';
 import type { BodyForm } from '../../body-forms.ts';
 import { bytesText, countText } from '../../format.ts';
 import { Explain } from '../../parts/explain.tsx';
-import { queuePath } from './actions.tsx';
+import { confirmDeleteMessage, confirmRetryMessage, queuePath } from './actions.tsx';
 
 /** Maximum length of the shown body. */
 const bodyBytesMax = 1024 * 1024;
@@ -17,11 +17,13 @@ interface MessageDialogProps {
   readonly queue: string;
   /** The message from the list, with the beginning of its body. */
   readonly message: MessageView;
+  /** Whether the user may retry and delete messages of the queue. */
+  readonly mayManage: boolean;
   readonly onClose: () => void;
 }
 
 /** Shows a message: the reasons for its state, its headers and its body. */
-export function MessageDialog({ queue, message: listed, onClose }: MessageDialogProps): JSX.Element {
+export function MessageDialog({ queue, message: listed, mayManage, onClose }: MessageDialogProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   const [whole, setWhole] = useState<MessageView | null>(null);
@@ -37,6 +39,10 @@ export function MessageDialog({ queue, message: listed, onClose }: MessageDialog
     );
   }, []);
   const message = whole ?? listed;
+  const closeAnd = (confirm: typeof confirmRetryMessage): void => {
+    dialog.current?.close();
+    confirm(queue, message);
+  };
   return (
     <dialog class="message" ref={dialog} aria-labelledby={titleId} onClose={onClose}>
       <div class="head">
@@ -46,9 +52,21 @@ export function MessageDialog({ queue, message: listed, onClose }: MessageDialog
         </button>
       </div>
       <Explain subject={message.id} />
-      <p>
+      <div class="head">
         <a href={`#/links?message=${message.id}`}>Trace it between brokers</a>
-      </p>
+        {mayManage && (
+          <div class="actions">
+            {message.deadLetter !== null && (
+              <button type="button" onClick={() => closeAnd(confirmRetryMessage)}>
+                Retry this message…
+              </button>
+            )}
+            <button type="button" class="danger" onClick={() => closeAnd(confirmDeleteMessage)}>
+              Delete this message…
+            </button>
+          </div>
+        )}
+      </div>
       <h3>Headers</h3>
       <table class="headers" aria-label="Headers">
         <tbody>

@@ -24,7 +24,7 @@ const states: Readonly<Record<MessageView['state'], string>> = {
 };
 
 /** Shows the messages of a queue in pages, in the order in which they were sent. */
-export function Messages({ queue }: { readonly queue: string }): JSX.Element {
+export function Messages({ queue, mayManage }: { readonly queue: string; readonly mayManage: boolean }): JSX.Element {
   /** Start positions of the pages up to the current one. */
   const [pages, setPages] = useState<readonly number[]>([0]);
   const [opened, setOpened] = useState<MessageView | null>(null);
@@ -59,7 +59,9 @@ export function Messages({ queue }: { readonly queue: string }): JSX.Element {
           />
         )}
       </Loaded>
-      {opened !== null && <MessageDialog queue={queue} message={opened} onClose={() => setOpened(null)} />}
+      {opened !== null && (
+        <MessageDialog queue={queue} message={opened} mayManage={mayManage} onClose={() => setOpened(null)} />
+      )}
     </section>
   );
 }

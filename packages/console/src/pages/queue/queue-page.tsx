@@ -13,6 +13,7 @@ import { Loaded } from '../../parts/loaded.tsx';
 import { Policy } from '../../parts/policy.tsx';
 import { publish } from '../../parts/publish.tsx';
 import { destinationHref } from '../../route.ts';
+import { Producers } from '../producers.tsx';
 import { shortName } from '../queue-cells.tsx';
 import { Subscribers } from '../subscribers.tsx';
 import { Account } from './account.tsx';
@@ -55,7 +56,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
         {value?.paused === true && <span class="tag warn">paused</span>}
         {value !== null && <Actions queue={value} may={may} />}
       </div>
-      <Explain subject={queue} />
+      <Explain subject={queue} isConsumed={(value?.consumedPerSecond ?? 0) > 0} />
       <Loaded resource={known} what="the queue">
         {(now) => <QueueFigures queue={now} />}
       </Loaded>
@@ -67,8 +68,9 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
             charts={charts}
           />
           <Account queue={value} />
+          <Producers destination={queue} topics={value.topic} />
           <Subscribers destination={queue} />
-          {may.includes('read') && <Messages queue={queue} />}
+          {may.includes('read') && <Messages queue={queue} mayManage={may.includes('manage')} />}
         </>
       )}
       <Policy destination={queue} />

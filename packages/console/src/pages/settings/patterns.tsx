@@ -23,6 +23,8 @@ interface PatternList {
   readonly absent: string;
   /** The values that the form of the first entry begins with. */
   readonly first: ShownEntry;
+  /** The keys that the form shows at once, in this order. The others of the schema are folded; null: none are. */
+  readonly commonKeys: readonly string[] | null;
 }
 
 const permissions: PatternList = {
@@ -32,6 +34,7 @@ const permissions: PatternList = {
   rule: 'The first entry that matches a destination applies. Without one, the destination is closed to everybody.',
   absent: 'There are no permissions, so every user may do everything. Begin with `>` for the administrators.',
   first: { match: '>' },
+  commonKeys: null,
 };
 
 const policies: PatternList = {
@@ -41,6 +44,7 @@ const policies: PatternList = {
   rule: 'The first entry that matches a destination applies. Keys that it lacks have their defaults.',
   absent: 'There are no policies, so all destinations have the defaults.',
   first: {},
+  commonKeys: ['maxMessages', 'whenFull', 'timeToLive', 'maxDeliveries'],
 };
 
 type Keys = Readonly<Record<string, KeySchema>>;
@@ -188,7 +192,12 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
   const count = entriesOfDocument(settings, list.section)?.length ?? 0;
   const values = row?.values ?? {};
   const place = row === null ? '' : String(row.index + 1);
-  const isSet = ([key]: readonly [string, KeySchema]): number => Number(key in values);
+  const all = Object.keys(keys);
+  const shown = new Set([...Object.keys(values), ...(list.commonKeys ?? all)].filter((key) => key in keys));
+  const folded = all.filter((key) => !shown.has(key));
+  const fieldOf = (key: string): JSX.Element => (
+    <KeyField key={key} name={key} schema={keys[key]!} value={values[key]} />
+  );
   openChange({
     title: row === null ? `Add a ${list.noun}` : `Edit the ${list.noun} ${row.match}`,
     action: 'Save',
@@ -205,11 +214,13 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
             />
           </Field>
         )}
-        {Object.entries(keys)
-          .toSorted((a, b) => isSet(b) - isSet(a))
-          .map(([key, schema]) => (
-            <KeyField key={key} name={key} schema={schema} value={values[key]} />
-          ))}
+        {[...shown].map(fieldOf)}
+        {folded.length > 0 && (
+          <details>
+            <summary>{folded.length} more keys</summary>
+            {folded.map(fieldOf)}
+          </details>
+        )}
         <Field
           label="Number in the list"
           hint="If this is empty, a new entry goes before the first one that covers it."

@@ -1,0 +1,86 @@
+import type { JSX } from 'preact';
+
+import type { MemberWithRole } from '@lockstep/admin/types';
+
+import { figuresOf } from '../api/events.ts';
+import { bytesText, durationText, numberText } from '../format.ts';
+import { Count } from '../parts/count.tsx';
+import { Table } from '../parts/table.tsx';
+import type { Column } from '../parts/table.tsx';
+
+interface Use {
+  readonly used: number;
+  readonly max: number;
+}
+
+/** From this share of its limit on, an amount is marked. */
+const shortShare = 0.8;
+
+/** `useOf` returns nothing if the node has not reported the amount. */
+function columnOf(
+  title: string,
+  format: (amount: number) => string,
+  useOf: (member: MemberWithRole) => Use | null | undefined,
+): Column<MemberWithRole> {
+  const cell = (member: MemberWithRole): JSX.Element => {
+    const use = useOf(member);
+    if (use === null || use === undefined) return <Count value={null} />;
+    const { used, max } = use;
+    return (
+      <>
+        {used >= shortShare * max ? <b class="warn">{format(used)}</b> : format(used)} <small>of {format(max)}</small>
+      </>
+    );
+  };
+  return { key: title, title, isNumber: true, value: (member) => useOf(member)?.used ?? null, cell };
+}
+
+/** Other programs fill the disk, too. */
+function diskUseOf({ id }: MemberWithRole): Use | null {
+  const disk = figuresOf(id)?.disk ?? null;
+  return disk && { used: disk.totalBytes - disk.freeBytes, max: disk.totalBytes };
+}
+
+function dataOf({ id }: MemberWithRole): number | null {
+  return figuresOf(id)?.disk?.ownBytes ?? null;
+}
+
+const columns: readonly Column<MemberWithRole>[] = [
+  { key: 'id', title: 'Node', value: ({ id }) => id, cell: ({ id }) => <b>{id}</b> },
+  {
+    key: 'uptime',
+    title: 'Uptime',
+    isNumber: true,
+    value: ({ usage }) => usage?.uptimeMs ?? null,
+    cell: ({ usage }) => (usage === undefined ? <Count value={null} /> : durationText(usage.uptimeMs)),
+  },
+  columnOf('Memory', bytesText, ({ usage }) => usage?.memory),
+  { ...columnOf('Heap', bytesText, ({ usage }) => usage?.heap), isMinor: true },
+  columnOf('Disk', bytesText, diskUseOf),
+  {
+    key: 'data',
+    title: 'Own data',
+    isNumber: true,
+    isMinor: true,
+    value: dataOf,
+    cell: (member) => <Count value={dataOf(member)} text={bytesText(dataOf(member) ?? 0)} />,
+  },
+  columnOf('Files', numberText, ({ usage }) => usage?.files),
+];
+
+/** Shows what each node uses, beside its limits. */
+export function NodeResources({ members }: { readonly members: readonly MemberWithRole[] }): JSX.Element {
+  return (
+    <section class="resources dense">
+      <h2>Resources</h2>
+      <Table
+        label="Resources"
+        columns={columns}
+        items={members}
+        idOf={({ id }) => id}
+        sort={{ key: 'id', isDescending: false }}
+        none="There are no members."
+      />
+    </section>
+  );
+}
