@@ -71,7 +71,7 @@ const nodeHosts = nodes.map((node) => `${node}.shop-nodes`);
 
 /** Returns the secrets that the guide creates. */
 async function createSecrets(directory: string): Promise<Stores> {
-  const files = await (await Authority.create('shop')).certify(directory, 'shop', 'shop', ...nodes, ...nodeHosts);
+  const files = await (await Authority.create('authority')).certify(directory, 'shop', 'shop', ...nodes, ...nodeHosts);
   const [cert, key, ca] = [files.cert, files.key, files.ca].map((file) => readFileSync(file, 'utf8'));
   return {
     'Secret/shop': { users: 'ann:one:ops bob:two:apps', secret: 'x'.repeat(32), login: 'ann', passcode: 'one' },
@@ -105,6 +105,7 @@ async function install(t: Test, hasTls: boolean): Promise<void> {
   await until('the job to succeed', async () => {
     if (ended.length > 0) throw new Error(`a node has ended: ${ended[0]!.output}`);
     const { code, output } = await job.run('job', find<IJob>('Job').spec!.template.spec!, stores);
+    if (code === 2 || output.includes('not trusted')) throw new Error(output);
     if (code !== 0) t.comment(output);
     return code === 0;
   });
