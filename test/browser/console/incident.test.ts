@@ -115,7 +115,7 @@ t.test('what was it at 14:05?', async (t) => {
   await shows(readout, new RegExp(`^${time} · received 1,234 · delivered 2.5$`));
   await chart.press('ArrowRight');
   await shows(readout, /received unknown · delivered unknown$/);
-  await page.unrouteAll();
+  await page.unrouteAll({ behavior: 'wait' });
   await look(t, 'overview');
 });
 
@@ -170,7 +170,7 @@ t.test('is this queue healthy, and does this topic keep messages?', async (t) =>
     await page.route('**/api/v1/explain?*', (route) => route.fulfill({ json: { confirmed: true, reasons: [reason] } }));
     await opened.go('queue/orders');
     await shows(page.locator(`.explain li${expected}`), 'isNormal' in reason ? /^Consumers are taking/ : /holds it/);
-    await page.unrouteAll();
+    await page.unrouteAll({ behavior: 'wait' });
   }
 });
 
@@ -179,17 +179,17 @@ t.test('how do I set a policy?', async (t) => {
   await opened.press('Add a policy…');
   const dialog = page.getByRole('dialog');
   await dialog.locator('[name=match]').fill('/queue/x');
-  t.equal(await dialog.locator(':is(input, select):visible').count(), 6);
+  t.equal(await dialog.locator(':is(input, select):visible').count(), 5);
   await dialog.locator('[name=maxMessages]').fill('many');
   await look(t, 'policy');
-  await dialog.getByText(/^\d+ more keys$/).click();
+  await dialog.getByText(/^\d+ more keys/).click();
   await dialog.locator('[name=redeliveryDelay]').fill('soon');
   await opened.press('Show the effect');
   await shows(dialog.getByRole('alert'), /redeliveryDelay.*\n.*maxMessages|maxMessages.*\n.*redeliveryDelay/);
   t.notMatch(await dialog.getByRole('alert').innerText(), '\\u{a}');
   // The browser reports the refused request.
   opened.browserErrors.length = 0;
-  await look(t, 'policy-errors');
+  await look(t, 'policy-errors', () => dialog.getByRole('alert').scrollIntoViewIfNeeded());
   await opened.press('Cancel');
 });
 

@@ -16,7 +16,7 @@ const browser = await startBrowser();
 const stops: (() => void)[] = [];
 try {
   const master = await cluster.settled();
-  const { page } = await OpenConsole.at(browser, master, { viewport: { width: 1100, height: 620 } });
+  const { page } = await OpenConsole.at(browser, master, { viewport: { width: 1240, height: 590 } });
   for (const [i, [name, count]] of Object.entries(bursts).entries()) {
     const queue = `/queue/${name}`;
     const connect = async (node: number): Promise<RawClient> => RawClient.connected(cluster.nodes[node % 3]!.stompPort);
@@ -31,6 +31,8 @@ try {
   await until('a minute of history', async () => {
     return ((await (await cluster.ask(master, '/api/v1/history')).json()) as readonly object[]).length >= 6;
   });
+  await page.getByText('No alarms.').waitFor();
+  await page.locator('.u-over').first().hover();
   await page.screenshot({ path });
 } finally {
   for (const stop of stops) stop();

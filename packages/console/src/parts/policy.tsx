@@ -13,7 +13,6 @@ const columns: readonly Column<PolicyInForce['keys'][number]>[] = [
   {
     key: 'from',
     title: 'From',
-    isWide: true,
     cell: ({ entry }) =>
       entry === null ? <span class="quiet">default</span> : `entry ${entry.number}: ${entry.match}`,
   },
@@ -23,7 +22,7 @@ const columns: readonly Column<PolicyInForce['keys'][number]>[] = [
 export function Policy({ destination }: { readonly destination: string }): JSX.Element {
   const resource = useResource<PolicyInForce>(`api/v1/policy?destination=${encodeURIComponent(destination)}`, 5000);
   return (
-    <section>
+    <section class="lines">
       <h2>Policy</h2>
       <Loaded resource={resource} what="the policy">
         {({ keys }) => (

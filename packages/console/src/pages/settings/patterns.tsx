@@ -198,6 +198,11 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
   const fieldOf = (key: string): JSX.Element => (
     <KeyField key={key} name={key} schema={keys[key]!} value={values[key]} />
   );
+  const placeField = (
+    <Field label="Number in the list" hint="If this is empty, a new entry goes before the first one that covers it.">
+      <input name="place" type="number" min="1" max={count + Number(row === null)} defaultValue={place} />
+    </Field>
+  );
   openChange({
     title: row === null ? `Add a ${list.noun}` : `Edit the ${list.noun} ${row.match}`,
     action: 'Save',
@@ -215,18 +220,15 @@ function openEntry({ list, settings, keys }: Editable, row: Row | null): void {
           </Field>
         )}
         {[...shown].map(fieldOf)}
-        {folded.length > 0 && (
+        {folded.length === 0 ? (
+          placeField
+        ) : (
           <details>
-            <summary>{folded.length} more keys</summary>
+            <summary>{folded.length} more keys, and the number in the list</summary>
+            {placeField}
             {folded.map(fieldOf)}
           </details>
         )}
-        <Field
-          label="Number in the list"
-          hint="If this is empty, a new entry goes before the first one that covers it."
-        >
-          <input name="place" type="number" min="1" max={count + Number(row === null)} defaultValue={place} />
-        </Field>
       </>
     ),
     bodyOf: (fields) => ({
