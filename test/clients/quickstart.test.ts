@@ -22,6 +22,7 @@ t.test('the commands of README.md work', async (t) => {
   await first.shows(/5 messages sent/);
   first.type('q');
   await first.shows(/stopping all nodes/);
+  t.match(guide.next('lockstep/client'), 'client.send(');
   t.same(guide.rest, [], 'every command was run');
 });
 
@@ -47,5 +48,9 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets messages from the next master');
   first.type('r');
   await first.shows(/is a slave/);
+  await third.run('kill -9 $(head -n 1 .lockstep/cluster/a/lock)');
+  await first.shows(/a was ended by SIGKILL/);
+  const status = await third.run('node packages/broker/bin/lockstep.js status');
+  t.match(status, /node a does not answer, so node ([bc]) was asked.*broker lockstep: node \1 /s);
   t.same(guide.rest, [], 'every command was run');
 });
