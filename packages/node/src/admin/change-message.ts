@@ -1,17 +1,20 @@
-import type { QueueAdmin } from '@lockstep/core';
+import type { ProposedAdminWork, QueueAdmin } from '@lockstep/core';
 
-import type { QueueWork } from './queue-work.ts';
 import type { MessageRequest, QueueAdminRefusal, QueueAdminStep } from './types.ts';
+
+/** See `QueueWork`. */
+interface Proposer {
+  proposeAndWait(
+    work: (queueAdmin: QueueAdmin) => ProposedAdminWork | null,
+  ): Promise<number | Omit<QueueAdminRefusal, 'messages'>>;
+}
 
 function refusal(why: QueueAdminRefusal['why'], reason: string): QueueAdminRefusal {
   return { done: false, why, reason, messages: 0 };
 }
 
 /** Carries out a request for one message on the master. */
-export async function changeMessage(
-  request: MessageRequest,
-  work: Pick<QueueWork, 'proposeAndWait'>,
-): Promise<QueueAdminStep> {
+export async function changeMessage(request: MessageRequest, work: Proposer): Promise<QueueAdminStep> {
   const { type, queue, id } = request;
   let obstacle = null as QueueAdminRefusal | null;
   const done = await work.proposeAndWait((queueAdmin) => {

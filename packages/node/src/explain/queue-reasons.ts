@@ -68,7 +68,9 @@ function keepsUp(queue: QueueDetails, { consumers }: DispatchDetails, { nowMs }:
   if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
   const flow = flowOf(queue, consumers);
   // At low rates, a single message makes one rate exceed the other.
-  if (queue.depth <= Math.max(consumers.length, flow.outPerSecond)) return true;
+  if (queue.depth <= consumers.length) return true;
+  // So does a burst that the consumers finish within a second.
+  if (queue.depth <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
   const remedy = chooseFlowRemedy(flow);
   return remedy === 'none' || remedy === 'acknowledge';
 }

@@ -8,7 +8,7 @@ export interface DestinationRate {
 }
 
 /**
- * Counts messages by destination, for a limited number of destinations. Idle ones make room for new ones, so a busy
+ * Counts messages by destination, for a limited number of destinations. Those with hardly any make room for new ones, so a busy
  * destination soon finds a place, and keeps it.
  */
 export class DestinationMeters {
@@ -17,7 +17,7 @@ export class DestinationMeters {
   /** Most messages have the destination of the one before, and need no lookup. */
   #lastDestination = '';
   #lastMeter: Meter | undefined;
-  /** The interval in which idle destinations were last removed. */
+  /** The interval in which such destinations were last removed. */
   #sweptSpan = -1;
 
   constructor(sizeMax: number) {
@@ -41,7 +41,7 @@ export class DestinationMeters {
   #add(destination: string, time: TrafficTime): Meter | undefined {
     if (this.#meters.size >= this.#sizeMax && this.#sweptSpan !== time.span) {
       this.#sweptSpan = time.span;
-      for (const [name, meter] of this.#meters) if (meter.recent(time) === 0) this.#meters.delete(name);
+      for (const [name, meter] of this.#meters) if (meter.recent(time) <= 1) this.#meters.delete(name);
     }
     if (this.#meters.size >= this.#sizeMax) return undefined;
     const meter = new Meter();

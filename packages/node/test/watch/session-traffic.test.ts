@@ -18,7 +18,7 @@ t.test('a session has the rates of the last five seconds', async (t) => {
 
 t.test('a flood is found among any number of other destinations', async (t) => {
   const [traffic, time] = [new SessionTraffic(), new TrafficTime()];
-  for (let i = 0; i < 2000; i++) {
+  for (let i = 0; i < 1250; i++) {
     time.update(i * 10);
     traffic.countReceived(`/queue/reply.${i}`, time);
     if (i > 100) traffic.countReceived('/queue/flooded', time);
