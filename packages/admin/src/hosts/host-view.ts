@@ -137,6 +137,7 @@ function plainQueue<Queue extends Pick<QueueStatus, 'name' | 'topic'>>(queue: Qu
 }
 
 function plainClientRow<Row extends object>(row: Row): Row {
+  if ('sendsTo' in row && Array.isArray(row.sendsTo)) return { ...row, sendsTo: row.sendsTo.map(plainClientRow) };
   if ('destination' in row) return { ...row, destination: plainName(String(row.destination)) };
   return 'name' in row ? { ...row, name: plainName(String(row.name)) } : row;
 }

@@ -41,7 +41,11 @@ export function visibleExchanges(access: Access, { entries }: ExchangeNames): re
 }
 
 /** Adds the calls for exchanges and bindings. A binding is a topic that a queue or a durable subscription collects. */
-export function addExchangeCalls(get: AddCall, exchanges: (host: string) => ExchangeNames, policies: DestinationPolicies): void {
+export function addExchangeCalls(
+  get: AddCall,
+  exchanges: (host: string) => ExchangeNames,
+  policies: DestinationPolicies,
+): void {
   const describeAll = (request: FastifyRequest, vhost: string): readonly Row[] =>
     visibleExchanges(request.access, exchanges(hostOfRequest(request))).map(({ name, type }) => {
       return { name, vhost, type, durable: true, auto_delete: false, internal: false, arguments: {} };

@@ -55,7 +55,9 @@ export function addRabbitMqRoutes(
   get('queues/:vhost/:queue', showQueue);
   addExchangeCalls(get, exchanges, policies);
   addClientCalls(get);
-  get('overview', async (request) => selectColumns(request, await describeBroker(request, exchanges(hostOfRequest(request)))));
+  get('overview', async (request) =>
+    selectColumns(request, await describeBroker(request, exchanges(hostOfRequest(request)))),
+  );
   get('vhosts', async (request) => {
     if (request.hostScope !== null) return (await describeVirtualHosts(request)).map(columnSelector(request));
     const totals = messageFields(await sumQueues(request));

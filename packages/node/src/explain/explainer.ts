@@ -33,16 +33,19 @@ import type { JobPorts } from './delay-reasons.ts';
 import { readerReasons, streamReasons, summarizeStream } from './stream-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
-import { collectorReasons, nodeReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
+import { collectorReasons, nodeReasons, storedReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
 import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
 
 export interface ExplainerPorts {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: {
-    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'scheduledJobs' | 'transfersOf'>;
+    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'queuesOf' | 'scheduledJobs' | 'transfersOf'>;
     readonly edge: Pick<Edge, 'subscriptions' | 'waitsForApply' | 'isAccepting' | 'blockedReason'>;
-    readonly status: Pick<StatusReader, 'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames'>;
+    readonly status: Pick<
+      StatusReader,
+      'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames' | 'queueStatuses'
+    >;
   };
   readonly readRecords: JobPorts['readRecords'];
   readonly requests: NodeRequests;
@@ -67,6 +70,10 @@ export interface ExplainerPorts {
 const subscriptionsMax = 1000;
 /** Expected size of a message if the queue has none from which to estimate it. */
 const expectedMessageBytes = 1024;
+/** Number of a topic's queues that are examined. */
+const boundQueuesMax = 1000;
+/** Reasons that name another destination than the subject, in `queue`. */
+const namingCodes: ReadonlySet<string> = new Set(['collects', 'stored']);
 const anyQueue = (_name: string): boolean => true;
 
 /**
@@ -92,7 +99,7 @@ export class Explainer {
     if (subject === null) return null;
     const { reply } = await this.#ports.requests.explain.ask(subject.name);
     const explanation = reply ?? (await this.#explainWithoutMaster(subject));
-    const visible = explanation.reasons.filter(({ code, queue }) => code !== 'collects' || isVisible(String(queue)));
+    const visible = explanation.reasons.filter(({ code, queue }) => !namingCodes.has(code) || isVisible(String(queue)));
     const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
       // The master has searched all queues for a similar name.
@@ -160,13 +167,15 @@ export class Explainer {
       return { subject: name, kind: 'queue', summary, ...counts, reasons: all };
     }
     if (subject.kind === 'topic') {
+      const queues = broker.status.queueStatuses(broker.replica.queuesOf(name, boundQueuesMax));
       const isRetained = retainsMessages(policyOf(name)) && !hasWildcard(name);
       const reasons = [
         ...nodeProblems,
-        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, isRetained),
+        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, { isRetained, queues }),
         ...(isRetained ? streamReasons(name, broker.status.describeQueue(retainedQueueName(name)), input) : []),
         ...readerReasons(input),
         ...this.#refusingQueueReasons(name),
+        ...storedReasons(queues),
         ...collected,
       ];
       return { subject: name, kind: 'topic', summary: summarizeTopic(input, where), reasons };

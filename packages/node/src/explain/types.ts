@@ -47,6 +47,7 @@ export const reasonCodes = [
   'collects',
   'stream',
   'reader-behind',
+  'stored',
   'subscriber-behind',
   'missed',
   'slow-socket',

@@ -17,7 +17,10 @@ export interface ExportBlock {
 
 export interface ExportSource {
   /** Its state must not change during the export. */
-  readonly replica: Pick<Replica, 'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts'>;
+  readonly replica: Pick<
+    Replica,
+    'messages' | 'bindings' | 'streams' | 'durableOwnerOf' | 'settings' | 'usesVirtualHosts'
+  >;
   /** Id of the logical broker. */
   readonly id: string;
   /** Returns the commands at these positions in the same order. Messages whose command is null are left out. */

@@ -24,7 +24,15 @@ const states: Readonly<Record<MessageView['state'], string>> = {
 };
 
 /** Shows the messages of a queue in pages, in the order in which they were sent. */
-export function Messages({ queue, isStream }: { readonly queue: string; readonly isStream: boolean }): JSX.Element {
+export function Messages({
+  queue,
+  isStream,
+  mayManage,
+}: {
+  readonly queue: string;
+  readonly isStream: boolean;
+  readonly mayManage: boolean;
+}): JSX.Element {
   /** Seconds since the epoch; 0: from the oldest message. */
   const [since, setSince] = useState(0);
   /** Start positions of the pages up to the current one. */
@@ -72,7 +80,9 @@ export function Messages({ queue, isStream }: { readonly queue: string; readonly
           />
         )}
       </Loaded>
-      {opened !== null && <MessageDialog queue={queue} message={opened} onClose={() => setOpened(null)} />}
+      {opened !== null && (
+        <MessageDialog queue={queue} message={opened} mayManage={mayManage} onClose={() => setOpened(null)} />
+      )}
     </section>
   );
 }

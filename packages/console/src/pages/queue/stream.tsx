@@ -4,6 +4,7 @@ import type { QueueAdminView } from '@lockstep/admin/types';
 import { retainedQueueName } from '@lockstep/kernel';
 
 import { useResource } from '../../api/polled-resource.ts';
+import { useActions } from '../../console-session.ts';
 import { bytesText, countText, listText, numberText, rateText, timeText } from '../../format.ts';
 import { Figures } from '../../parts/facts.tsx';
 import { Messages } from './messages.tsx';
@@ -46,14 +47,9 @@ export function StreamFigures({ queue }: { readonly queue: QueueAdminView }): JS
 }
 
 /** The retained messages of a topic, if it has any. */
-export function RetainedMessages({
-  topic,
-  mayRead,
-}: {
-  readonly topic: string;
-  readonly mayRead: boolean;
-}): JSX.Element | null {
+export function RetainedMessages({ topic }: { readonly topic: string }): JSX.Element | null {
   const queue = retainedQueueName(topic);
+  const mayRead = useActions(topic).includes('read');
   const { value: found } = useResource<{ readonly items: readonly QueueAdminView[] }>(
     `api/v1/queues?limit=1&sort=name&search=${encodeURIComponent(queue)}`,
   );
@@ -65,7 +61,7 @@ export function RetainedMessages({
         <h2>Retained messages</h2>
         <StreamFigures queue={stream} />
       </section>
-      {mayRead && <Messages queue={queue} isStream />}
+      {mayRead && <Messages queue={queue} isStream mayManage={false} />}
     </>
   );
 }
