@@ -200,6 +200,9 @@ export class FuzzBroker implements BrokerPort {
       case 'send':
         check(!this.denies(request.session, request.destination), 'a SEND has write permission');
         return this.#keep(request.destination, request.message);
+      case 'declareStream':
+        check(!this.denies(request.session, request.destination), 'a SEND that declares a stream has write permission');
+        return;
       case 'claim':
         check(request.token === 1, 'the client-id is claimed with the first request');
         client.claims = true;
