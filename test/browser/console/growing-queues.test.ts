@@ -55,7 +55,7 @@ t.test('the console shows rates and unacknowledged messages on a phone', async (
   for (const name of ['In/s', 'Out/s', 'Unacked']) await opened.page.getByRole('button', { name }).waitFor();
   t.equal(await opened.overflow(), 0);
   await opened.go('connections');
-  await opened.press(/^Unacknowledged/);
+  await opened.press(/^Unacked/);
   await opened.page.getByRole('button', { name: /^Close… / }).waitFor();
   t.equal(await opened.overflow(), 0);
   client.say(`NACK\nid:${headers['ack']}\naction:dead-letter\nreceipt:nack\n\n\0`);

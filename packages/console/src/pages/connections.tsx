@@ -88,7 +88,6 @@ const columns: readonly Column<ConnectionView>[] = [
     key: 'unsettled',
     title: 'Unacked',
     isNumber: true,
-    isMinor: true,
     value: ({ unsettled }) => unsettled,
     cell: ({ unsettled }) => <Count value={unsettled} />,
   },
