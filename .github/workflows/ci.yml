@@ -43,10 +43,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [versions, mutants, seeds, fuzz]
+        part: [versions, mutants, seeds, fuzz, conversion]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: 20
+      - if: matrix.part == 'conversion'
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
