@@ -84,7 +84,7 @@ t.test('bash completes commands, subcommands and options', async (t) => {
     return execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim().split(' ');
   };
   t.same(complete('lockstep', 'ver'), ['verify']);
-  t.same(complete('lockstep', 'members', ''), ['add', 'remove', 'promote']);
+  t.same(complete('lockstep', 'members', ''), ['add', 'remove', 'promote', 'rejoin']);
   t.same(complete('lockstep', 'send', 'tcp://h', 'queues', '--co'), ['--count']);
   t.same(complete('lockstep', 'start', '--config', 'ver'), [''], 'file names are left to bash');
   t.match(await lockstep(['completion', 'fish']), { code: 2, stderr: "lockstep: 'fish': must be bash\n" });

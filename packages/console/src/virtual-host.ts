@@ -3,8 +3,10 @@ import { defaultHost } from '@lockstep/kernel';
 import { signal } from '@preact/signals';
 import type { Signal } from '@preact/signals';
 
+const query = 'location' in globalThis ? location.search : '';
+
 /** It is in the URL before `#`, so that links keep it, and a change loads the page again without the other host's data. */
-export const currentHost: string = new URLSearchParams(location.search).get('host') ?? defaultHost;
+export const currentHost: string = new URLSearchParams(query).get('host') ?? defaultHost;
 
 /** The virtual hosts that the user may use. */
 export const knownHosts: Signal<readonly ListedHost[]> = signal([]);

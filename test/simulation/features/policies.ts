@@ -10,6 +10,8 @@ export const retained = 5;
 /** The topics of the feature `streams`, and the only one of them that removes messages. */
 export const roomTopics = '/topic/room.*';
 export const shortRoom = '/topic/room.short';
+/** The policies of these topics ask linked brokers for their messages. */
+export const retainedTopics: readonly string[] = ['/topic/retained.news', roomTopics];
 
 /**
  * The destination policies that the features need. Queues have limits only if the feature `full queues` is selected.
@@ -22,7 +24,7 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     limitsQueues: features.includes('full queues'),
     deletesIdleQueues: false,
     hasStreams: false,
-    retainedTopics: ['/topic/retained.news', roomTopics],
+    retainedTopics,
     policyOf: (destination) => {
       if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
       if (destination === shortRoom) return { ...defaultPolicy, retained: 12 };

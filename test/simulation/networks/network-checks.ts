@@ -1,5 +1,6 @@
 import { destroyingReasons } from '@lockstep/core';
 
+import { retainedTopics } from '../features/policies.ts';
 import { InvariantViolation } from '../invariants.ts';
 import { findDifference } from '../run-seed.ts';
 import type { Ledger } from './ledger.ts';
@@ -35,6 +36,8 @@ export function findWrongDemand(brokers: readonly SimBroker[], receivers: readon
       const names = destination.startsWith('/topic/') ? [destination] : queues.filter(coverageOf(destination));
       return names.map((name) => `${name} at ${broker}`);
     });
+    for (const other of brokers)
+      if (other.id !== id) expected.push(...retainedTopics.map((topic) => `${topic} at ${other.id}`));
     const { nodeLinks } = master.services;
     const interests = [...master.broker.replica.state.links.interests.all()];
     const known = [

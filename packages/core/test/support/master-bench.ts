@@ -8,6 +8,7 @@ import { unpackDelivery } from '../../src/model/packed-delivery.ts';
 import { ExpiredCounts } from '../../src/master/expired-counts.ts';
 import { Mastership } from '../../src/master/mastership.ts';
 import { ReplicatedState } from '../../src/state/replicated-state.ts';
+import { beginStreams } from '../../src/state/stream-changes.ts';
 import { StateCommands } from '../../src/state/state-commands.ts';
 import { Timers } from '../../src/time/timers.ts';
 import { streamed } from './stream-commands.ts';
@@ -119,6 +120,7 @@ export class MasterBench {
     this.#commands = new StateCommands(this.state, this.names);
     this.timers = new Timers(this.options.wallMs);
     this.state.accounts.begin(new Map());
+    beginStreams(this.state);
     this.mastership = this.#newMastership();
     this.apply();
   }
