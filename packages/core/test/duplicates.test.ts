@@ -193,3 +193,20 @@ t.test('a duplicate topic message is not delivered, even after a change of maste
   const kept = bench.broker.status.queues().find(({ name }) => name === '/dsub/n');
   t.equal(kept?.depth, 2);
 });
+
+t.test('subscribers get a topic message once, whichever of it and its duplicate is in a transaction', async (t) => {
+  const bench = new Bench();
+  bench.do(subscribe('live', 1, '/topic/t'));
+  const alone = (id: string): UnsentRequest => once(id, id, '/topic/t');
+  const commit = (...ids: string[]): UnsentRequest => {
+    const sends = ids.map((id) => ({ destination: '/topic/t', message: newMessage(id, { duplicateId: id }) }));
+    return { type: 'commit', session: session('p'), sends, settlements: [] };
+  };
+  t.same(deliveries(bench.do(alone('a'))), ['live/1 a']);
+  t.same(deliveries(bench.do(commit('a', 'b', 'b'))), ['live/1 b']);
+  bench.changeMaster();
+  bench.rest();
+  const repeated = bench.do(commit('b', 'c'), alone('b'));
+  t.same([replies(repeated), deliveries(repeated)], [['p', 'p'], ['live/1 c']]);
+  t.same(deliveries(bench.do(send('p', queue, 'in flight'), alone('a'), alone('d'))), ['live/1 d']);
+});

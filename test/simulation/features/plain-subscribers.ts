@@ -72,7 +72,11 @@ class Publisher implements ClientScript {
     this.#isConnected = true;
     for (const { message } of this.#unanswered.values()) {
       message.isRepeated = true;
-      this.#send(client, message, [duplicateIdHeader(message.id), ['receipt', message.id]]);
+      const headers = [duplicateIdHeader(message.id)];
+      // Earlier levels deliver a repetition in a transaction again.
+      if (this.#context.featureLevel() >= 4 && /[13579]$/.test(message.id))
+        this.#commit(client, message, headers, false);
+      else this.#send(client, message, [...headers, ['receipt', message.id]]);
     }
     if (++this.#connections === 1) this.#publish(client, this.#random.pick([40, 250]));
   }
@@ -117,9 +121,14 @@ class Publisher implements ClientScript {
     const headers = hasDuplicateId ? [duplicateIdHeader(id)] : [];
     this.#unanswered.set(id, { message, hasDuplicateId });
     if (random.chance(0.8)) return this.#send(client, message, [...headers, ['receipt', id]]);
+    this.#commit(client, message, headers, true);
+  }
+
+  #commit(client: SimClient, message: SentMessage, headers: readonly Header[], sendsToQueue: boolean): void {
+    const { id } = message;
     const transaction: Header = ['transaction', id];
     client.send('BEGIN', [transaction]);
-    client.send('SEND', [['destination', queue], transaction], id);
+    if (sendsToQueue) client.send('SEND', [['destination', queue], transaction], id);
     this.#send(client, message, [...headers, transaction]);
     client.send('COMMIT', [transaction, ['receipt', id]]);
   }

@@ -1,4 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
+import { hasFeature } from '../model/features.ts';
+import type { BrokerOptions } from '../model/options.ts';
+import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import type { Declaration } from '../model/declarations.ts';
 import type { Declarations } from '../state/declarations.ts';
 import type { BrokerEffect } from '../model/effects.ts';
@@ -238,4 +241,21 @@ function stepBytes(step: UnloggedStep): number {
   let bytes = 0;
   for (const { message } of step.sends) bytes += message.headerBlock.length + message.body.length;
   return bytes;
+}
+
+/**
+ * Adds the positions of the messages that a transaction has stored. A duplicate takes the position of its original, so
+ * that each node delivers only one of the two.
+ */
+export function withPositions(
+  sends: readonly PendingTopicSend[],
+  parts: readonly TransactionPart[],
+  options: Pick<BrokerOptions, 'featureLevel'>,
+): PendingTopicSend[] {
+  const namesOriginals = hasFeature(options, 'topicOriginals');
+  return sends.map((send) => {
+    if (send.part === null) return send;
+    const { position = 0, original = position } = parts[send.part] ?? {};
+    return { ...send, stored: namesOriginals ? original : position };
+  });
 }

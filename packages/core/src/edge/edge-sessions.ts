@@ -10,7 +10,7 @@ import { isJob } from '../schedule/job.ts';
 import type { EdgeParts } from './edge-parts.ts';
 import type { Proposal, ProposalStream } from './proposal-stream.ts';
 import type { PendingSettlements, QueueSubscription } from './queue-subscription.ts';
-import { EdgeSession } from './edge-session.ts';
+import { EdgeSession, withPositions } from './edge-session.ts';
 import type { PendingTopicSend, UnloggedStep } from './edge-session.ts';
 import { RequestLimits } from './request-limits.ts';
 import { isStoredTopic, splitSends, storedTopicsVersion } from './send-routing.ts';
@@ -137,7 +137,10 @@ export class EdgeSessions {
       if (proposal.type === 'settle') {
         for (const session of proposal.sessions) this.#completeRequest(session, refusal, null, effects);
       } else if (proposal.session !== null) {
-        const sends = proposal.type === 'commit' && refusal === null ? withPositions(proposal.topicSends, parts) : null;
+        const sends =
+          proposal.type === 'commit' && refusal === null
+            ? withPositions(proposal.topicSends, parts, this.#parts.options)
+            : null;
         this.#completeRequest(proposal.session, refusal, sends, effects);
       }
     }
@@ -438,11 +441,6 @@ export class EdgeSessions {
   ): void {
     this.#parts.consumers.completeSettlements(number, groups, accepted, (ended) => this.answer(ended, null, effects));
   }
-}
-
-/** Adds the positions of the messages that a transaction has stored. */
-function withPositions(sends: readonly PendingTopicSend[], parts: readonly TransactionPart[]): PendingTopicSend[] {
-  return sends.map((send) => (send.part === null ? send : { ...send, stored: parts[send.part]?.position ?? 0 }));
 }
 
 /** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */

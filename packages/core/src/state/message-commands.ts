@@ -11,7 +11,7 @@ import { readContentSize } from '../model/commands/streamed-message-reader.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { readRouteTopic } from '../model/destinations/topic-route.ts';
 import { addJob, isJob } from '../schedule/job.ts';
-import { committedTopicIdsMax, duplicateKey } from './duplicate-ids.ts';
+import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
@@ -86,8 +86,12 @@ export class MessageCommands {
     this.#state.messages.retain(position);
   }
 
-  /** False: the transaction has no effect, because it is incomplete or a message that it settles is gone. */
-  endTransaction(stream: ProposalStreamState | null, position: LogPosition, input: ByteReader): boolean {
+  /** Returns its parts. Null: the transaction has no effect, because it is incomplete or a message that it settles is gone. */
+  endTransaction(
+    stream: ProposalStreamState | null,
+    position: LogPosition,
+    input: ByteReader,
+  ): readonly TransactionPart[] | null {
     const count = input.number();
     const parts = this.#state.transactions.take(stream);
     const isWhole = parts.length === count;
@@ -102,17 +106,21 @@ export class MessageCommands {
     if (this.#missingCounter.count > 0 || !isWhole) {
       this.#settler.refuse(input, this.#names, stream !== null);
       this.#state.transactions.release(parts);
-      return false;
+      return null;
     }
     readSettlements(input, this.#names, this.#settler);
-    for (const part of parts) {
+    return parts.map((part) => {
       const { destination, timestampMs, attributes } = part;
       if (attributes === null || this.#isFirst(destination, timestampMs, attributes)) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
         if (stream !== null) this.#noteTopicId(part);
-      } else this.#state.messages.release(part.position);
-    }
-    return true;
+        return part;
+      }
+      this.#state.messages.release(part.position);
+      if (!isTopic(destination)) return part;
+      const key = duplicateKey({ destination: readRouteTopic(destination), id: attributes.duplicateId });
+      return { ...part, original: this.#state.committedTopicIds.get(key) ?? unknownOriginal };
+    });
   }
 
   #noteTopicId({ destination, position, attributes }: TransactionPart): void {

@@ -13,6 +13,8 @@ export interface TransactionPart {
   /** When the sender's node accepted the message. */
   readonly timestampMs: number;
   readonly attributes: MessageAttributes | null;
+  /** For a duplicate, once its transaction has ended: the position in `committedTopicIds`, or `unknownOriginal`. */
+  readonly original?: number;
 }
 
 /** A node's proposal stream, as all replicas know it. */

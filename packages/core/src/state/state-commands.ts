@@ -91,7 +91,7 @@ export class StateCommands {
         this.#messages.addPart(null, position, input);
         return true;
       case commandType.transactionEnd:
-        return this.#messages.endTransaction(null, position, input);
+        return this.#messages.endTransaction(null, position, input) !== null;
       case commandType.importEnd:
         this.#messages.endImport(position, input);
         return true;
@@ -157,10 +157,12 @@ export class StateCommands {
       case commandType.transactionPart:
         this.#messages.addPart(stream, position, input);
         break;
-      case commandType.transactionEnd:
-        ({ parts } = stream);
-        accepted = this.#messages.endTransaction(stream, position, input);
+      case commandType.transactionEnd: {
+        const ended = this.#messages.endTransaction(stream, position, input);
+        accepted = ended !== null;
+        parts = ended ?? parts;
         break;
+      }
       case commandType.temporary:
         this.#state.temporaryQueues.applyCommand(stream, input);
         break;
