@@ -196,7 +196,10 @@ t.test('a duplicate topic message is not delivered, even after a change of maste
 
 t.test('subscribers get a topic message once, whichever of it and its duplicate is in a transaction', async (t) => {
   const bench = new Bench();
-  bench.do(subscribe('live', 1, '/topic/t'));
+  // The durable subscription makes the transaction itself store the messages.
+  const options = { browser: false, noLocal: false, retroactive: false, durableName: 'n' };
+  bench.do(subscribe('live', 1, '/topic/t'), { ...subscribe('away', 1, '/topic/t'), options } as UnsentRequest);
+  bench.do(end('away', 'clean'));
   const alone = (id: string): UnsentRequest => once(id, id, '/topic/t');
   const commit = (...ids: string[]): UnsentRequest => {
     const sends = ids.map((id) => ({ destination: '/topic/t', message: newMessage(id, { duplicateId: id }) }));
