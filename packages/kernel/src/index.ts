@@ -104,6 +104,7 @@ export {
   allTopics,
   allVirtualTopics,
   consumerPrefix,
+  durableQueueOf,
   individualDeadLetterPrefix,
   individualDeadLetterQueue,
   isAdvisoryTopic,
@@ -113,6 +114,7 @@ export {
   isJobQueue,
   isReadableLength,
   isVirtualTopicQueue,
+  isWholeHostName,
   jobCommandTopic,
   jobQueue,
   matchesAdvisories,
@@ -124,6 +126,7 @@ export {
   virtualTopicOf,
   virtualTopicPrefix,
   virtualTopicQueueName,
+  wholeHostName,
 } from './names/reserved-names.ts';
 export {
   appliesToHost,
@@ -132,6 +135,7 @@ export {
   everyHost,
   hasHostMark,
   hostOf,
+  hostOption,
   inHost,
   inHostOf,
   isHostName,

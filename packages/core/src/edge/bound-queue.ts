@@ -1,4 +1,4 @@
-import { durableQueueName, inHostOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
+import { durableQueueOf, qualifiedTopicOf, virtualTopicOf } from '@lockstep/kernel';
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import { noConsumerAttributes } from '../model/consumer-attributes.ts';
 import type { ConsumerRequest } from '../stream/messages.ts';
@@ -16,7 +16,7 @@ export function boundQueueOf(
     const notFrom = options?.noLocal === true ? session.client : '';
     // The binding filters with the selector, so only matching messages enter the queue.
     const { selector, ...otherAttributes } = attributes ?? noConsumerAttributes;
-    const queue = inHostOf(destination, durableQueueName(name));
+    const queue = durableQueueOf(destination, name);
     const request = requestDeclaration({ kind: 'binding', queue, topic: destination, selector, notFrom });
     return { ...request, attributes: { ...otherAttributes, selector: '' } };
   }

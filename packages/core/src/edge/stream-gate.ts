@@ -1,4 +1,4 @@
-import { durableQueueName, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
+import { durableQueueOf, isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
 
 import { requestDeclaration } from '../model/declaration-encoding.ts';
 import type { Declaration } from '../model/declarations.ts';
@@ -110,7 +110,8 @@ export class StreamGate {
     }
     const durableName = isSubscribe ? (request.options?.durableName ?? null) : null;
     const topic = durableName === null ? '' : destination;
-    for (const queue of durableName === null ? splitComposite(destination) : [durableQueueName(durableName)]) {
+    const queues = durableName === null ? splitComposite(destination) : [durableQueueOf(destination, durableName)];
+    for (const queue of queues) {
       if (durableName === null && !isNamedQueue(queue)) continue;
       const existing = state.declarations.streamOf(queue);
       if (existing === undefined || (topic !== '' && state.declarations.get(queue) === undefined))

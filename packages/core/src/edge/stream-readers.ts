@@ -1,5 +1,5 @@
 import {
-  durableQueueName,
+  durableQueueOf,
   isAdvisoryTopic,
   isDurableQueue,
   isNamedTopic,
@@ -71,7 +71,7 @@ export class StreamReaders implements StreamWatcher {
   /** Returns what the request reads: one queue, or topics. Null: it is an ordinary subscription, as far as this node knows. */
   sourcesOf({ destination, options, stream }: SessionSubscribeRequest): readonly string[] | null {
     if (options?.browser === true) return null;
-    const queue = options?.durableName ? durableQueueName(options.durableName) : destination;
+    const queue = options?.durableName ? durableQueueOf(destination, options.durableName) : destination;
     const isAsked = options?.start !== undefined || stream !== undefined;
     const isOne = !isComposite(queue) && (!hasWildcard(queue) || isVirtualTopicQueue(queue));
     return isAsked || (isOne && this.isStream(queue)) ? splitComposite(queue) : null;

@@ -1,8 +1,8 @@
 // Names to which the broker gives a meaning. Most of them are ActiveMQ's.
 import { encodeText } from '../text.ts';
-import { bareName, isOfKind, kindOf, queueNamed, topicNamed } from './destination-name.ts';
+import { bareName, durableQueueName, isOfKind, kindOf, queueNamed, topicNamed } from './destination-name.ts';
 import type { DestinationKind } from './destination-name.ts';
-import { inHostOf, plainName } from './virtual-hosts.ts';
+import { inHost, inHostOf, plainName } from './virtual-hosts.ts';
 
 /** Patterns for all destinations of a kind. */
 export const allQueues = '/queue/>';
@@ -25,6 +25,20 @@ export function isJobQueue(name: string): boolean {
 /** True for the `jobCommandTopic` of any virtual host. */
 export function isJobCommandTopic(name: string): boolean {
   return name.endsWith('.Scheduler.Management') && plainName(name) === jobCommandTopic;
+}
+
+/** Returns the queue of a durable subscription to these topics, which is in their virtual host. */
+export function durableQueueOf(topics: string, durableName: string): string {
+  return inHostOf(topics, durableQueueName(durableName));
+}
+
+/** Returns the name with which an order to delete a queue removes all that the log knows of a virtual host. */
+export function wholeHostName(host: string): string {
+  return inHost(host, allQueues);
+}
+
+export function isWholeHostName(name: string): boolean {
+  return name !== allQueues && plainName(name) === allQueues;
 }
 
 // Dead letters.

@@ -90,6 +90,12 @@ export function withPlainNames(host: string, text: string): string {
   return text.replace(markedKinds, (whole, kind: string, found: string) => (found === mark ? kind : whole));
 }
 
+/** Returns what a suggested command needs to work in that host, with a leading blank and quoted for a shell. */
+export function hostOption(host: string): string {
+  if (host === defaultHost) return '';
+  return ` --host ${/^[\w./-]+$/.test(host) ? host : `'${host.replaceAll("'", "'\\''")}'`}`;
+}
+
 /** True if an entry of the settings with this `host` applies to the host. */
 export function appliesToHost(entry: { readonly host?: string | undefined }, host: string): boolean {
   return entry.host === everyHost || (entry.host ?? defaultHost) === host;
