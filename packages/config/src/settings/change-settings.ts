@@ -76,7 +76,7 @@ export async function changeSettings(
       document,
     });
     if (outcome.done) {
-      const warnings = [...plan.warnings, ...(await deleteHosts(node, removedHosts))];
+      const warnings = [...plan.warnings, ...(await deleteHosts(node, host.clock, removedHosts))];
       return { done: true, revision, changed: true, ...plan, warnings, pending: outcome.pending };
     }
     if (outcome.why !== 'outdated' || attempt === attemptsMax) throw new SettingsRefusal(outcome.why, outcome.reason);
@@ -156,11 +156,12 @@ async function checkRemovedHosts(
 }
 
 /** Returns warnings. */
-async function deleteHosts(node: SettingsNode, hosts: readonly string[]): Promise<string[]> {
+async function deleteHosts(node: SettingsNode, clock: Clock, hosts: readonly string[]): Promise<string[]> {
   const warnings: string[] = [];
   for (const host of hosts) {
-    if (await deleteContents(node.services, host)) continue;
-    warnings.push(`some queues of virtual host ${host} could not be deleted: add the host, and remove it again`);
+    if (await deleteContents(node.services, clock, host)) continue;
+    const remedy = 'add the host, run `lockstep links release` for links that hold its messages, and remove it again';
+    warnings.push(`some queues of virtual host ${host} could not be deleted: ${remedy}`);
   }
   return warnings;
 }

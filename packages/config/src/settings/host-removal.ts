@@ -1,10 +1,14 @@
+import { wholeHostName } from '@lockstep/kernel';
+import type { Clock } from '@lockstep/kernel';
 import type { OperatorServices } from '@lockstep/node';
 import type { SecuritySettings } from '@lockstep/security';
 import { queuePages } from './queue-pages.ts';
 
-type Services = Pick<OperatorServices, 'queueAdmin' | 'jobs'>;
+type Services = Pick<OperatorServices, 'queueAdmin' | 'jobs' | 'clients'>;
 
 /** Clients of a removed host can still send while the nodes close their connections. */
+const closingChecksMax = 20;
+const closingCheckMs = 100;
 const roundsMax = 10;
 
 export function findRemovedHosts(before: SecuritySettings, after: SecuritySettings): readonly string[] {
@@ -19,9 +23,18 @@ export async function countMessages({ queueAdmin, jobs }: Services, host: string
   return messages;
 }
 
-/** Deletes the jobs, queues and durable subscriptions of a removed host. False: some of them remain. */
-export async function deleteContents({ queueAdmin, jobs }: Services, host: string): Promise<boolean> {
+/** Deletes all that the log holds of a removed host. False: some of it remains. */
+export async function deleteContents(
+  { queueAdmin, jobs, clients }: Services,
+  clock: Clock,
+  host: string,
+): Promise<boolean> {
+  for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
+    await new Promise<void>((resolve) => void clock.setTimer(closingCheckMs, resolve));
   for (let round = 0; round < roundsMax; round++) {
+    // It is committed behind the messages in flight, so the lists below include them.
+    const { done } = await queueAdmin.carryOut({ type: 'delete', queue: wholeHostName(host), forced: true });
+    if (!done) return false;
     const scheduled = await jobs.list(host);
     for (const { id } of scheduled) await jobs.remove(id, host);
     const queues: string[] = [];

@@ -1,4 +1,4 @@
-import { assert, isRetainedQueue } from '@lockstep/kernel';
+import { assert, compareNames, hostOf, isRetainedQueue } from '@lockstep/kernel';
 
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import { readDeclaration } from '../model/commands/declarations.ts';
@@ -34,6 +34,20 @@ export function applyUnbind(state: ReplicatedState, names: DestinationNames, inp
   removeDeclaration(state, known);
   if (known.kind === 'stream') removeStream(state, known.queue);
   else if (known.kind === 'binding' && isRetainedQueue(known.queue)) endRetention(state, known.queue);
+}
+
+/** Removes what remains of a virtual host after its queues, so that a later host of that name starts empty. */
+export function forgetHost(state: ReplicatedState, host: string): void {
+  state.duplicateIds.forgetHost(host);
+  for (const key of state.committedTopicIds.keys()) if (hostOf(key) === host) state.committedTopicIds.delete(key);
+  const left = [...state.declarations.all()].filter(({ kind, queue }) => {
+    return (kind === 'expiry' || kind === 'stream') && hostOf(queue) === host;
+  });
+  // The order of the declarations differs between replicas.
+  for (const stored of left.toSorted((one, other) => compareNames(one.key, other.key))) {
+    removeDeclaration(state, stored);
+    if (stored.kind === 'stream') removeStream(state, stored.queue);
+  }
 }
 
 function removeDeclaration(state: ReplicatedState, stored: Stored): void {

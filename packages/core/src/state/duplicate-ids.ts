@@ -79,6 +79,14 @@ export class DuplicateIds {
     return before !== undefined && Math.abs(known.timestampMs - before.timestampMs) <= this.#limits.ageMs;
   }
 
+  /** Forgets all ids of a virtual host. */
+  forgetHost(host: string): void {
+    const ids = this.#byHost.get(host);
+    if (ids === undefined) return;
+    while (ids.length > 0) this.#forgetOldest(ids);
+    this.#byHost.delete(host);
+  }
+
   /** Appends an id from a snapshot, in the snapshot's order. */
   append(known: StoredDuplicateId): void {
     this.#add(known);

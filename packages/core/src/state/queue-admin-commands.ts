@@ -1,4 +1,4 @@
-import { isTopic, isTopicBacklog } from '@lockstep/kernel';
+import { hostOf, isTopic, isTopicBacklog, isWholeHostName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import type { ByteReader } from '../model/commands/byte-reader.ts';
@@ -11,6 +11,7 @@ import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { countPresent } from './present-messages.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
+import { forgetHost } from './declaration-commands.ts';
 import { beginStreams } from './stream-changes.ts';
 
 /** Applies an operator's command for a queue, whose type has been read. False: it is another command. */
@@ -51,6 +52,7 @@ export function applyQueueCommand(
     }
     case commandType.forget: {
       const name = names.read(input, input.end - input.at);
+      if (isWholeHostName(name)) forgetHost(state, hostOf(name));
       state.accounts.end(name);
       const queue = state.queues.get(name);
       if (queue === undefined) return true;

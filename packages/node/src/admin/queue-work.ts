@@ -1,6 +1,6 @@
 import type { Mastership, MessageFilter, ProposedAdminWork, QueueAdmin, Replica, StatusReader } from '@lockstep/core';
 import { readMessage } from '@lockstep/core';
-import { compareNames, defaultHost, hostOf, runInTurns, sortInSteps } from '@lockstep/kernel';
+import { compareNames, defaultHost, hostOf, isWholeHostName, runInTurns, sortInSteps } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
 import { findSimilarName } from '../explain/queue-reasons.ts';
@@ -108,6 +108,8 @@ export class QueueWork {
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const { clock, broker } = this.#ports;
+    if (order.type === 'delete' && isWholeHostName(order.queue))
+      return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue), 0);
     const refusal = cursor === null ? this.#refusal(order) : null;
     if (refusal !== null) return { ...refusal, messages: 0 };
     if (order.type === 'pause' || order.type === 'resume') {
