@@ -9,7 +9,7 @@ function allRights(host: string, group: string): object {
 }
 
 /** `ann` administers `shop`, `bob` administers `lab`, `dee` the default host, and `root` the broker. */
-const hostSettings = {
+export const hostSettings: Readonly<Record<'users' | 'virtualHosts' | 'permissions', readonly object[]>> = {
   users: [
     { name: 'root', password, groups: ['ops'], link: true },
     { name: 'ann', password, groups: ['shop'], link: true },
@@ -26,7 +26,7 @@ const hostSettings = {
     allRights('/', 'default'),
     { match: '>', admin: ['ops'] },
   ],
-} as const;
+};
 
 export interface Answer {
   readonly status: number;

@@ -19,7 +19,11 @@ export class HostPermissions {
     this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
     this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules));
     this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
-    this.#brokerWatchers = permissions?.find(isRuleOfBroker)?.watch ?? [];
+    // `watch` for '>' applies whatever earlier entries say, so one without `host` does not hide the one for all hosts.
+    const ofBroker = permissions?.filter(isRuleOfBroker) ?? [];
+    this.#brokerWatchers = [ofBroker[0], ofBroker.find(({ host }) => host === everyHost)].flatMap(
+      (rule) => rule?.watch ?? [],
+    );
   }
 
   /** Null: each user of the host may do everything in it. */

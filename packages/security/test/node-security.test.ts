@@ -145,6 +145,14 @@ t.test('an anonymous listener admits clients without a login to the group anonym
   t.end();
 });
 
+t.test('a client certificate admits to the virtual hosts of its user', (t) => {
+  const limits = { maxConnections: 0, maxBytes: 0 };
+  const bench = new Bench({ virtualHosts: [{ name: 'shop', groups: ['ops'], ...limits }] });
+  t.equal(bench.access({ host: 'shop' }, { names: ['CN:ann'] }).host, 'shop');
+  t.equal(bench.result({ host: 'shop' }, { names: ['CN:bob'] }), 'CONNECT: no access to virtual host shop');
+  t.end();
+});
+
 t.test('a client certificate replaces the login of the user that it names', (t) => {
   const bench = new Bench();
   t.equal(bench.result({}, { names: ['CN:bob', 'DNS:ann'] }), 'as bob');

@@ -1,9 +1,10 @@
 import { emptyAccount } from '@lockstep/core';
 import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 import type { QueueStatus } from '@lockstep/core';
-import { hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
+import { defaultHost, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
 import { hostOfAlarm, parseSubject } from '@lockstep/node';
-import type { Alarm, Explanation, NodeStatus, OperatorServices, RunningNode } from '@lockstep/node';
+import type { Alarm, Explanation, LinkView, NodeStatus, OperatorServices, RunningNode } from '@lockstep/node';
+import { hostsIn } from './scopes.ts';
 import type { HostScope } from './scopes.ts';
 
 /** The parts of a node that the admin port uses. */
@@ -28,10 +29,6 @@ export function viewOfNode(node: AdminNode, scope: HostScope): AdminNode {
     ...(scope.kind === 'host' && { explain: explainerOfHost(node, scope.host) }),
   };
   return view as unknown as AdminNode;
-}
-
-function hostsIn(scope: HostScope): readonly string[] {
-  return scope.kind === 'host' ? [scope.host] : scope.hosts;
 }
 
 function sumUsage(services: OperatorServices, scope: HostScope): Record<'messages' | 'bytes' | 'connections', number> {
@@ -84,7 +81,13 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
       },
     },
     queueAdmin: {
-      list: (query) => queueAdmin.list({ ...query, hosts, ...(hosts.length > 1 && { prefixes: [''] }) }),
+      // The caller's prefixes are those of the default host.
+      list: (query) =>
+        queueAdmin.list({
+          ...query,
+          hosts,
+          ...(hosts[0] !== defaultHost || hosts.length > 1 ? { prefixes: [''] } : {}),
+        }),
       listLocal: (query) => queueAdmin.listLocal({ ...query, hosts }),
       async localAccounts(limit) {
         const accounts = await queueAdmin.localAccounts(limit, hosts);
@@ -92,6 +95,7 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
       },
     },
     clients: {
+      all: (what, search) => clients.all(what, search, hosts),
       local: async (query) => ({ connections: [], topics: (await clients.local({ ...query, hosts })).topics }),
     },
     events: {
@@ -111,9 +115,18 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
     clocks: null,
     settings: null,
     forecasts: null,
-    links: null,
+    links: { list: async () => linksOfHosts(await services.links.list(), scope) },
     backlogs: null,
   };
+}
+
+/** The host of another broker's link is known only while it is up. Errors can name addresses and other hosts. */
+function linksOfHosts(links: readonly LinkView[] | null, scope: HostScope): readonly LinkView[] | null {
+  const own = links?.filter(({ localHost = defaultHost }) => hostsIn(scope).includes(localHost)) ?? null;
+  if (own === null || scope.seesBroker()) return own;
+  return own
+    .filter(({ configured, downSinceMs }) => configured === 'here' || downSinceMs === null)
+    .map((link) => ({ ...link, lastError: null }));
 }
 
 /** Alarms about nodes and links are for administrators of the broker, who get all unless they name a host. */

@@ -18,12 +18,15 @@ const ofOneHost: readonly RegExp[] = [
   /^\/api\/v1\/(?:queues|topics|connections|jobs)(?:\/|$)/,
   /^\/api\/(?!v1\/).*\/:vhost(?:\/|$)/,
 ];
-const ofAllHosts = /^\/(?:metrics|api\/(?:v1\/hosts|queues|vhosts|overview))$/;
+const ofAllHosts: readonly RegExp[] = [
+  /^\/(?:metrics|api\/v1\/hosts)$/,
+  /^\/api\/(?:queues|exchanges|bindings|connections|channels|consumers|shovels|federation-links|vhosts|overview)$/,
+];
 
 /** A route that is not listed above belongs to the broker. */
 export function scopeOf(route: string): Scope {
   if (ofOneHost.some((pattern) => pattern.test(route))) return 'host';
-  return ofAllHosts.test(route) ? 'hosts' : 'broker';
+  return ofAllHosts.some((pattern) => pattern.test(route)) ? 'hosts' : 'broker';
 }
 
 /** The virtual hosts that a request may touch. */
@@ -49,6 +52,12 @@ declare module 'fastify' {
 /** The host in which the plain names of the request and its answer are. */
 export function hostOfRequest({ hostScope }: FastifyRequest): string {
   return hostScope?.kind === 'host' ? hostScope.host : defaultHost;
+}
+
+/** The hosts whose rows the answer has. */
+export function hostsIn(scope: HostScope | null): readonly string[] {
+  if (scope === null) return [defaultHost];
+  return scope.kind === 'host' ? [scope.host] : scope.hosts;
 }
 
 interface ScopeRefusal {

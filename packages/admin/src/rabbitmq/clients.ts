@@ -1,9 +1,10 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { hostOf } from '@lockstep/kernel';
 import type { ConnectionView, LinkView, SubscriptionView } from '@lockstep/node';
 
 import { inSlices, streamList } from '../answers.ts';
 import { sees } from '../visible.ts';
-import { columnSelector, nodeName, refuseCall, toRabbitName } from './requests.ts';
+import { columnSelector, nodeName, refuseCall, toRabbitName, toVhost } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
 /** Adds the calls for connections, consumers and links. A STOMP connection has one channel, as in RabbitMQ. */
@@ -13,7 +14,10 @@ export function addClientCalls(get: AddCall): void {
     for (const path of [kind, `vhosts/:vhost/${kind}`]) {
       get(path, async (request, reply, vhost) => {
         const { items } = await request.node.services.clients.all('connections');
-        return sendRows(request, reply, inSlices(items), (one) => ({ vhost, ...describe(one) }));
+        return sendRows(request, reply, inSlices(items), (one) => ({
+          vhost: toVhost(one.host, vhost),
+          ...describe(one),
+        }));
       });
     }
   }
@@ -21,13 +25,15 @@ export function addClientCalls(get: AddCall): void {
     get(path, async (request, reply, vhost) => {
       const { items } = await request.node.services.clients.all('subscriptions');
       const visible = inSlices(items, ({ destination }) => sees(request.access, destination));
-      return sendRows(request, reply, visible, (one) => describeConsumer(one, vhost));
+      return sendRows(request, reply, visible, (one) => describeConsumer(one, toVhost(hostOf(one.destination), vhost)));
     });
   }
   for (const path of ['shovels', 'shovels/:vhost']) {
     get(path, async (request, _reply, vhost) => {
       const links = (await request.node.services.links.list()) ?? refuseCall(503, 'there is no master');
-      return links.map((link) => columnSelector(request)({ vhost, ...describeShovel(link) }));
+      return links.map((link) =>
+        columnSelector(request)({ vhost: toVhost(link.localHost, vhost), ...describeShovel(link) }),
+      );
     });
   }
   // Telegraf reports an error without this call. A link has neither an upstream queue nor a channel.

@@ -4,7 +4,9 @@ import {
   allTopics,
   bareName,
   builtInExchanges,
+  hasHostMark,
   hostOf,
+  inHost,
   isNamedQueue,
   parseExchangeAddress,
   plainName,
@@ -15,13 +17,14 @@ import type { ExchangeEntry, ExchangeNames } from '@lockstep/kernel';
 import { splitComposite } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import type { DestinationPolicies } from '@lockstep/node';
+import { HostAccess } from '@lockstep/stomp-server';
 import type { Access } from '@lockstep/stomp-server';
 
 import { streamList } from '../answers.ts';
-import { hostOfRequest } from '../hosts/scopes.ts';
+import { hostOfRequest, hostsIn } from '../hosts/scopes.ts';
 import { parseQueueName } from '../queue-names.ts';
 import { sees, visibleQueues } from '../visible.ts';
-import { columnSelector, pathParameter, refuseCall, toRabbitName } from './requests.ts';
+import { columnSelector, pathParameter, refuseCall, toRabbitName, toVhost } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
 /** The exchanges that work without an entry in the settings. The first one stands for the SENDs to queues. */
@@ -30,7 +33,7 @@ const alwaysPresent: readonly ExchangeEntry[] = ['', topicExchange, 'amq.direct'
 });
 
 /** Returns the built-in exchanges, and those of the settings whose topics the user may see. */
-export function visibleExchanges(access: Access, { entries }: ExchangeNames): readonly ExchangeEntry[] {
+function visibleExchanges(access: Access, { entries }: ExchangeNames): readonly ExchangeEntry[] {
   const listed = entries.filter((entry) => {
     const root = rootOfEntry(entry);
     return (
@@ -40,6 +43,16 @@ export function visibleExchanges(access: Access, { entries }: ExchangeNames): re
   return [...alwaysPresent, ...listed];
 }
 
+/** Returns the exchanges that the user may see in all hosts of the request. */
+export function listExchanges(
+  { access, hostScope }: FastifyRequest,
+  exchanges: (host: string) => ExchangeNames,
+): readonly (ExchangeEntry & { readonly host: string })[] {
+  return hostsIn(hostScope).flatMap((host) =>
+    visibleExchanges(new HostAccess(access, host), exchanges(host)).map((entry) => ({ ...entry, host })),
+  );
+}
+
 /** Adds the calls for exchanges and bindings. A binding is a topic that a queue or a durable subscription collects. */
 export function addExchangeCalls(
   get: AddCall,
@@ -47,8 +60,16 @@ export function addExchangeCalls(
   policies: DestinationPolicies,
 ): void {
   const describeAll = (request: FastifyRequest, vhost: string): readonly Row[] =>
-    visibleExchanges(request.access, exchanges(hostOfRequest(request))).map(({ name, type }) => {
-      return { name, vhost, type, durable: true, auto_delete: false, internal: false, arguments: {} };
+    listExchanges(request, exchanges).map(({ name, host, type }) => {
+      return {
+        name,
+        vhost: toVhost(host, vhost),
+        type,
+        durable: true,
+        auto_delete: false,
+        internal: false,
+        arguments: {},
+      };
     });
   for (const path of ['exchanges', 'exchanges/:vhost'])
     get(path, (request, _reply, vhost) => describeAll(request, vhost).map(columnSelector(request)));
@@ -64,14 +85,18 @@ export function addExchangeCalls(
     vhost: string,
   ): ((queue: Pick<QueueStatus, 'name' | 'topic'>) => Row[]) => {
     const collected = new Map<string, string[]>();
-    const host = hostOfRequest(request);
-    for (const { queue, topic } of policies.collectors.filter((one) => hostOf(one.queue) === host))
-      collected.set(plainName(queue), [...(collected.get(plainName(queue)) ?? []), plainName(topic)]);
+    for (const { queue, topic } of policies.collectors) collected.set(queue, [...(collected.get(queue) ?? []), topic]);
     const select = columnSelector(request);
     return ({ name, topic }) => {
-      const topics = new Set([...(collected.get(name) ?? []), ...(topic === null ? [] : splitComposite(topic))]);
-      const ways = [...topics].map((one) => toBindingKey(one, exchanges(host)));
-      const common = { vhost, destination: toRabbitName(name), destination_type: 'queue', arguments: {} };
+      const host = hasHostMark(name) ? hostOf(name) : hostOfRequest(request);
+      const topics = [...(collected.get(inHost(host, name)) ?? []), ...(topic === null ? [] : splitComposite(topic))];
+      const ways = [...new Set(topics.map(plainName))].map((one) => toBindingKey(one, exchanges(host)));
+      const common = {
+        vhost: toVhost(host, vhost),
+        destination: toRabbitName(name),
+        destination_type: 'queue',
+        arguments: {},
+      };
       return [...(isNamedQueue(name) ? [{ source: '', routing_key: bareName(name) }] : []), ...ways].map((way) =>
         select({ ...way, ...common, properties_key: way.routing_key || '~' }),
       );

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { bareName, isNamedQueue, plainName } from '@lockstep/kernel';
+import { bareName, defaultHost, isNamedQueue, plainName } from '@lockstep/kernel';
 
 export type Row = Readonly<Record<string, unknown>>;
 
@@ -20,6 +20,11 @@ export type AddCall = (
 /** Checks add `rabbit@` to the name that they are given, so the names have this form. */
 export function nodeName(id: string): string {
   return `rabbit@${id}`;
+}
+
+/** Returns the `vhost` of a row in that host. `vhost`: see `AddCall`; it stands for the default host and for plain names. */
+export function toVhost(host: string | undefined, vhost: string): string {
+  return host === undefined || host === defaultHost ? vhost : host;
 }
 
 export function toRabbitName(name: string): string {

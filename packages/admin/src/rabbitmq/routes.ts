@@ -1,7 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { QueueStatus } from '@lockstep/core';
-import { hostOfRequest } from '../hosts/scopes.ts';
-import { ExchangeNames, hasHostMark, hostOf } from '@lockstep/kernel';
+import { ExchangeNames, hostOf } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { Alarm, AlarmCode, FiguresEvent } from '@lockstep/node';
 import { NameMatcher, NodeClock, readProcessUsage } from '@lockstep/platform';
@@ -11,9 +10,9 @@ import { parseQueueName } from '../queue-names.ts';
 import type { TypedServer, AdminNode } from '../typed-server.ts';
 import { sees, visibleQueues } from '../visible.ts';
 import { addClientCalls } from './clients.ts';
-import { addExchangeCalls, visibleExchanges } from './exchanges.ts';
+import { addExchangeCalls, listExchanges } from './exchanges.ts';
 import { healthChecks, protocolNames } from './health-checks.ts';
-import { columnSelector, nodeName, parameter, pathParameter, refuseCall, toRabbitName } from './requests.ts';
+import { columnSelector, nodeName, parameter, pathParameter, refuseCall, toRabbitName, toVhost } from './requests.ts';
 import type { AddCall, ProcessLimits, Row } from './requests.ts';
 
 /** The version of RabbitMQ whose calls these are. Tools choose their calls by it. */
@@ -55,9 +54,7 @@ export function addRabbitMqRoutes(
   get('queues/:vhost/:queue', showQueue);
   addExchangeCalls(get, exchanges, policies);
   addClientCalls(get);
-  get('overview', async (request) =>
-    selectColumns(request, await describeBroker(request, exchanges(hostOfRequest(request)))),
-  );
+  get('overview', async (request) => selectColumns(request, await describeBroker(request, exchanges)));
   get('vhosts', async (request) => {
     if (request.hostScope !== null) return (await describeVirtualHosts(request)).map(columnSelector(request));
     const totals = messageFields(await sumQueues(request));
@@ -117,11 +114,11 @@ function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
 
 function queueDescriber({ node }: FastifyRequest, vhost: string): (queue: QueueFigures & { name: string }) => Row {
   const status = node.status();
-  const common = { vhost, node: nodeName(status.master ?? status.node), state: 'running', durable: true };
+  const common = { node: nodeName(status.master ?? status.node), state: 'running', durable: true };
   return (queue) => ({
     name: toRabbitName(queue.name),
+    vhost: toVhost(hostOf(queue.name), vhost),
     ...common,
-    ...(hasHostMark(queue.name) && { vhost: hostOf(queue.name) }),
     consumers: queue.consumers,
     message_bytes: queue.bytes,
     ...messageFields(queue),
@@ -226,9 +223,15 @@ async function describeVirtualHosts(request: FastifyRequest): Promise<Row[]> {
   return [...sums].map(([name, sum]) => ({ name, ...messageFields(sum) }));
 }
 
-async function describeBroker(request: FastifyRequest, exchanges: ExchangeNames): Promise<Row> {
+async function describeBroker(request: FastifyRequest, exchanges: (host: string) => ExchangeNames): Promise<Row> {
   const { broker, node, version } = request.node.status();
-  const [sum, { received, delivered, connections }] = await Promise.all([sumQueues(request), readFigures(request)]);
+  const [sum, { received, delivered, ...figures }] = await Promise.all([sumQueues(request), readFigures(request)]);
+  const { hostScope } = request;
+  // The figures of single hosts count only this node.
+  const isOfBroker = hostScope === null || (hostScope.seesBroker() && !hostScope.isNamed);
+  const connections = isOfBroker
+    ? figures.connections
+    : (await request.node.services.clients.all('connections')).items.length;
   const { message_stats: rates, ...totals } = messageFields(sum);
   return {
     product_name: 'Lockstep',
@@ -241,7 +244,7 @@ async function describeBroker(request: FastifyRequest, exchanges: ExchangeNames)
     message_stats: { publish: received, deliver_get: delivered, ack: sum.ack, ...rates },
     object_totals: {
       queues: sum.count,
-      exchanges: visibleExchanges(request.access, exchanges).length,
+      exchanges: listExchanges(request, exchanges).length,
       consumers: sum.consumers,
       connections,
       channels: connections,

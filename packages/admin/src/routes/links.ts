@@ -22,6 +22,7 @@ const linkView: z.ZodType<LinkView> = z
       .meta({ description: 'Broker whose configuration contains the link' }),
     uri: z.string().nullable().meta({ description: 'URI of the remote broker; null: the remote broker connects' }),
     duplex: z.boolean().nullable().meta({ description: 'Whether messages pass in both directions' }),
+    localHost: z.string().exactOptional().meta({ description: 'Its virtual host here; absent: the default one' }),
     drained: z
       .array(
         z.object({

@@ -1,6 +1,6 @@
 import { isIncomingLink } from '@lockstep/federation';
 import type { LinkDetails, LinkRefusal } from '@lockstep/federation';
-import { withoutCredentials } from '@lockstep/kernel';
+import { defaultHost, withoutCredentials } from '@lockstep/kernel';
 
 import type { LinkConnector } from './link-connector.ts';
 import type { LinkedNode } from './link-listener.ts';
@@ -30,7 +30,9 @@ export class LinkService {
   /** The links as this node knows them. Only the master has any. */
   get local(): readonly LinkView[] {
     const links = this.#links;
-    return links.details.map((details): LinkView => {
+    return links.details.map((ofLink): LinkView => {
+      const localHost = links.hostOf(ofLink.name);
+      const details = localHost === defaultHost ? ofLink : { ...ofLink, localHost };
       const settings = links.settingsOf(details.name);
       if (settings !== undefined) {
         const { uri, duplex, drains } = settings;

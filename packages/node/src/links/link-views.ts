@@ -12,6 +12,8 @@ export interface LinkView extends LinkDetails {
   readonly uri: string | null;
   /** Messages pass in both directions. */
   readonly duplex: boolean | null;
+  /** The virtual host that it serves here; absent: the default one, or it is not known. */
+  readonly localHost?: string;
   /** Set if the link drains queues of the other broker. */
   readonly drained?: readonly DrainedQueue[];
   /** Set if a link to another product leaves messages where they are. */
