@@ -1,5 +1,6 @@
 import { Meter } from '@lockstep/core';
 import type { TrafficTime } from '@lockstep/core';
+import { hasHostMark, hostOf } from '@lockstep/kernel';
 
 export interface DestinationRate {
   readonly destination: string;
@@ -47,5 +48,34 @@ export class DestinationMeters {
     const meter = new Meter();
     this.#meters.set(destination, meter);
     return meter;
+  }
+}
+
+/** Like `DestinationMeters`, with a limit for each virtual host, so that none displaces the destinations of another. */
+export class HostMeters {
+  readonly #sizeMax: number;
+  readonly #ofDefault: DestinationMeters;
+  readonly #byHost = new Map<string, DestinationMeters>();
+
+  constructor(sizeMax: number) {
+    this.#sizeMax = sizeMax;
+    this.#ofDefault = new DestinationMeters(sizeMax);
+  }
+
+  count(destination: string, time: TrafficTime): void {
+    if (!hasHostMark(destination)) return this.#ofDefault.count(destination, time);
+    const host = hostOf(destination);
+    let meters = this.#byHost.get(host);
+    if (meters === undefined) this.#byHost.set(host, (meters = new DestinationMeters(this.#sizeMax)));
+    meters.count(destination, time);
+  }
+
+  /** At most `sizeMax` in all: the busiest destinations of each host, in equal shares as far as the hosts need them. */
+  rates(time: TrafficTime): readonly DestinationRate[] {
+    const lists = [this.#ofDefault, ...this.#byHost.values()].map((meters) => meters.rates(time));
+    const rates: DestinationRate[] = [];
+    for (const [i, list] of lists.toSorted((one, other) => one.length - other.length).entries())
+      rates.push(...list.slice(0, Math.floor((this.#sizeMax - rates.length) / (lists.length - i))));
+    return rates;
   }
 }

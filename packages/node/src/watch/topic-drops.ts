@@ -1,4 +1,5 @@
 import type { LeaveReason, TopicDropCause, TopicDropListener } from '@lockstep/core';
+import { hostOf } from '@lockstep/kernel';
 import type { Clock, Logger } from '@lockstep/kernel';
 
 export type TopicDropReason = Extract<LeaveReason, 'displaced' | 'expired' | 'dropped'>;
@@ -53,8 +54,9 @@ export class TopicDrops {
   readonly totals: Record<TopicDropReason, number> = { displaced: 0, expired: 0, dropped: 0 };
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #logger: Pick<Logger, 'warn'>;
-  /** Ordered by the latest drop. */
-  readonly #rows = new Map<string, Row>();
+  /** The rows of each virtual host, ordered by the latest drop. */
+  readonly #byHost = new Map<string, Map<string, Row>>();
+  #rowCount = 0;
   #latest: Row | null = null;
   #minute = 0;
   #lines = 0;
@@ -73,7 +75,8 @@ export class TopicDrops {
   };
 
   list(): readonly TopicDropView[] {
-    return Array.from(this.#rows.values(), ({ topic, cause, messages, lastMs }) => {
+    const rows = [...this.#byHost.values()].flatMap((ofHost) => [...ofHost.values()]);
+    return rows.map(({ topic, cause, messages, lastMs }) => {
       const [reason, text] = causes[cause];
       return { topic, reason, cause, messages, lastMs, text };
     });
@@ -81,11 +84,20 @@ export class TopicDrops {
 
   #use(topic: string, cause: TopicDropCause): Row {
     const key = `${cause} ${topic}`;
-    const row = this.#rows.get(key) ?? { topic, cause, messages: 0, lastMs: 0, isLogged: false };
-    this.#rows.delete(key);
-    this.#rows.set(key, row);
-    if (this.#rows.size > rowsMax) this.#rows.delete(this.#rows.keys().next().value!);
+    const host = hostOf(topic);
+    const rows = this.#byHost.get(host) ?? new Map<string, Row>();
+    const row = rows.get(key) ?? { topic, cause, messages: 0, lastMs: 0, isLogged: false };
+    if (!rows.delete(key) && ++this.#rowCount > rowsMax) this.#makeRoom(rows);
+    this.#byHost.set(host, rows.set(key, row));
     return (this.#latest = row);
+  }
+
+  /** Removes the oldest row of the host that has the most, so that no host displaces all rows of another. */
+  #makeRoom(own: Map<string, Row>): void {
+    let largest = own;
+    for (const rows of this.#byHost.values()) if (rows.size > largest.size) largest = rows;
+    largest.delete(largest.keys().next().value!);
+    this.#rowCount--;
   }
 
   #log(row: Row, subscriber: string): void {

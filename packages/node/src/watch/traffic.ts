@@ -3,7 +3,7 @@ import type { Broker, Effect, Request } from '@lockstep/core';
 import { isNamedTopic } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
-import { DestinationMeters } from './destination-meters.ts';
+import { HostMeters } from './destination-meters.ts';
 import type { DestinationRate } from './destination-meters.ts';
 import { DurationCounts } from './duration-counts.ts';
 import type { SessionTraffic } from './session-traffic.ts';
@@ -63,8 +63,8 @@ export class Traffic {
   readonly #receipt = new DurationCounts();
   readonly #endToEnd = new DurationCounts();
   readonly #replication = new Map<NodeId, DurationCounts>();
-  readonly #topicsReceived = new DestinationMeters(topicsMax);
-  readonly #topicsDelivered = new DestinationMeters(topicsMax);
+  readonly #topicsReceived = new HostMeters(topicsMax);
+  readonly #topicsDelivered = new HostMeters(topicsMax);
   /** The time of the rates. It is updated for the first SEND and the first delivery of a turn. */
   readonly #rateTime = new TrafficTime();
   #received = 0;

@@ -29,3 +29,13 @@ t.test('very many topics fill neither memory nor the log', async (t) => {
   drops.count('/topic/4999', 'time-to-live', 'a-1');
   t.match(lines.at(-1), '/topic/4999', 'a topic that was left out is logged later');
 });
+
+t.test('a virtual host with very many topics does not displace the drops of another', async (t) => {
+  const { drops } = create();
+  drops.count('/topic@shop/t', 'time-to-live', 'a-1');
+  for (let i = 0; i < 2000; i++) drops.count(`/topic@lab/${i}`, 'time-to-live', 'a-1');
+  drops.count('/topic/t', 'time-to-live', 'a-1');
+  const topics = drops.list().map(({ topic }) => topic);
+  t.equal(topics.length, 1000);
+  t.same(topics.filter((topic) => !topic.includes('@lab')).toSorted(), ['/topic/t', '/topic@shop/t']);
+});
