@@ -187,7 +187,7 @@ export class ClientServer {
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
-      hostBytesLeft: this.#parts.hostLimits.bytesLeft,
+      hostSpace: this.#parts.hostLimits.spaceOf,
       statistics,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,

@@ -23,6 +23,11 @@ export interface HostLimitsPorts {
   readonly level: () => number;
 }
 
+interface HostSpace {
+  inFlightBytes: number;
+  freeBytes: number;
+}
+
 /** A new broker reaches its feature level just after its start. */
 const levelWaitMs = 1000;
 const levelPollMs = 20;
@@ -34,6 +39,7 @@ const unlimited = { maxConnections: 0, maxBytes: 0 };
 export class HostLimits {
   readonly #ports: HostLimitsPorts;
   readonly #connections = new Map<string, number>();
+  readonly #spaces = new Map<string, HostSpace>();
 
   constructor(ports: HostLimitsPorts) {
     this.#ports = ports;
@@ -50,10 +56,14 @@ export class HostLimits {
     );
   }
 
-  /** See `SessionOptions.hostBytesLeft`. */
-  readonly bytesLeft = (host: string): number => {
+  /** See `SessionOptions.hostSpace`. */
+  readonly spaceOf = (host: string): HostSpace | null => {
     const { maxBytes } = this.#limitsOf(host);
-    return maxBytes === 0 ? Infinity : maxBytes - this.#ports.usageOf(host).bytes;
+    if (maxBytes === 0) return null;
+    let space = this.#spaces.get(host);
+    if (space === undefined) this.#spaces.set(host, (space = { inFlightBytes: 0, freeBytes: 0 }));
+    space.freeBytes = maxBytes - this.#ports.usageOf(host).bytes;
+    return space;
   };
 
   /** Adds the limit of connections to the access control of one connection. Call `release` when that has closed. */

@@ -1,6 +1,7 @@
 import type { ProposedAdminWork, QueueAdmin } from '@lockstep/core';
 
 import type { MessageRequest, QueueAdminRefusal, QueueAdminStep } from './types.ts';
+import { formatCommand } from '../explain/wording.ts';
 
 /** See `QueueWork`. */
 interface Proposer {
@@ -24,7 +25,10 @@ export async function changeMessage(request: MessageRequest, work: Proposer): Pr
   });
   if (typeof done !== 'number') return { ...done, messages: 0 };
   if (done > 0) return { done: true, messages: done, next: null };
-  return obstacle ?? refusal('busy', `message ${id} cannot be changed now: \`lockstep explain ${id}\` says why`);
+  return (
+    obstacle ??
+    refusal('busy', `message ${id} cannot be changed now: ${formatCommand('explain', queue, String(id))} says why`)
+  );
 }
 
 function findObstacle({ type, queue, id }: MessageRequest, queueAdmin: QueueAdmin): QueueAdminRefusal | null {

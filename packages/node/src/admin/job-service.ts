@@ -1,6 +1,6 @@
 import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
 import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
-import { defaultHost, jobQueue } from '@lockstep/kernel';
+import { defaultHost, hostOption, jobQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import type { DeliveryRecordSource } from '../effect-delivery.ts';
@@ -47,12 +47,6 @@ const notMaster: JobOutcome = {
   why: 'no-leader',
   reason: 'no master that can delete jobs has answered: check the master and its version with `lockstep status`',
 };
-const busy: JobOutcome = {
-  done: false,
-  why: 'busy',
-  reason:
-    'the change was not committed in time: check with `lockstep jobs` whether the job still exists, and try again',
-};
 
 /** Lists the jobs of scheduled messages as this node knows them, and lets the master delete jobs. */
 export class JobService {
@@ -79,7 +73,7 @@ export class JobService {
 
   /** A job of another virtual host counts as unknown. */
   async remove(id: string, host: string = defaultHost): Promise<JobOutcome> {
-    if (!/^\d+$/.test(id)) return unknownJob(id);
+    if (!/^\d+$/.test(id)) return unknownJob(id, host);
     return (await this.#ports.requests.removeJob.ask(host === defaultHost ? id : `${id} ${host}`)).reply ?? notMaster;
   }
 
@@ -91,20 +85,29 @@ export class JobService {
     const { mastershipNumber: mastership } = broker;
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
-    if (!broker.replica.scheduledJobs(host).some(({ position }) => position === job)) return unknownJob(id);
+    if (!broker.replica.scheduledJobs(host).some(({ position }) => position === job)) return unknownJob(id, host);
     const removal = queueAdmin.removeJobs([job], host);
     for (const endMs = clock.monotonicMs() + removalTimeoutMs; clock.monotonicMs() < endMs;) {
       if (removal.advance()) return { done: true };
       wake();
       await new Promise<void>((resolve) => void clock.setTimer(pollMs, resolve));
-      if (broker.mastershipNumber !== mastership) return busy;
+      if (broker.mastershipNumber !== mastership) return notCommitted(host);
     }
-    return busy;
+    return notCommitted(host);
   }
 }
 
-function unknownJob(id: string): JobOutcome {
-  return { done: false, why: 'not-found', reason: `there is no job ${id}: \`lockstep jobs\` lists them` };
+function notCommitted(host: string): JobOutcome {
+  const reason = `the change was not committed in time: check with \`lockstep jobs${hostOption(host)}\` whether the job still exists, and try again`;
+  return { done: false, why: 'busy', reason };
+}
+
+function unknownJob(id: string, host: string): JobOutcome {
+  return {
+    done: false,
+    why: 'not-found',
+    reason: `there is no job ${id}: \`lockstep jobs${hostOption(host)}\` lists them`,
+  };
 }
 
 function jobView({ position, nextMs }: ScheduledJob, record: Uint8Array): JobView {

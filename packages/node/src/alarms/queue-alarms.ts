@@ -2,7 +2,7 @@ import { hostOf } from '@lockstep/kernel';
 import type { QueueStatus } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 
-import { formatQuantity } from '../explain/wording.ts';
+import { formatCommand, formatQuantity } from '../explain/wording.ts';
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
@@ -114,6 +114,6 @@ function deadLetterAlarm({ name, depth }: QueueStatus): AlarmCondition {
     severity: 'warning',
     about: name,
     reason: `messages become dead letters: ${formatQuantity(depth, 'message')} in ${name}`,
-    remedy: 'their header `dead-letter-reason` names the cause; when it is fixed, return them with `lockstep retry`',
+    remedy: `their header \`dead-letter-reason\` names the cause; when it is fixed, return them with ${formatCommand('retry', name, '')}`,
   };
 }

@@ -35,6 +35,7 @@ import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
 import { collectorReasons, nodeReasons, storedReasons, topicReasons, summarizeTopic } from './topic-reasons.ts';
 import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
+import { formatCommand } from './wording.ts';
 
 export interface ExplainerPorts {
   readonly node: NodeId;
@@ -190,7 +191,7 @@ export class Explainer {
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
     if (isJobQueue(message.destination)) {
-      const summary = 'a scheduled job: `lockstep jobs` shows its destination';
+      const summary = `a scheduled job: ${formatCommand('jobs', message.destination, '')} shows its destination`;
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }
     const dispatch = broker.status.describeQueue(message.destination).dispatch;

@@ -5,7 +5,7 @@ import { messageDelay } from './delay-reasons.ts';
 import type { DepartedMessage, ExplainInput } from './explain-input.ts';
 import { retryObstacleText } from './retry-obstacles.ts';
 import type { Reason, MessageTrace } from './types.ts';
-import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
+import { formatByteCount, formatCommand, formatDuration, formatQuantity } from './wording.ts';
 import { readMessage, readMessageOrigin } from '@lockstep/core';
 import type { JobPorts } from './delay-reasons.ts';
 
@@ -82,7 +82,7 @@ export function messageReasons(
     const obstacle = retryObstacleText(deadLetter);
     const remedy =
       obstacle === null
-        ? `when the cause is fixed, \`lockstep retry ${destination}\` returns all dead letters of that queue; or consume ${destination}`
+        ? `when the cause is fixed, ${formatCommand('retry', destination)} returns all dead letters of that queue; or consume ${destination}`
         : `Retry leaves it here, because ${obstacle}`;
     const text = `it is a dead letter, from ${originalDestination}: ${deadLetterCauses[reason] ?? reason}. Dead letters stay until they are moved or consumed: ${remedy}`;
     reasons.push({ code: 'dead-letter', text, reason, originalDestination, deliveries: count });

@@ -18,7 +18,7 @@ import { linkReasons } from './link-reasons.ts';
 import { boundReason, lostConnectionsRemedy } from './message-reasons.ts';
 import { retryText } from './retry-obstacles.ts';
 import type { Reason } from './types.ts';
-import { formatByteCount, formatQuantity, formatList, formatDuration } from './wording.ts';
+import { formatByteCount, formatCommand, formatDuration, formatList, formatQuantity } from './wording.ts';
 
 /** The state of the queue in one line. */
 export function summarizeQueue({ depth, bytes, dispatch }: QueueDetails): string {
@@ -99,7 +99,7 @@ function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, inp
 
 export function pausedReason({ name, paused, depth }: QueueDetails): readonly Reason[] {
   if (!paused) return [];
-  const text = `${name} is paused: its messages are not delivered, and new ones wait. Continue with \`lockstep resume ${name}\``;
+  const text = `${name} is paused: its messages are not delivered, and new ones wait. Continue with ${formatCommand('resume', name)}`;
   return [{ code: 'paused', text, depth }];
 }
 

@@ -1,4 +1,5 @@
 import type { DeadLetterCounts, DescribedDeadLetter } from '@lockstep/core';
+import { formatCommand } from './wording.ts';
 
 const obstaclesMax = 3;
 
@@ -21,7 +22,7 @@ export function retryObstacleText({
 
 /** Says what `lockstep retry QUEUE` does with these dead letters. `all`: the words after "returns" if it returns all. */
 export function retryText(queue: string, counts: DeadLetterCounts['counts'], all: string): string {
-  const retry = `Retry (\`lockstep retry ${queue}\`)`;
+  const retry = `Retry (${formatCommand('retry', queue)})`;
   const left = counts.filter(({ obstacle }) => obstacle !== undefined);
   if (left.length === 0) return `When the cause is fixed, ${retry} returns ${all}`;
   const obstacles = [...new Set(left.map(retryObstacleText))].slice(0, obstaclesMax).join('; ');

@@ -1,3 +1,5 @@
+import { hostOf, hostOption, plainName } from '@lockstep/kernel';
+
 /** Rounds to a useful precision, for example `12 s`. */
 export function formatDuration(ms: number): string {
   if (ms < 10_000) return `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
@@ -27,4 +29,9 @@ export function formatList(items: readonly string[]): string {
 export function formatTimestamp(ms: number): string {
   // oxlint-disable-next-line no-restricted-globals -- it formats a given time and reads no clock
   return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+}
+
+/** Returns the command for the virtual host of a destination, in backticks. By default that is also its argument. */
+export function formatCommand(command: string, destination: string, argument: string = plainName(destination)): string {
+  return `\`lockstep ${command}${argument && ` ${argument}`}${hostOption(hostOf(destination))}\``;
 }

@@ -1,4 +1,4 @@
-import { escapeControls } from '@lockstep/kernel';
+import { escapeControls, hostOption } from '@lockstep/kernel';
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
@@ -22,6 +22,14 @@ export function quoteForError(text: string): string {
 /** An operator copies the command into a shell, and its words come from a client. */
 export function quoteForShell(word: string): string {
   return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
+}
+
+/** Makes the command that a hint suggests work in the client's virtual host. */
+export function hintInHost(host: string, hint: string): string {
+  return hint.replace(
+    /lockstep (?:(?:policies|exchanges|permissions) set|jobs)/,
+    (command) => command + hostOption(host),
+  );
 }
 
 export function describeUser(user: string | null): string {

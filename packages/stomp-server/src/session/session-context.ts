@@ -5,6 +5,7 @@ import { refuseQueueArguments, readQueueExpiry } from '../headers/queue-argument
 import { Deliveries } from './deliveries.ts';
 import { ExchangeDestinations } from './exchange-destinations.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
+import type { SharedBytes } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
 import type { ExchangeNames, SessionId } from '@lockstep/kernel';
@@ -30,8 +31,11 @@ export interface SessionOptions {
   readonly budget: InputBudget;
   /** Returns the exchanges of a virtual host by the settings in force. Absent: there are none. */
   readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
-  /** Returns how many more bytes a virtual host may store; Infinity or absent: any number. */
-  readonly hostBytesLeft?: (host: string) => number;
+  /**
+   * Returns the same object for all sessions of a virtual host at this node. `freeBytes`: how many more bytes the host may
+   * store. Null or absent: any number.
+   */
+  readonly hostSpace?: (host: string) => (SharedBytes & { readonly freeBytes: number }) | null;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
 }
@@ -83,7 +87,7 @@ export class SessionContext {
   clientId: string | null = null;
   /** Set by CONNECT. */
   access: Access = fullAccess;
-  readonly #hostBytesLeft: SessionOptions['hostBytesLeft'];
+  readonly #hostSpace: SessionOptions['hostSpace'];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const { session, self, limits, budget, exchanges } = options;
@@ -91,7 +95,7 @@ export class SessionContext {
     this.limits = limits;
     this.writer = writer;
     this.broker = new HostBroker(broker);
-    this.#hostBytesLeft = options.hostBytesLeft;
+    this.#hostSpace = options.hostSpace;
     this.events = events;
     this.temporaryOwner = `${session}.${self.broker}`;
     this.temporary = new TemporaryDestinations(this.temporaryOwner, limits.subscriptions, (owner, command, written) => {
@@ -103,10 +107,13 @@ export class SessionContext {
     this.transactions = new OpenTransactions(limits, budget);
   }
 
-  /** Returns the error if messages of that size would exceed `maxBytes` of the virtual host, with those in flight. */
+  /** Returns the error if messages of that size would exceed `maxBytes` of the virtual host, with those in flight at this node. */
   findHostFull(command: string, bytes: number): FrameError | null {
     const { host } = this.broker;
-    if (host === defaultHost || this.unanswered.bytes + bytes <= (this.#hostBytesLeft?.(host) ?? Infinity)) return null;
+    if (host === defaultHost) return null;
+    const space = this.#hostSpace?.(host) ?? null;
+    this.unanswered.countIn(space);
+    if (space === null || space.inFlightBytes + bytes <= space.freeBytes) return null;
     this.events.onRefused?.('host-full');
     return {
       message: `${command}: virtual host ${quoteForError(host)} is full (maxBytes); try again later`,

@@ -2,7 +2,7 @@ import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
-import { invalidFrame, refusedByBroker } from './frame-error.ts';
+import { hintInHost, invalidFrame, refusedByBroker } from './frame-error.ts';
 import { writeStartReceipt } from './message-frame.ts';
 import { SendHandler } from './send-handler.ts';
 import { SessionContext } from './session-context.ts';
@@ -238,7 +238,7 @@ export class Session {
       const subscribed = [...deliveries.all()].flatMap((subscription) => subscription.exchanges ?? []);
       const plain = withPlainNames(broker.host, ending.fault.message);
       const message = exchanges.toClientText(temporary.toClientText(plain), subscribed);
-      const body = hint === undefined ? message : `${message}\n${hint}`;
+      const body = hint === undefined ? message : `${message}\n${hintInHost(broker.host, hint)}`;
       writeError(this.context.writer, { message, body, receiptId: ending.receipt, headers: headers ?? [] });
     } else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
       this.context.writer.receipt(ending.receipt);
@@ -265,7 +265,10 @@ export class Session {
   /** Stops accepting frames. Open transactions never take effect. */
   #close(phase: typeof FINISHING | typeof OVER): void {
     this.#phase = phase;
-    if (phase === OVER) this.#statistics?.stop();
+    if (phase === OVER) {
+      this.#statistics?.stop();
+      this.context.unanswered.countIn(null);
+    }
     this.context.transactions.endAll();
     this.context.events.onEnding?.();
   }
