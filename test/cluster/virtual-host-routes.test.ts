@@ -81,6 +81,7 @@ t.test('no route shows or changes another host', async (t) => {
     fill(node, 'dee', '/', 'secret'),
     fill(node, 'ann', 'shop', 'own'),
   ]);
+  t.match((await ask(node, 'ann', 'GET', '/api/v1/alarms?host=shop')).text, '`lockstep retry --host shop`');
   const ids = [...ofLab, ...ofDefault];
   const describeOthers = async () => [await describeHost(node, 'bob', 'lab'), await describeHost(node, 'dee', '/')];
   const before = await describeOthers();

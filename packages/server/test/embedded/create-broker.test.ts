@@ -129,3 +129,17 @@ t.test('a member without the others reports which members it waits for', async (
   await t.rejects(waiting, { message: 'the broker is closed' });
   await closed;
 });
+
+t.test('the option host selects a virtual host', async (t) => {
+  const broker = await started(t, { hosts: ['127.0.0.1'], virtualHosts: [{ name: 'shop', groups: ['*'] }] });
+  await send(broker, '/queue/orders', 'default');
+  await using client = await connect(broker.url, { host: 'shop' });
+  await client.send('/queue/orders', 'shop');
+  const shop = { host: 'shop' };
+  t.match(await broker.queues(shop), { length: 1, 0: { name: '/queue/orders', messages: 1 } });
+  const [message] = await broker.messages('orders', shop);
+  t.same([message!.text(), message!.headers.get('destination')], ['shop', '/queue/orders']);
+  t.equal(await broker.purge('orders', shop), 1);
+  t.same([(await broker.queue('orders', shop)).messages, (await broker.queue('orders')).messages], [0, 1]);
+  await t.rejects(broker.queues({ host: 'lab' }), /there is no virtual host 'lab'/);
+});

@@ -1,0 +1,62 @@
+/** The groups of the directory and of a token admit users to virtual hosts. */
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { connect } from '@lockstep/client';
+
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
+import { basic, GuardedNode, permissions, prepareFolder } from './guarded-node.ts';
+import { audience, Issuer } from './issuer.ts';
+import { account, entry, Slapd, suffix, user } from './slapd.ts';
+
+t.setTimeout(0);
+
+const [userBase, groupBase] = [`ou=people,${suffix}`, `ou=groups,${suffix}`];
+const { folder, tls } = await prepareFolder(t);
+const slapd = await Slapd.start(join(folder, 'slapd'), tls, [
+  entry(userBase, { objectClass: 'organizationalUnit', ou: 'people' }),
+  entry(groupBase, { objectClass: 'organizationalUnit', ou: 'groups' }),
+  user('ann', userBase),
+  entry(`cn=shop,${groupBase}`, { objectClass: 'posixGroup', cn: 'shop', gidNumber: '1', memberUid: 'ann' }),
+]);
+t.teardown(() => slapd.kill());
+const issuer = await Issuer.start(tls);
+t.teardown(() => issuer.close());
+const broker = await GuardedNode.start(t, {
+  ldap: { servers: [slapd.url], ...account, userBase, groupBase, timeout: '10m' },
+  oidc: { issuer: issuer.url, audience, ca: tls.ca, timeout: '10m' },
+  virtualHosts: ['shop', 'lab'].map((name) => ({ name, groups: [name] })),
+  permissions: [...permissions.slice(1), { host: '*', match: '>', read: ['*'], write: ['*'] }],
+});
+const url = `ws://127.0.0.1:${broker.node.wsPort}`;
+const token = await issuer.token('shop', ['shop']);
+
+t.test('a user enters only the hosts of its groups, over STOMP and HTTP', async (t) => {
+  for (const [login, passcode] of [
+    ['ann', 'ann-secret'],
+    ['token', token],
+  ] as const) {
+    const enter = (host: string) => connect(url, { login, passcode, host, connectTimeoutMs: Infinity });
+    await t.rejects(enter('lab'), /no access to virtual host lab/);
+    // A new broker reaches its feature level just after its start.
+    await until('the host', async () => {
+      await using client = await enter('shop').catch(() => null);
+      await client?.send(`/queue/${login}`, '');
+      return client !== null;
+    });
+    const headers = { authorization: basic(login, passcode) };
+    const read = (host: string) => fetch(`${broker.adminUrl}/api/v1/queues/${login}?host=${host}`, { headers });
+    t.match(await (await read('shop')).json(), { depth: 1 });
+    t.equal((await read('lab')).status, 403);
+  }
+});
+
+t.test('a renewed token without the group of the host ends the connection', async (t) => {
+  const client = await RawClient.open(broker.node.stompPort);
+  client.say(`CONNECT\naccept-version:1.2\nhost:shop\npasscode:${token}\n\n\0`);
+  await client.frame('CONNECTED');
+  client.say(`SEND\ndestination:/session/token\n\n${await issuer.token('shop', ['lab'])}\0`);
+  t.match((await client.frame('ERROR')).headers['message'], 'No access to virtual host shop any more');
+});
