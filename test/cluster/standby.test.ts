@@ -49,6 +49,8 @@ t.test('a standby site takes over, and the first site returns with the message t
   await cluster.kill(a);
   const file = join(cluster.directory, 'only-a.jsonl');
   t.match(await lockstep('members', 'rejoin', a.data, file), { code: 1, stderr: /has not heard of a takeover/ });
+  const warning = /warning: this is a standby member.* a stops serving permanently/;
+  t.match(await lockstep('recover', b.data, '--sole-member'), { code: 1, stdout: warning });
   start(b);
   await until('the restart', async () => (await cluster.status(b))?.role === 'standby');
   t.match(await at(b, 'takeover'), {

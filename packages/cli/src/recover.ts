@@ -3,7 +3,7 @@ import { createRecoveryMachine } from '@lockstep/node';
 import { lockDataDirectory, NodeClock, NodeDisk, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, fileErrorText, printText } from '@lockstep/platform/program';
 import { CorruptionError, NewerFormatError } from '@lockstep/raft-log';
-import { surveyData, takeOver } from '@lockstep/raft-log/offline';
+import { otherSiteOf, siteOf, surveyData, takeOver } from '@lockstep/raft-log/offline';
 import type { Survey } from '@lockstep/raft-log/offline';
 
 import { requireKnownFormats, requireStoppedNode } from './offline/offline-data.ts';
@@ -77,7 +77,7 @@ function findObstacle({ identity, damages, snapshot }: Survey): string | null {
 /** Describes the effects, including possible losses. */
 function describeEffects(
   directory: string,
-  { identity, members, snapshot, log, hardState }: Survey,
+  { identity, members, snapshot, log, hardState, configuration: at }: Survey,
 ): readonly string[] {
   if (identity === null) return [];
   const others = (members ?? []).filter((id) => id !== identity.node);
@@ -91,6 +91,12 @@ function describeEffects(
   if (hardState?.standing === 'abstaining') {
     lines.push(
       '  warning: this node had no vote, because its disk was empty or damaged and it had not caught up: another member may have much more data',
+    );
+  }
+  const site = at === null ? [] : siteOf(at.configuration, identity.node);
+  if (at !== null && site.length > 0) {
+    lines.push(
+      `  warning: this is a standby member, so this is a takeover, even on a copy: when the node starts, each of ${otherSiteOf(at.configuration, site).join(', ')} stops serving permanently; to try a copy, use \`lockstep export\``,
     );
   }
   return lines;

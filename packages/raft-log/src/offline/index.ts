@@ -9,6 +9,7 @@ export { createMissingSegments, acceptMissingSegments, rewriteSegments, resetHar
 export { rewriteRecords } from './rewrite-records.ts';
 export { skipLostEntries, takeOver } from '../driver/standby/take-over.ts';
 export { keptPosition } from '../driver/standby/takeover-notice.ts';
+export { otherSiteOf, siteOf } from '../driver/standby/takeover-plan.ts';
 export { writeStandbyFile } from '../driver/standby/standby-files.ts';
 export { readSnapshotChunks, surveyData } from './survey.ts';
 export type { Survey, SurveyedSnapshot } from './survey.ts';
