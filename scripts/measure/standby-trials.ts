@@ -11,7 +11,7 @@ import { print, wholeNumber } from '../shared/command-line.ts';
 
 const { takeovers, rate, nodes, roundTrip, loss } = measurement(
   'standby-trials',
-  'Each site is a network namespace, and its nodes have TLS and users. The site that serves gets SIGKILL at a random time, the other one takes over, and the first returns as the standby site. A planned switch comes last. Fails if a confirmed message is neither delivered nor in a file of `members rejoin`, if such a file has one from before the reported time, or if one comes out of order or again without a mark. Needs python3, iproute2, /dev/net/tun and the right to make user namespaces.',
+  'Each site is a network namespace, and its nodes have TLS and users. At a random time the line is cut, and the site that serves confirms some more messages and gets SIGKILL. The other one takes over, and the first returns as the standby site. A planned switch comes last. Fails if a confirmed message is neither delivered nor in the file of `members rejoin` from the longest log, if any such file has one from before the reported time, if one comes out of order or again without a mark, or if no takeover has lacked a message. Needs python3, iproute2, /dev/net/tun and the right to make user namespaces.',
 )
   .option('--takeovers <n>', 'how often a site is lost', wholeNumber, 6)
   .option('--rate <n>', 'messages per second', wholeNumber, 2000)

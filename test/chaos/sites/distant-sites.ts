@@ -93,6 +93,12 @@ export class DistantSites {
     if (child?.kill('SIGKILL') === true) await once(child, 'exit');
   }
 
+  /** A cut line drops all packets from that site, also those that the kernel sends for a process that was killed. */
+  async setLine(site: number, isCut: boolean): Promise<void> {
+    const route = ['route', isCut ? 'add' : 'delete', 'blackhole', `10.78.0.${3 - site}/32`];
+    await run('nsenter', [...this.#enter(site), 'ip', ...route]);
+  }
+
   /** Runs a command against the admin port of that node. */
   async ask({ site, port, data }: DistantNode, ...args: readonly string[]): Promise<Ended> {
     return lockstep(...args, '--admin', `https://${adminLogin}@site${site}.test:${port + 1}`, '--ca', `${data}.ca`);

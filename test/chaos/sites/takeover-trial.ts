@@ -38,7 +38,7 @@ class TakeoverTrial {
   readonly #sites: DistantSites;
   readonly #clients: StompClient[] = [];
   readonly #confirmedAtMs = new Map<number, number>();
-  /** The numbers in the files of `members rejoin`. */
+  /** The numbers in the files of `members rejoin` that an operator would import. */
   readonly #exported = new Set<number>();
   readonly #delivered = new Set<number>();
   readonly #numbersById = new Map<string, number>();
@@ -79,8 +79,11 @@ class TakeoverTrial {
     await until('all messages', () => missing().length === 0, 60_000).catch(() =>
       this.problems.push(`lost: ${missing().length}, first ${missing()[0]}`),
     );
+    const onlyExported = [...this.#exported].filter((one) => !this.#delivered.has(one)).length;
+    if (onlyExported === 0)
+      this.problems.push('no takeover has lacked a confirmed message, so the trial shows nothing');
     this.#options.print(
-      `after a planned switch: ${this.#sent} confirmed, ${this.#delivered.size} delivered, ${this.#exported.size} in the files of rejoin, ${this.#repeats} delivered again`,
+      `after a planned switch: ${this.#sent} confirmed, ${this.#delivered.size} delivered, ${onlyExported} only in the files of rejoin, ${this.#repeats} delivered again`,
     );
   }
 
@@ -119,6 +122,11 @@ class TakeoverTrial {
     const [before, startMs] = [this.#confirmedAtMs.size, Date.now()];
     const sending = this.#send(producer);
     await pause(2000 + Math.random() * 4000);
+    // SIGKILL alone loses no confirmed message: the kernel still sends what the master has written to its sockets.
+    await sites.setLine(active[0]!.site, true);
+    const sentAtCut = this.#sent;
+    await until('a receipt behind the cut', () => this.#confirmedAtMs.has(sentAtCut + 2));
+    await pause(Math.random() * 1000);
     await Promise.all(active.map(async (node) => sites.kill(node)));
     const [confirmed, killedMs] = [this.#confirmedAtMs.size, Date.now()];
     const output = await until('the takeover', async () => {
@@ -137,23 +145,29 @@ class TakeoverTrial {
     return plan;
   }
 
-  /** No file may have a message that the takeover has promised to keep, so all of those must be delivered. */
+  /**
+   * No file may have a message that the takeover has promised to keep, so all of those must be delivered. The file of
+   * the longest log must have all others.
+   */
   async #returnSite(lost: readonly DistantNode[], { position, reachedMs }: TakeoverPlan, round: number): Promise<void> {
     const sites = this.#sites;
+    let longest = { end: 0, numbers: [] as readonly number[] };
+    await sites.setLine(lost[0]!.site, false);
     for (const node of lost) sites.start(node);
     for (const node of lost) {
       await until(`${node.id} to be replaced`, async () => (await sites.status(node))?.role === 'replaced');
       await sites.kill(node);
       const file = join(sites.directory, `${round}-${node.id}.jsonl`);
-      outputOf(await lockstep('members', 'rejoin', node.data, file));
-      for (const line of (await readFile(file, 'utf8')).split('\n')) {
-        const number = Number(/"m(\d+) /.exec(line)?.[1] ?? 0);
-        if (number === 0) continue;
-        this.#exported.add(number);
+      const output = outputOf(await lockstep('members', 'rejoin', node.data, file));
+      const end = Number(/ended at entry (\d+)/.exec(output)![1]);
+      const numbers = [...(await readFile(file, 'utf8')).matchAll(/"m(\d+) /g)].map(([, digits]) => Number(digits));
+      if (end > longest.end) longest = { end, numbers };
+      for (const number of numbers) {
         if ((this.#confirmedAtMs.get(number) ?? Infinity) < (reachedMs ?? 0))
           this.problems.push(`${number} was confirmed before the reported time, and is after entry ${position}`);
       }
     }
+    for (const number of longest.numbers) this.#exported.add(number);
   }
 
   async #send(producer: StompClient): Promise<void> {
