@@ -42,7 +42,7 @@ function Lag({ member: { lagEntries, lagSeconds } }: { readonly member: MemberWi
   return (
     <>
       <Count value={lagEntries} />
-      {lagSeconds !== undefined && <small> {lagSeconds.toFixed(1)} s</small>}
+      {lagSeconds !== undefined && <small> ({lagSeconds.toFixed(1)} s)</small>}
     </>
   );
 }
