@@ -164,18 +164,81 @@ t.test('one node that hears of the takeover tells the others of its site', async
   await sites.pass(4000);
   t.match(await takeOver(sites, d, '--yes'), { done: true });
   t.ok(sites.master, 'the site that is cut off still serves');
+  let receipts = 0;
+  const next = (client: SimClient): void => {
+    for (const destination of ['/topic/t', '/queue/q'])
+      client.send('SEND', Object.entries({ destination, receipt: destination }), 'x');
+  };
+  for (const address of sites.addresses.slice(0, 3))
+    void new SimClient(address.host, sites.world.host('clients').start(), [address], {
+      connected: next,
+      frame: (client, frame) => {
+        if (frame.command === 'RECEIPT') receipts++;
+        if (frame.header('receipt-id') === '/queue/q') next(client);
+      },
+      disconnected() {},
+    });
+  await sites.until('receipts', () => receipts > 20);
   sites.world.wires.heal('c', 'd');
   await sites.until('the alarms', () => sites.active.every((one) => alarmsOf(one).join() === 'replaced'));
+  const before = receipts;
+  await sites.pass(8000);
+  t.equal(receipts, before, 'none of them gives another receipt');
 });
 
-t.test('a restarted node serves after 5 s if no standby member answers', async (t) => {
-  const sites = await open([1, 1]);
-  const a = sites.active[0]!;
+t.test('a restarted site serves after 5 s if no standby member answers', async (t) => {
+  const sites = await open([3, 1]);
   for (const one of sites.all) sites.kill(one);
-  sites.start(a);
+  for (const one of sites.active) sites.start(one);
   await sites.pass(4000);
-  t.match(a.node!.readiness(), { ready: false, reason: /^this node asks d whether/ });
-  await sites.until('the node to serve', () => a.node!.readiness().ready, 3000);
+  for (const { node } of sites.active)
+    t.match(node!.readiness(), { ready: false, reason: /^this node asks d whether/ });
+  await sites.until('the site to serve', () => sites.active.every(({ node }) => node!.readiness().ready), 3000);
+});
+
+t.test('a node that restarts beside a serving master does not wait for a standby member', async (t) => {
+  const sites = await open([3, 1]);
+  sites.kill(sites.standby[0]!);
+  const slave = sites.active.find((one) => roleOf(one) === 'slave')!;
+  sites.kill(slave);
+  sites.start(slave);
+  await sites.pass(2000);
+  t.match(slave.node!.readiness(), { ready: true });
+  t.match(await sites.settle('the transfer', sites.master!.transfer(slave.id)), { done: true });
+  t.ok((await send(sites, '/queue/q', ['x'])) < 1000);
+});
+
+t.test('a restarted standby member counts the time before its start as lag', async (t) => {
+  const sites = await open([1, 1]);
+  const [a, d] = sites.all as [SiteNode, SiteNode];
+  await sites.pass(1000);
+  for (const one of [a, d]) sites.kill(one);
+  await sites.pass(40_000);
+  sites.start(d);
+  await sites.until('the alarm', () => alarmsOf(d).includes('standby-behind'), 5000);
+  t.ok(d.node!.status().members[1]!.lagSeconds! >= 40);
+  sites.start(a);
+  await sites.until('its end', () => alarmsOf(d).length === 0);
+});
+
+t.test('a member that has missed the addition of another one does not leave it out', async (t) => {
+  const sites = new TwoSites({ seed: 'scripted', sizes: [1, 3], latencyMs: 50 });
+  const [a, d, e, f] = sites.all as [SiteNode, SiteNode, SiteNode, SiteNode];
+  sites.standby = [d, e];
+  await sites.open();
+  await sites.pass(1000);
+  sites.kill(d);
+  sites.standby = [d, e, f];
+  await sites.addStandby([f]);
+  await sites.pass(1000);
+  sites.kill(e);
+  await send(sites, '/queue/q', ['only at f']);
+  await sites.pass(1000);
+  sites.kill(a);
+  for (const one of [d, e]) sites.start(one);
+  await sites.pass(4000);
+  t.match(await takeOver(sites, d, '--yes'), { reason: /^node e knows of the standby members f, .* at e$/ });
+  t.match(await takeOver(sites, e, '--yes'), { done: true, leader: 'f', members: ['d', 'e', 'f'] });
 });
 
 t.test('a standby member keeps its role at a new address, and can be removed or promoted', async (t) => {

@@ -177,11 +177,13 @@ export class TwoSites {
     const { simulation } = this.world;
     const endMs = simulation.nowMs + boundMs;
     let nextMs = 0;
-    simulation.schedule(checkEveryMs, 'check', null, () => {});
+    simulation.schedule(0, 'check', null, () => {});
     await simulation.runSteps(() => {
       if (this.#failure !== null) throw this.#failure;
       if (simulation.nowMs < nextMs) return false;
       nextMs = simulation.nowMs + checkEveryMs;
+      // Without events, as while all nodes are down, the simulation would end before the condition holds.
+      simulation.schedule(checkEveryMs, 'check', null, () => {});
       this.check();
       if (isReached()) return true;
       if (simulation.nowMs <= endMs) return false;

@@ -37,8 +37,8 @@ interface Loop {
 
 /** Allowance for the envelope around one record. */
 const envelopeBytesMax = 4096;
-/** Nothing depends on the reply to a `CommitMark`. */
-const markMs = 1000;
+/** For the questions about standby members that are repeated anyway. */
+const askMs = 1000;
 
 /**
  * Owns everything that concerns the other members: the connections to them, how this node becomes a member, and
@@ -90,12 +90,11 @@ export class Cluster {
       () => members.isStandby(true),
     );
     this.reads = new PendingReads(context);
-    const lag = new StandbyLag(
-      context,
-      (to, mark) => void this.requests.ask(to, { type: 'standby', question: { mark } }, markMs),
-    );
+    const ask = (to: NodeId, question: object): Promise<unknown> =>
+      this.requests.ask(to, { type: 'standby', question }, askMs);
+    const lag = new StandbyLag(context, (to, mark) => void ask(to, { mark }));
     this.#standbyLag = lag;
-    this.site = new SiteWatch(context, lag);
+    this.site = new SiteWatch(context, lag, async (to) => (await ask(to, { serves: true })) === true);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
     const { requests, membership, site: watch } = this;

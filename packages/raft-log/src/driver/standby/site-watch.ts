@@ -24,7 +24,9 @@ export class SiteWatch {
   onChange: () => void = () => {};
   readonly #context: DriverContext;
   readonly #lag: StandbyLag;
+  readonly #isServing: (leader: NodeId) => Promise<boolean>;
   #asking: readonly NodeId[] = [];
+  #isAskingLeader = false;
   #askUntilMs = 0;
   /** In force before it is on disk. */
   #replacedBy: TakeoverNotice | null = null;
@@ -35,9 +37,11 @@ export class SiteWatch {
   #greetedAtMs = -Infinity;
   #reported = '';
 
-  constructor(context: DriverContext, lag: StandbyLag) {
+  /** `isServing` asks another member whether it serves as the leader, and never rejects. */
+  constructor(context: DriverContext, lag: StandbyLag, isServing: (leader: NodeId) => Promise<boolean>) {
     this.#context = context;
     this.#lag = lag;
+    this.#isServing = isServing;
   }
 
   /** Call it when the members are known, before any connection is open. */
@@ -104,6 +108,7 @@ export class SiteWatch {
       );
       this.#stopAsking([]);
     }
+    if (this.#asking.length > 0 && raft?.role === 'follower' && raft.leader !== null) void this.#askLeader(raft.leader);
     if (this.#rival !== null && nowMs - this.#rival.seenAtMs > rivalMs) this.#rival = null;
     const takeover = this.#heard;
     if (takeover !== null && takeover.clusterId === storage.identity?.clusterId) {
@@ -130,6 +135,18 @@ export class SiteWatch {
 
   #isStandby(raft: RaftStatus | null): boolean {
     return this.#context.members.isStandby(raft?.standing === 'voter');
+  }
+
+  /**
+   * Waiting protects nobody while the site serves anyway. It would stop the broker if this node became the leader, as in
+   * a rolling restart.
+   */
+  async #askLeader(leader: NodeId): Promise<void> {
+    if (this.#isAskingLeader) return;
+    this.#isAskingLeader = true;
+    const isServing = await this.#isServing(leader);
+    this.#isAskingLeader = false;
+    if (isServing && !this.#context.isStopped) this.#stopAsking([]);
   }
 
   #stopAsking(remaining: readonly NodeId[]): void {

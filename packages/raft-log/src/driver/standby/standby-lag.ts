@@ -62,9 +62,12 @@ export class StandbyLag {
   }
 
   async load(): Promise<void> {
-    const { options, storage } = this.#context;
+    const { options, storage, clock } = this.#context;
     const stored = await readStandbyFile(options.disk, 'standby');
-    if (stored !== null && stored.index <= storage.recovered.lastIndex) this.reached = this.#stored = stored;
+    if (stored === null || stored.index > storage.recovered.lastIndex) return;
+    this.reached = this.#stored = stored;
+    // Only the wall clocks span a restart.
+    this.#reachedAtMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - stored.atMs);
   }
 
   /** See `MemberStatus.lagMs`; null: this node does not lead. */

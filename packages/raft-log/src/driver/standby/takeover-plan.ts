@@ -86,6 +86,12 @@ export function chooseLeader(
   reports: readonly StandbyReport[],
 ): StandbyReport | string {
   const hasAnswered = (member: NodeId): boolean => reports.some(({ id }) => id === member);
+  const byLog = reports.toSorted(
+    (one, other) => other.lastTerm - one.lastTerm || other.position - one.position || (one.id < other.id ? -1 : 1),
+  );
+  const unknown = byLog[0]?.site.filter((id) => !site.includes(id)) ?? [];
+  if (unknown.length > 0)
+    return `node ${byLog[0]!.id} knows of the standby members ${unknown.join(', ')}, whose addition this node has missed: run the command at ${byLog[0]!.id}`;
   const stranger = without.find((id) => !site.includes(id));
   if (stranger !== undefined) return `${stranger} is not a standby member: leave out \`--without ${stranger}\``;
   const present = without.find(hasAnswered);
@@ -103,13 +109,8 @@ export function chooseLeader(
     const flags = silent.map((id) => `--without ${id}`).join(' ');
     return `no answer from the standby members ${silent.join(', ')}, which may have more entries or may have taken over: start them, or stop them and add \`${flags}\``;
   }
-  const [leader] = reports
-    .filter(({ isComplete }) => isComplete)
-    .toSorted(
-      (one, other) => other.lastTerm - one.lastTerm || other.position - one.position || (one.id < other.id ? -1 : 1),
-    );
   return (
-    leader ??
+    byLog.find(({ isComplete }) => isComplete) ??
     'no standby member has a complete state, because none has caught up since its disk was empty or damaged: start the first site, or restore a backup'
   );
 }

@@ -221,8 +221,9 @@ export class Takeovers {
   }
 
   async #serve(request: unknown): Promise<unknown> {
-    const { mark, report, follow, lead } = isObject(request) ? request : {};
+    const { mark, serves, report, follow, lead } = isObject(request) ? request : {};
     if (isMark(mark)) this.#parts.lag.receive(mark);
+    else if (serves === true) return this.#context.leading;
     else if (report === true) return this.#report();
     else if (isText(follow)) return this.#follow(follow);
     else if (isOrder(lead)) return this.#lead(lead);
