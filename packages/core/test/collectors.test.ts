@@ -167,3 +167,55 @@ t.test('a producer declares the expiry of a new queue only, and nobody that of a
     t.same(depths(bench), ['/queue/mine 1', '/queue/old 1']);
   }
 });
+
+/** Policies in which only /queue/delay has a time to live. */
+function delaying(timeToLiveMs: () => number): Pick<BrokerOptions, 'policyOf'> {
+  const policyOf = (name: string) =>
+    everywhere(name === '/queue/delay' ? { timeToLiveMs: timeToLiveMs(), deadLetterQueue: '/queue/due' } : {}).policyOf(
+      name,
+    );
+  return { policyOf };
+}
+
+const withDelay = ['/queue/delay', '/queue/other'].map((queue) => collector(queue, '/topic/a'));
+
+t.test("a queue's time to live applies to the messages that it collects, and to no other queue", async (t) => {
+  let timeToLiveMs = 5000;
+  const { bench, replace } = collecting(
+    withDelay,
+    delaying(() => timeToLiveMs),
+  );
+  const sends = [{ destination: '/topic/a', message: newMessage('committed') }];
+  bench.do(send('p', '/topic/a', 'plain'), send('p', '/topic/a', 'brief', { ttlMs: 500 }));
+  bench.do({ type: 'commit', session: session('p'), sends, settlements: [] });
+  timeToLiveMs = 20_000;
+  replace(withDelay);
+  bench.do(send('p', '/topic/a', 'later'));
+  bench.pass(4900);
+  t.same(depths(bench), ['/queue/delay 3', '/queue/other 3'], 'a shorter time of the sender counts');
+  bench.pass(1200);
+  t.same(depths(bench), ['/queue/delay 1', '/queue/due 2', '/queue/other 3']);
+
+  const restored = new Broker({ ...bench.options, run: 'another' });
+  const restore = restored.restore(() => {});
+  for (const chunk of bench.broker.replica.snapshot()) restore.write(chunk);
+  restore.finish([]);
+  const entries = bench.log.commands.length;
+  bench.replaceBroker(restored);
+  t.notOk(
+    bench.log.commands.slice(entries).some(({ bytes }) => Buffer.from(bytes).includes('/collector/')),
+    'a snapshot has the time',
+  );
+  bench.pass(15_000);
+  t.same(depths(bench), ['/queue/delay 0', '/queue/due 3', '/queue/other 3']);
+});
+
+t.test('below feature level 5, collected messages get no time to live', async (t) => {
+  let level = 4;
+  const { bench } = collecting(withDelay, { ...delaying(() => 1000), featureLevel: () => level });
+  bench.do(send('p', '/topic/a', 'old'));
+  level = 5;
+  bench.do(send('p', '/topic/a', 'new'));
+  bench.pass(3000);
+  t.same(deliveries(bench.do(subscribe('c', 1, '/queue/delay'))), ['c/1 old']);
+});

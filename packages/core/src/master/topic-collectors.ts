@@ -1,8 +1,8 @@
 import { hasHostMark, virtualTopicOf } from '@lockstep/kernel';
 import { hasInnerMultiLevelWildcard } from '../model/destinations/destination-pattern.ts';
 import type { Queue } from '../state/queue.ts';
-import type { Declaration } from '../model/declarations.ts';
-import { declarationKey } from '../model/declaration-encoding.ts';
+import type { Collector, Declaration } from '../model/declarations.ts';
+import { declarationKey, isSameDeclaration } from '../model/declaration-encoding.ts';
 import type { DeclarationChanges } from './declaration-changes.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
@@ -21,7 +21,7 @@ export class TopicCollectors {
   #isOutdated = true;
   /** Collectors wait for the feature level. A new broker reaches it just after its start. */
   #waitsForLevel = false;
-  #needed: 'collectorsAndExpiry' | 'virtualHosts' = 'collectorsAndExpiry';
+  #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
   /** The key of the last change. */
   #lastChanged = '';
   /** Queues of virtual topics that wait for their binding. */
@@ -81,11 +81,20 @@ export class TopicCollectors {
     return true;
   }
 
+  /** The queue of a virtual topic has no time to live of its own, whether a policy or a consumer binds it. */
+  #declarationOf({ queue, topic, selector }: Collector): Declaration {
+    const { options } = this.#ports;
+    const { timeToLiveMs } = options.policyOf(queue);
+    const expires =
+      timeToLiveMs !== Infinity && virtualTopicOf(queue) === null && hasFeature(options, 'collectorLifetimes');
+    return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs }) };
+  }
+
   #updateCollectors(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     const wanted = new Map<string, Declaration>();
-    for (const { queue, topic, selector } of this.#ports.options.collectors()) {
-      const collector: Declaration = { kind: 'collector', queue, topic, selector };
+    for (const one of this.#ports.options.collectors()) {
+      const collector = this.#declarationOf(one);
       wanted.set(declarationKey(collector), collector);
     }
     const isHosted = [...wanted.values()].some(({ queue }) => hasHostMark(queue));
@@ -97,10 +106,18 @@ export class TopicCollectors {
       this.#isOutdated = false;
       return true;
     }
+    if (wanted.size > 0 && !hasFeature(this.#ports.options, 'collectorLifetimes')) {
+      // `update` precedes every topic message, and notices the level.
+      this.#needed = 'collectorLifetimes';
+      this.#waitsForLevel = true;
+    }
     const { declarations } = this.#ports.state;
     const changes: (readonly [key: string, propose: () => boolean])[] = [];
-    for (const [key, collector] of wanted)
-      if (declarations.get(key) === undefined) changes.push([key, () => this.#changes.declare(collector)]);
+    for (const [key, collector] of wanted) {
+      const stored = declarations.get(key);
+      if (stored === undefined || !isSameDeclaration(stored, collector))
+        changes.push([key, () => this.#changes.declare(collector)]);
+    }
     for (const stored of [...declarations.collectors.values()].flatMap((ofQueue) => [...ofQueue]))
       if (!wanted.has(stored.key)) changes.push([stored.key, () => this.#changes.remove(stored)]);
     for (const [key, propose] of changes.slice(0, changedAtOnceMax)) {

@@ -42,8 +42,9 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
       return { key: queue, topic: autoDelete, selector: '', notFrom: '' };
     case 'collector': {
       // No queue or topic has a line feed in its name.
-      const { topic, selector } = declaration;
-      return { key: `${collectorPrefix}${queue}\n${topic}\n${selector}`, topic, selector, notFrom: '' };
+      const { topic, selector, timeToLiveMs } = declaration;
+      const notFrom = String(timeToLiveMs ?? '');
+      return { key: `${collectorPrefix}${queue}\n${topic}\n${selector}`, topic, selector, notFrom };
     }
     case 'expiry':
       return { key: expiryKey(queue), topic: expiryPrefix, selector: '', notFrom: String(declaration.unusedMs) };
@@ -69,8 +70,11 @@ export function decodeDeclaration(key: string, texts: DeclarationTexts): Declara
 
 function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationTexts): Declaration | null {
   if (key.startsWith(ownerPrefix)) return { kind: 'durable-owner', queue: topic, login: notFrom };
-  if (key.startsWith(collectorPrefix))
-    return { kind: 'collector', queue: key.slice(collectorPrefix.length, key.indexOf('\n')), topic, selector };
+  if (key.startsWith(collectorPrefix)) {
+    const queue = key.slice(collectorPrefix.length, key.indexOf('\n'));
+    const timeToLiveMs = Number(notFrom);
+    return { kind: 'collector', queue, topic, selector, ...(timeToLiveMs > 0 && { timeToLiveMs }) };
+  }
   if (key.startsWith(expiryPrefix))
     return { kind: 'expiry', queue: key.slice(expiryPrefix.length), unusedMs: Number(notFrom) };
   if (key.startsWith(streamPrefix)) {

@@ -38,7 +38,8 @@ interface FieldsByKind {
   /** `owner` identifies the connection, as in the names of its temporary queues. */
   readonly exclusive: { readonly owner: string; readonly isAutoDelete: boolean };
   readonly 'auto-delete': unknown;
-  readonly collector: Collector;
+  /** `timeToLiveMs`: that of the queue's policy, which the log must hold for replicas to agree; absent: none. */
+  readonly collector: Collector & { readonly timeToLiveMs?: number };
   /** `x-expires`: the queue is deleted after this time without consumers. */
   readonly expiry: { readonly unusedMs: number };
   /**

@@ -49,6 +49,8 @@ export const featureLevels = {
   virtualHosts: 5,
   /** Policies have the keys and values that select the behaviour of other brokers. */
   foreignPolicies: 5,
+  /** A collector has the time to live of its queue. */
+  collectorLifetimes: 5,
   /** Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there. */
   qualifiedNames: 5,
 } as const;

@@ -18,7 +18,10 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
   const declaration = readDeclaration(input, names);
   const known = state.declarations.get(declarationKey(declaration));
   if (known !== undefined) {
-    if (isSameDeclaration(known, declaration)) return state.declarations.set(declaration, known.position, usedMs);
+    // Collectors with the same key differ only in their time to live, so the demand for their topic goes on.
+    const isKept =
+      isSameDeclaration(known, declaration) || (known.kind === 'collector' && declaration.kind === 'collector');
+    if (isKept) return state.declarations.set(declaration, known.position, usedMs);
     removeDeclaration(state, known);
   }
   noteChangedDemand(state, declaration);

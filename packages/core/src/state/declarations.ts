@@ -27,6 +27,8 @@ export class Declarations {
   readonly #exclusive = new Set<Stored<'exclusive'>>();
   readonly #streams = new Set<string>();
   readonly #collectors = new Map<string, Set<Stored<'collector'>>>();
+  /** The results of `collectedTimeToLiveMs`. */
+  readonly #timesToLive = new Map<string, number>();
   readonly #durableOwners = new Map<string, Set<Stored<'durable-owner'>>>();
   #exclusiveCount = 0;
   #setCount = 0;
@@ -85,6 +87,19 @@ export class Declarations {
     return this.#collectors;
   }
 
+  /** How long the queue keeps a message that it collects from a topic; Infinity: no limit. */
+  collectedTimeToLiveMs(queue: string): number {
+    const collectors = this.#collectors.get(queue);
+    if (collectors === undefined) return Infinity;
+    let shortestMs = this.#timesToLive.get(queue);
+    if (shortestMs !== undefined) return shortestMs;
+    // They differ while the master changes them, and their order is not the same at all replicas.
+    shortestMs = Infinity;
+    for (const { timeToLiveMs = Infinity } of collectors) shortestMs = Math.min(shortestMs, timeToLiveMs);
+    this.#timesToLive.set(queue, shortestMs);
+    return shortestMs;
+  }
+
   /** Number of exclusive queues since this process began. Not part of the replicated state. */
   get exclusiveCount(): number {
     return this.#exclusiveCount;
@@ -139,6 +154,7 @@ export class Declarations {
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.add(topic, stored);
     else addTo(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') addTo(this.#collectors, stored.queue, stored);
+    this.#timesToLive.delete(stored.queue);
     if (stored.kind === 'durable-owner') addTo(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.add(stored.queue);
     if (stored.kind === 'exclusive') {
@@ -156,6 +172,7 @@ export class Declarations {
     if (isTopicSource(stored)) for (const topic of splitComposite(stored.topic)) this.#sources.delete(topic, stored);
     else deleteFrom(this.#byEndedTopic, endedTopicOf(stored), stored);
     if (stored.kind === 'collector') deleteFrom(this.#collectors, stored.queue, stored);
+    this.#timesToLive.delete(stored.queue);
     if (stored.kind === 'durable-owner') deleteFrom(this.#durableOwners, stored.queue, stored);
     if (stored.kind === 'stream') this.#streams.delete(stored.queue);
     if (stored.kind === 'exclusive') this.#exclusive.delete(stored);

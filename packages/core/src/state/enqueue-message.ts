@@ -3,7 +3,8 @@ import type { LogPosition } from '@lockstep/kernel';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { selectRoutedQueues, readRouteTopic } from '../model/destinations/topic-route.ts';
 import type { PendingForward } from './pending-forwards.ts';
-import { nonPersistentFlag, sharedFlag } from './message-chunk.ts';
+import { nonPersistentFlag, persistentFlag, sharedFlag } from './message-chunk.ts';
+import { noTraits } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -35,7 +36,7 @@ export function enqueueMessage(
     const forward =
       known === undefined && isTemporaryQueue(destination) ? forwardOf(state, destination, position, size) : null;
     const queues = forward === null ? splitComposite(destination) : noNames;
-    return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs);
+    return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs, false);
   }
   const forward = forwardOf(state, readRouteTopic(destination), position, size);
   // The queues of a topic treat all its messages alike.
@@ -50,10 +51,14 @@ export function enqueueMessage(
     flags,
     traits,
     timestampMs,
+    true,
   );
 }
 
-/** Like `enqueueMessage`, for the named queues and (not null) other brokers. */
+/**
+ * Like `enqueueMessage`, for the named queues and (not null) other brokers. `isOfTopic`: the message was sent to a
+ * topic, so its expiry does not include the time to live of the queues.
+ */
 export function enqueueInto(
   state: ReplicatedState,
   names: readonly string[],
@@ -64,6 +69,7 @@ export function enqueueInto(
   counts: number,
   traits: MessageTraits | null,
   timestampMs: number,
+  isOfTopic: boolean,
 ): boolean {
   const queues = names.filter((name) => state.temporaryQueues.admits(name));
   const { streams } = state.messages;
@@ -72,17 +78,29 @@ export function enqueueInto(
   for (const name of queues) {
     state.accounts.enter(name);
     const queue = state.messages.queue(name);
+    const lifeMs = isOfTopic ? state.declarations.collectedTimeToLiveMs(name) : Infinity;
+    const own = lifeMs === Infinity ? traits : withTimeToLive(traits, timestampMs, lifeMs);
+    // A message without an expiry does not store whether its sender asked for persistence, so it counts as asked.
+    const ownCounts = counts | flags | (own !== traits && (traits?.expiresAtMs ?? 0) === 0 ? persistentFlag : 0);
     if (queue.isStream && isLate) {
-      state.copies.add({ destination: name, position, size, place: { priority, counts: counts | flags, traits } });
+      state.copies.add({ destination: name, position, size, place: { priority, counts: ownCounts, traits: own } });
       streams.ordered.add(position);
       continue;
     }
     if (queue.isStream) streams.advance(position, timestampMs);
-    state.messages.add(queue, priority, position, size, counts | flags, traits);
+    state.messages.add(queue, priority, position, size, ownCounts, own);
   }
   if (flags !== 0 && queues.length > 0) state.messages.retainShared(position, size, queues.length);
   if (forward !== null) addForward(state, forward);
   return queues.length > 0 || forward !== null;
+}
+
+/** The time begins with the first possible delivery. Dead letters never expire. */
+function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeMs: number): MessageTraits | null {
+  const given = traits ?? noTraits;
+  if (given.deadLetter !== null) return traits;
+  const latestMs = Math.max(timestampMs, given.notBeforeMs) + lifeMs;
+  return { ...given, expiresAtMs: Math.min(given.expiresAtMs || Infinity, latestMs) };
 }
 
 /** Adds a pending forward, which keeps its record like a queue. */

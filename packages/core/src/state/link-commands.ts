@@ -157,7 +157,18 @@ export class LinkCommands {
       counts |= Math.min(deliveries, deliveriesMax) | (redelivered ? returnedFlag : 0);
       if (deadLetter !== null) traits = { ...noTraits, deadLetter, group: traits?.group ?? 0 };
     }
-    const isKept = enqueueInto(this.#state, queues, forward, priority, position, size, counts, traits, timestampMs);
+    const isKept = enqueueInto(
+      this.#state,
+      queues,
+      forward,
+      priority,
+      position,
+      size,
+      counts,
+      traits,
+      timestampMs,
+      isTopic(destination),
+    );
     if (isKept) this.#state.messages.retain(position);
   }
 
