@@ -1,4 +1,4 @@
-import { isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
+import { isAdvisoryTopic, isNamedQueue, isVirtualTopicQueue, matchesAdvisories } from '@lockstep/kernel';
 import type { Permission } from '@lockstep/stomp-server';
 
 import { DestinationIndex, DestinationPattern, hasWildcard } from '@lockstep/core';
@@ -108,6 +108,9 @@ export class PermissionRules {
       if (pattern === undefined) continue;
       const covers = pattern.covers(destination);
       if (!covers && !(isWild && pattern.overlaps(destination))) continue;
+      // A wildcard in the first level brings no advisories, so an entry that only closes these does not concern it.
+      if (!covers && rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(destination))
+        continue;
       const isAllowed = allows(rule[permission], groups) || (wanted === 'moveTo' && allows(rule.admin, groups));
       if (!isAllowed) return permission;
       if (!covers) continue;
