@@ -137,7 +137,12 @@ async function tryAccess(server: RestartableServer): Promise<Record<string, stri
   return Object.fromEntries(await Promise.all(attempts));
 }
 
-async function testGuide(t: Test, conversion: Guide, old: RestartableServer, includeNews: string): Promise<void> {
+async function testGuide(
+  t: Test,
+  conversion: Guide,
+  old: RestartableServer,
+  includeNews: string,
+): Promise<RestartableServer> {
   t.teardown(old.stop);
   const accessThere = await tryAccess(old);
   const early = await produce(await clientOf(old, 'web'), 'backlog', (count) => count === 30);
@@ -199,6 +204,7 @@ async function testGuide(t: Test, conversion: Guide, old: RestartableServer, inc
   await until('all messages at the old broker', () => there.messages.length >= returning.length);
   t.same(there.bodies, returning, 'the messages return to the old broker in order');
   t.same([...conversion.rest, ...guide.rest], [], 'every command was run');
+  return runner.server;
 }
 
 t.test('every step of the guide from ActiveMQ works', async (t) => {
@@ -211,5 +217,12 @@ t.test('every step of the guide from RabbitMQ works', async (t) => {
   const guide = new Guide('docs/start/from-rabbitmq.md');
   for (const quoted of ['"users"', 'load_definitions']) guide.next(quoted);
   const settings = `load_definitions = ${join(examples, 'definitions.json')}\n`;
-  await testGuide(t, guide, await startRabbitMq(null, { settings, user: mover }), '    include: [/topic/news]\n');
+  const old = await startRabbitMq(null, { settings, user: mover });
+  const stager = await remoteClient({ ...old, host: 'staging' });
+  stager.say(`SEND\ndestination:${orders}\npersistent:true\nreceipt:sent\n\nstaged\0`);
+  await stager.receipt('sent');
+  const moved = await testGuide(t, guide, old, '    include: [/topic/news]\n');
+  const staging = await Collector.of(await remoteClient({ ...moved, host: 'staging' }), orders);
+  await until('the message of the second virtual host', () => staging.messages.length > 0);
+  t.same(staging.bodies, ['staged']);
 });

@@ -101,7 +101,7 @@ export const link: z.ZodObject = sectionKey('', {
   ).prefault([]),
   exclude: patterns('Destinations whose messages cannot pass, even if `include` matches them.').prefault([]),
   static: patterns(
-    'Queues whose messages go to the other broker even without known consumers there, if no reachable consumer has capacity.',
+    'Queues whose messages go to the other broker even without known consumers there, if no reachable consumer has capacity. With `peer: activemq`, also topics, whose messages then all go there.',
   ).prefault([]),
   drain: patterns(
     'Queues of the other broker (`peer: stomp` or `activemq`) whose messages all come here, even without consumers here. Use it to move from that broker to this one: see docs/operate/networks.md. None of these messages goes back.',

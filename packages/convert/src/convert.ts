@@ -7,7 +7,7 @@ import { printText } from '@lockstep/platform/program';
 
 import { convertActiveMq } from './activemq/convert-activemq.ts';
 import { convertArtemis, isArtemisFile } from './artemis/convert-artemis.ts';
-import { ADMIN_USER, freeName, hasTls } from './converted-broker.ts';
+import { ADMIN_USER, freeName, hasTls, movesOf } from './converted-broker.ts';
 import type { ConvertedBroker } from './converted-broker.ts';
 import { InputFiles, refuse } from './input-files.ts';
 import type { InputFile } from './input-files.ts';
@@ -23,11 +23,17 @@ export interface ConvertFlags {
   readonly login?: string;
   readonly passcodeFile?: string;
   readonly force?: boolean;
+  readonly oneBroker?: boolean;
 }
 
 const REPORT_FILE = 'report.md';
 
-async function readBrokers(files: InputFiles, old: OldBroker, report: Report): Promise<readonly ConvertedBroker[]> {
+async function readBrokers(
+  files: InputFiles,
+  old: OldBroker,
+  report: Report,
+  isOneBroker: boolean,
+): Promise<readonly ConvertedBroker[]> {
   const isXml = ({ name, text }: InputFile): boolean => /^\s*</.test(text) && !name.endsWith('.json');
   const hasBroker = ({ text }: InputFile): boolean => /<(?:[\w-]+:)?broker[\s>/]|BrokerService"/.test(text);
   const artemis = files.take((file) => isXml(file) && isArtemisFile(file));
@@ -52,7 +58,12 @@ async function readBrokers(files: InputFiles, old: OldBroker, report: Report): P
   let brokers: readonly ConvertedBroker[];
   if (artemis.length > 0) brokers = [convertArtemis(artemis, files, report)];
   else if (xml.length > 0) brokers = convertActiveMq({ xml: first, files, report }, old.login);
-  else brokers = await convertRabbitMq(json, confs, files, report);
+  else brokers = await convertRabbitMq({ json, confs, files, report }, { isOneBroker, login: old.login });
+  if (isOneBroker && brokers.length > 1)
+    refuse(
+      '--one-broker',
+      `${first.path} has several brokers, and only RabbitMQ's virtual hosts can be joined: leave the flag out`,
+    );
   for (const { name } of files.unused)
     report.add(name, '', [
       'unneeded',
@@ -62,7 +73,8 @@ async function readBrokers(files: InputFiles, old: OldBroker, report: Report): P
 }
 
 /** Returns what the operator has to know about the broker as a whole. */
-function describeBroker({ access, listeners, tls, move }: ConvertedBroker, old: OldBroker): readonly Verdict[] {
+function describeBroker(broker: ConvertedBroker, old: OldBroker): readonly Verdict[] {
+  const { access, listeners, tls } = broker;
   const verdicts: Verdict[] = [];
   if (access === null)
     verdicts.push([
@@ -86,7 +98,10 @@ function describeBroker({ access, listeners, tls, move }: ConvertedBroker, old: 
       'The files name no STOMP listener that can start, so the node listens at 127.0.0.1:61613. Change `listeners` for clients on other machines.',
     ]);
   }
-  if (move === undefined) return verdicts;
+  return [...verdicts, ...movesOf(broker).map(({ name }) => describeMove(name, broker, old))];
+}
+
+function describeMove(name: string, { access }: ConvertedBroker, old: OldBroker): Verdict {
   const steps = [
     ...(old.uri === undefined ? [`Set its \`uri\` in broker.yaml to the old broker's STOMP listener.`] : []),
     ...(access !== null && old.login === undefined ? ['Set its `login` to a user who may read all queues there.'] : []),
@@ -94,8 +109,8 @@ function describeBroker({ access, listeners, tls, move }: ConvertedBroker, old: 
       ? ['Set `secrets.old` in lockstep.yaml to the passcode of its user.']
       : []),
   ];
-  const text = `The link \`old\` fetches all messages of the queues in \`drain\` as soon as the settings are applied.`;
-  return [...verdicts, [steps.length > 0 ? 'todo' : 'converted', [text, ...steps].join(' ')]];
+  const text = `The link \`${name}\` fetches all messages of the queues in \`drain\` as soon as the settings are applied.`;
+  return [steps.length > 0 ? 'todo' : 'converted', [text, ...steps].join(' ')];
 }
 
 function formatCommands(broker: ConvertedBroker, directory: string): readonly string[] {
@@ -135,12 +150,17 @@ export interface Conversion {
 
 /**
  * Converts the files of ActiveMQ, Artemis or RabbitMQ. The first logical broker goes into the top directory, and each
- * further one into a directory below it. It writes nothing, and connects to nothing.
+ * further one into a directory below it. `isOneBroker`: RabbitMQ's virtual hosts become those of one
+ * broker. It writes nothing, and connects to nothing.
  * @throws CommandError
  */
-export async function convertFiles(paths: readonly string[], old: OldBroker = {}): Promise<Conversion> {
+export async function convertFiles(
+  paths: readonly string[],
+  old: OldBroker = {},
+  isOneBroker: boolean = false,
+): Promise<Conversion> {
   const report = new Report();
-  const brokers = await readBrokers(new InputFiles(paths), old, report);
+  const brokers = await readBrokers(new InputFiles(paths), old, report, isOneBroker);
   const contents = new Map<string, string>();
   const taken = new Set(['data', REPORT_FILE, ADMIN_PASSCODE_FILE, 'lockstep.yaml', 'broker.yaml']);
   for (const [index, broker] of brokers.entries()) {
@@ -170,7 +190,7 @@ export async function convert(paths: readonly string[], flags: ConvertFlags): Pr
       'must be the address of a STOMP listener, such as tcp://HOST:61613; give the user with --login and --passcode-file',
     );
   }
-  const { contents, first, report } = await convertFiles(paths, { uri, ...credentials(flags, {}) });
+  const { contents, first, report } = await convertFiles(paths, { uri, ...credentials(flags, {}) }, flags.oneBroker);
   writeFiles(flags.to, contents, flags.force === true);
 
   printText(`wrote ${[...contents.keys()].map((name) => join(flags.to, name)).join(', ')}`);

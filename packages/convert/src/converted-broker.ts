@@ -14,6 +14,9 @@ export const WATCH_GROUP = 'lockstep-watchers';
 /** The user in the node's file who applies the settings. */
 export const ADMIN_USER = 'lockstep-admin';
 
+/** The link that fetches the old broker's messages, and the secret of all such links. */
+export const MOVE_LINK = 'old';
+
 export const MIB: number = 1024 * 1024;
 const BODY_BYTES_MAX = 128 * MIB;
 
@@ -41,6 +44,8 @@ export interface ConvertedAccess {
   readonly permissions: readonly (Grant & { readonly match: string })[];
   /** Whether clients without a login are admitted. */
   readonly anonymous: boolean;
+  /** Whether the old broker has advisories, which `permissions` then cover. */
+  readonly hasAdvisories?: boolean;
 }
 
 /** The keys of an entry of `destinations`, without `match`. */
@@ -52,6 +57,18 @@ export interface ConvertedLink {
   readonly uri: string;
   readonly login?: string | undefined;
   readonly [key: string]: unknown;
+}
+
+/** One of several virtual hosts of a broker, or its default host. */
+export interface ConvertedHost {
+  /** `/` for the default host. */
+  readonly name: string;
+  /** The groups that may connect to it. */
+  readonly groups: readonly string[];
+  /** The groups that see its destinations, but not those of other hosts. */
+  readonly watchers: readonly string[];
+  readonly maxConnections: number | undefined;
+  readonly content: ConvertedBroker;
 }
 
 /** One logical broker as it results from the input. */
@@ -73,6 +90,8 @@ export interface ConvertedBroker {
   collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
   exchanges?: readonly ExchangeEntry[] | undefined;
   hosts?: readonly string[] | undefined;
+  /** If present, these have the permissions, policies, exchanges and links. */
+  virtualHosts?: readonly ConvertedHost[] | undefined;
   /** The link that fetches the old broker's messages. */
   move?: ConvertedLink | undefined;
   /** Links to third brokers. They start after the move, because the old broker has them until then. */
@@ -90,6 +109,11 @@ export function newBroker(): ConvertedBroker {
     collectors: new Map(),
     laterLinks: [],
   };
+}
+
+/** Returns the links that fetch the old broker's messages. */
+export function movesOf(broker: ConvertedBroker): readonly ConvertedLink[] {
+  return (broker.virtualHosts?.map(({ content }) => content) ?? [broker]).flatMap(({ move }) => move ?? []);
 }
 
 export function hasTls({ kind }: ConvertedListener): boolean {

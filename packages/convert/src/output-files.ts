@@ -2,10 +2,26 @@ import { randomBytes } from 'node:crypto';
 
 import { Document, isScalar, visit } from 'yaml';
 
+import { advisoryTopicName, defaultHost, everyHost } from '@lockstep/kernel';
 import { hashPassword } from '@lockstep/security';
 
-import { ADMIN_GROUP, ADMIN_USER, formatListener, hasTls, WATCH_GROUP } from './converted-broker.ts';
-import type { ConvertedAccess, ConvertedBroker, ConvertedLink, ConvertedListener } from './converted-broker.ts';
+import {
+  ADMIN_GROUP,
+  ADMIN_USER,
+  formatListener,
+  hasTls,
+  MOVE_LINK,
+  movesOf,
+  WATCH_GROUP,
+} from './converted-broker.ts';
+import type {
+  ConvertedAccess,
+  ConvertedBroker,
+  ConvertedHost,
+  ConvertedLink,
+  ConvertedListener,
+} from './converted-broker.ts';
+import { intersect } from './patterns.ts';
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
 const ADMIN_PORT = 8161;
@@ -41,13 +57,42 @@ function newPasscode(): string {
 }
 
 /** The administrators get `admin` in every entry, because only the first matching one counts. */
-function formatPermissions({ users, permissions }: ConvertedAccess): readonly object[] {
-  const watch = users.some(({ groups }) => groups.includes(WATCH_GROUP)) ? [WATCH_GROUP] : undefined;
-  const entries = permissions.map((entry) => ({
+function formatEntries({ permissions, hasAdvisories }: ConvertedAccess, watch?: readonly string[]): readonly object[] {
+  // These topics show what the old broker shows to no client, such as logins and the actions of administrators.
+  const match = advisoryTopicName(hasAdvisories === true ? 'Audit' : '>');
+  const isOpen = permissions.some((entry) => entry.read !== undefined && intersect(entry.match, match) !== null);
+  const closed: ConvertedAccess['permissions'] = isOpen ? [{ match, read: [ADMIN_GROUP] }] : [];
+  return [...closed, ...permissions.filter((entry) => !isOpen || entry.match !== match)].map((entry) => ({
     ...entry,
+    watch,
     admin: entry.admin?.includes('*') === true ? entry.admin : [...(entry.admin ?? []), ADMIN_GROUP],
   }));
-  return [...entries, { match: '>', watch, admin: [ADMIN_GROUP] }];
+}
+
+function formatHostPermissions({ name: host, watchers, content }: ConvertedHost): readonly object[] {
+  const watch = watchers.length > 0 ? watchers : undefined;
+  // Without `host`, an entry for `>` would be about the whole broker.
+  const rest = watch === undefined ? [] : [{ host, match: '>', watch, admin: [ADMIN_GROUP] }];
+  return [...withHost(host, formatEntries(content.access!, watch)), ...rest];
+}
+
+function formatPermissions(access: ConvertedAccess, hosts: readonly ConvertedHost[] | undefined): readonly object[] {
+  const watch = access.users.some(({ groups }) => groups.includes(WATCH_GROUP)) ? [WATCH_GROUP] : undefined;
+  const last = { match: '>', watch, admin: [ADMIN_GROUP] };
+  if (hosts === undefined) return [...formatEntries(access), last];
+  return [...hosts.flatMap(formatHostPermissions), { host: everyHost, ...last }];
+}
+
+function withHost(host: string, entries: readonly object[]): readonly object[] {
+  return host === defaultHost ? entries : entries.map((entry) => ({ host, ...entry }));
+}
+
+/** Returns a section with the entries of all hosts. */
+function formatSection(
+  broker: ConvertedBroker,
+  entriesOf: (content: ConvertedBroker) => readonly object[],
+): readonly object[] {
+  return broker.virtualHosts?.flatMap(({ name, content }) => withHost(name, entriesOf(content))) ?? entriesOf(broker);
 }
 
 /** Adds `topics` to the entry that a queue has. The others come last, because `topics` counts in every entry. */
@@ -103,13 +148,13 @@ export function adminPortOf({ adminPort, listeners }: ConvertedBroker): number {
   return port;
 }
 
-function withPasscode(link: ConvertedLink): ConvertedLink {
-  return link.login === undefined ? link : { ...link, passcode: { secret: link.name } };
+function withPasscode(link: ConvertedLink, secret: string): ConvertedLink {
+  return link.login === undefined ? link : { ...link, passcode: { secret } };
 }
 
 /** Returns the contents of a logical broker's files, by their names. */
 export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Promise<ReadonlyMap<string, string>> {
-  const { access, move, laterLinks, hosts, exchanges } = broker;
+  const { access, laterLinks, hosts, virtualHosts } = broker;
   const files = new Map<string, string>();
   const users = await Promise.all(
     (access?.users ?? []).map(async ({ name, groups, hash, plainPassword }) => {
@@ -124,14 +169,25 @@ export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Prom
     administrators.push({ name: ADMIN_USER, password: await hashPassword(passcode), groups: [ADMIN_GROUP] });
   }
   const login = old.login ?? (access === null ? undefined : 'lockstep');
-  const links = move === undefined ? [] : [withPasscode({ ...move, uri: old.uri ?? move.uri, login })];
-  const secrets = move === undefined || login === undefined ? {} : { [move.name]: old.passcode ?? newPasscode() };
+  const links = movesOf(broker).map((move) => withPasscode({ ...move, uri: old.uri ?? move.uri, login }, MOVE_LINK));
+  const secrets = links.length === 0 || login === undefined ? {} : { [MOVE_LINK]: old.passcode ?? newPasscode() };
   files.set('lockstep.yaml', formatNodeFile(broker, { users: administrators, secrets }));
 
-  const permissions = access === null ? undefined : formatPermissions(access);
-  const destinations = formatDestinations(broker);
-  const text = toYaml({ hosts, users: [...users, ...administrators], permissions, destinations, exchanges, links });
-  const entries = toYaml({ links: laterLinks.map(withPasscode) }).replace(links.length === 0 ? '' : 'links:\n', '');
+  const text = toYaml({
+    hosts,
+    virtualHosts: virtualHosts?.flatMap(({ name, groups, maxConnections }) =>
+      name === defaultHost ? [] : [{ name, groups, maxConnections }],
+    ),
+    users: [...users, ...administrators],
+    permissions: access === null ? undefined : formatPermissions(access, virtualHosts),
+    destinations: formatSection(broker, formatDestinations),
+    exchanges: formatSection(broker, ({ exchanges = [] }) => exchanges),
+    links,
+  });
+  const entries = toYaml({ links: laterLinks.map((link) => withPasscode(link, link.name)) }).replace(
+    links.length === 0 ? '' : 'links:\n',
+    '',
+  );
   const later =
     entries === ''
       ? ''

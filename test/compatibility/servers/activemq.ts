@@ -46,6 +46,8 @@ async function addAdvisoryJars(directory: string): Promise<void> {
 export interface ActiveMqWishes {
   /** Enables advisories about consumers in JSON, and statistics. */
   readonly advisories?: boolean;
+  /** Further attributes of the broker. */
+  readonly attributes?: string;
   /** Waits for syncs, as ActiveMQ does by default. Tests that never kill the server do not need this. */
   readonly syncs?: boolean;
   readonly certificate?: Certificate;
@@ -64,7 +66,7 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
   const [port, tlsPort] = (await freePorts(2)) as [number, number];
   if (advisories) await addAdvisoryJars(directory);
   const keys = certificate === undefined ? null : keyStores(certificate, directory);
-  const attributes = 'schedulerSupport="true"';
+  const attributes = `schedulerSupport="true" ${wishes.attributes ?? ''}`;
   const storeAttributes = syncs ? '' : 'journalDiskSyncStrategy="never"';
   const entries = `<policyMap><policyEntries>${policies}</policyEntries></policyMap>`;
   const policy = policies === undefined ? '' : `<destinationPolicy>${entries}</destinationPolicy>`;

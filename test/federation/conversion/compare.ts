@@ -22,11 +22,17 @@ export function seedBatches(count: number): readonly (readonly number[])[] {
   return Array.from({ length: Math.ceil(seeds.length / size) }, (_, i) => seeds.slice(i * size, (i + 1) * size));
 }
 
-async function convertScenario({ files }: Scenario): Promise<ReadonlyMap<string, string>> {
+async function convertScenario({ files, isOneBroker }: Scenario): Promise<ReadonlyMap<string, string>> {
   const directory = await mkdtemp(join(tmpdir(), 'conversion-'));
   try {
     for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
-    return (await convertFiles(Object.keys(files).map((name) => join(directory, name)))).contents;
+    return (
+      await convertFiles(
+        Object.keys(files).map((name) => join(directory, name)),
+        {},
+        isOneBroker,
+      )
+    ).contents;
   } finally {
     await rm(directory, { recursive: true });
   }

@@ -45,8 +45,8 @@ export class Observer {
     this.#host = host;
   }
 
-  async accepts({ user, passcode, frame }: Probe): Promise<boolean> {
-    const client = await this.#connect(user, passcode);
+  async accepts({ user, passcode, host = this.#host, frame }: Probe): Promise<boolean> {
+    const client = await this.#connect(user, passcode, { host });
     const id = frame?.command === 'SUBSCRIBE' ? { id: 'probe' } : {};
     const isAccepted =
       client !== null && (frame === undefined || (await ask(client, frame.command, { ...id, ...frame.headers })));

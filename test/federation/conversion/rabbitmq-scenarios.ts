@@ -48,6 +48,11 @@ function binding(source: string, key: string, destination: string, more: Item = 
   return { source, routing_key: key, destination, destination_type: 'queue', arguments: {}, ...more };
 }
 
+function filesOf(version: string, definitions: Definitions): Scenario['files'] {
+  const json = JSON.stringify({ rabbit_version: version, ...definitions });
+  return { 'definitions.json': json, 'rabbitmq.conf': rabbitMqSettings };
+}
+
 function toScenario(
   seed: number,
   version: string,
@@ -62,8 +67,7 @@ function toScenario(
       Object.entries(lists).map(([key, list]) => [key, list.map((item) => ({ vhost: host, ...item }))]),
     ),
   };
-  const json = JSON.stringify({ rabbit_version: version, ...definitions });
-  return { seed, host, definitions, files: { 'definitions.json': json, 'rabbitmq.conf': rabbitMqSettings } };
+  return { seed, host, definitions, files: filesOf(version, definitions) };
 }
 
 function generateFrame(random: SimRandom, user: string, number: number): NonNullable<Probe['frame']> {
@@ -213,15 +217,9 @@ function excuseRouting(difference: Difference): readonly RegExp[] {
   if ('probe' in difference) return [];
   const { send, place, there, here } = difference;
   const says = (name: string, text: string): RegExp =>
-    new RegExp(`queues\\[\\d\\] \`vhost: "\\w+", name: "${name}.*${text}`, 's');
-  const isRouted = !send['destination']!.includes('queue/');
-  const isWork = place?.startsWith('work') === true;
-  const source = isWork ? place : 'work';
+    new RegExp(`queues\\[\\d+\\] \`vhost: "\\w+", name: "${name}.*${text}`, 's');
   return [
     ...(place === 'dead' && here > there ? [/also those that no binding of the exchange matches/] : []),
-    ...(isRouted && (isWork ? here > there : place === 'dead' && here < there)
-      ? [says(source, 'collects from topics do not expire')]
-      : []),
     ...(place === null && here < there ? [says('work', 'beyond its limit')] : []),
     ...(difference.isRefused === true && here < there ? [/reaches no other queue or subscriber either/] : []),
     ...(place === 'all-topics' && here > there && send['destination']!.startsWith('/exchange/')
@@ -230,6 +228,26 @@ function excuseRouting(difference: Difference): readonly RegExp[] {
     ...(place === 'linked' && here < there ? [/Let its subscribers also subscribe to/] : []),
   ];
 }
+
+/** Its name matches some policies of the work queues, which do not apply to streams. */
+const stream = 'work.log';
+const streamHeaders = { destination: `/amq/queue/${stream}`, 'prefetch-count': '100' };
+/** They subscribe after the last message. The first one leaves all messages to the second. */
+const streamReaders: readonly Consumer[] = ['first', 'first'].map((offset, i) => ({
+  place: `reader${i}`,
+  headers: { ...streamHeaders, 'x-stream-offset': offset },
+  answer: 'ack',
+}));
+
+function generateStream(random: SimRandom): Item {
+  const limits = random.pick([{}, { 'x-max-age': '1h' }, { 'x-max-length-bytes': 1_000_000 }]);
+  return queue(stream, { 'x-queue-type': 'stream', ...limits });
+}
+
+const subscriberHeaders = {
+  durable: { destination: '/topic/a.#', durable: 'true', 'auto-delete': 'false' },
+  plain: { destination: '/exchange/events/*.b' },
+};
 
 /** Queues with arguments, policies and bindings, and messages that pass them. */
 function generateRouting(seed: number, version: string, random: SimRandom): RabbitMqScenario {
@@ -253,7 +271,7 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
   });
   const types = { events: 'topic', all: 'fanout', sorted: 'headers', dlx: 'fanout', keyed: 'direct' };
   const bindings = [
-    ...workQueues.flatMap((name) => [generateBinding(random, name), generateBinding(random, name)]),
+    ...[...workQueues, stream].flatMap((name) => [generateBinding(random, name), generateBinding(random, name)]),
     ...(random.chance(0.3) ? [binding('events', 'a.#', 'all', { destination_type: 'exchange' })] : []),
     binding('dlx', '', 'dead'),
     binding('keyed', 'failed', 'dead'),
@@ -261,7 +279,7 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
   ];
   const lists = {
     permissions: [{ user, ...everything }],
-    queues: [...queues, queue('dead')],
+    queues: [...queues, queue('dead'), generateStream(random)],
     exchanges: Object.entries(types).map(([name, type]) => exchange(name, type)),
     policies,
     bindings,
@@ -269,12 +287,8 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
   const answer = (): Consumer['answer'] => random.pick(['ack', 'nack', 'reject'] as const);
   const addresses = [...workQueues.map((name) => `/amq/queue/${name}`), '/queue/work.new'];
   const subscribers: Consumer[] = [
-    {
-      place: 'durable',
-      headers: { destination: '/topic/a.#', durable: 'true', 'auto-delete': 'false' },
-      answer: 'nack',
-    },
-    { place: 'plain', headers: { destination: '/exchange/events/*.b' }, answer: answer() },
+    { place: 'durable', headers: subscriberHeaders.durable, answer: 'nack' },
+    { place: 'plain', headers: subscriberHeaders.plain, answer: answer() },
     { place: 'all-topics', headers: { destination: '/topic/#' }, answer: 'ack' },
     { place: 'linked', headers: { destination: '/exchange/all' }, answer: 'ack' },
     { place: 'dead', headers: { destination: '/amq/queue/dead' }, answer: 'ack' },
@@ -284,19 +298,44 @@ function generateRouting(seed: number, version: string, random: SimRandom): Rabb
     headers: { destination },
     answer: destination.endsWith(countingQueue) ? 'nack' : answer(),
   }));
-  const sends = Array.from({ length: 30 }, () => generateSend(random, addresses));
+  const sends = Array.from({ length: 30 }, () => generateSend(random, [...addresses, streamHeaders.destination]));
   const traffic = {
     user,
     subscribers,
     sends,
     expiryMs: limit === 'time' ? expiryMs : 0,
-    consumers,
+    consumers: [...consumers, ...streamReaders],
     lostQueue: '/queue/lost',
   };
   return { ...toScenario(seed, version, [user], lists), probes: [], traffic, excuses: excuseRouting };
 }
 
-/** Each scenario has its own virtual host, so that one RabbitMQ can have many. */
-export function generateRabbitMq(seed: number, version: string): RabbitMqScenario {
+/** Joins the lists. An item that several have, such as the user guest, is there once. */
+export function mergeDefinitions(all: readonly Definitions[]): Definitions {
+  const merged: Record<string, readonly Item[]> = {};
+  for (const [key, list] of all.flatMap((definitions) => Object.entries(definitions))) {
+    const texts = new Set([...(merged[key] ?? []), ...list].map((item) => JSON.stringify(item)));
+    merged[key] = [...texts].map((text) => JSON.parse(text) as Item);
+  }
+  return merged;
+}
+
+function generateHost(seed: number, version: string): RabbitMqScenario {
   return (seed % 2 === 1 ? generateAccess : generateRouting)(seed, version, new SimRandom(`rabbitmq ${seed}`));
+}
+
+/**
+ * Each scenario has its own virtual host, so that one RabbitMQ can have many. Half of them are converted to one broker
+ * together with the host of a neighbouring seed.
+ */
+export function generateRabbitMq(seed: number, version: string): RabbitMqScenario {
+  const own = generateHost(seed, version);
+  if (seed % 4 !== 1 && seed % 4 !== 2) return own;
+  const other = generateHost(seed % 4 === 1 ? seed + 1 : seed - 1, version);
+  const definitions = mergeDefinitions([other.definitions, own.definitions]);
+  const logins = [null, `ann${seed}`, `ann${other.seed}`].flatMap((user) =>
+    [own.host, other.host, 'missing'].map((host) => ({ user, host })),
+  );
+  const files = filesOf(version, definitions);
+  return { ...own, definitions, files, isOneBroker: true, probes: [...logins, ...own.probes] };
 }

@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { startRabbitMq } from '../../compatibility/index.ts';
 import { compareBrokers, seedBatches } from './compare.ts';
-import { generateRabbitMq, rabbitMqSettings } from './rabbitmq-scenarios.ts';
+import { generateRabbitMq, mergeDefinitions, rabbitMqSettings } from './rabbitmq-scenarios.ts';
 
 const version = process.env['CONVERSION_RABBITMQ'] === '3' ? 3 : 4;
 const user = { login: 'test', passcode: 'test-secret' };
@@ -18,12 +18,7 @@ const own = {
 for (const seeds of seedBatches(12)) {
   await t.test(`RabbitMQ ${version}, from seed ${seeds[0]}`, async (t) => {
     const scenarios = seeds.map((seed) => generateRabbitMq(seed, `${version}.0.0`));
-    const merged: Record<string, readonly object[]> = { ...own };
-    for (const [key, list] of scenarios.flatMap(({ definitions }) => Object.entries(definitions))) {
-      // Several scenarios have the user guest.
-      const texts = new Set([...(merged[key] ?? []), ...list].map((item) => JSON.stringify(item)));
-      merged[key] = [...texts].map((text) => JSON.parse(text) as object);
-    }
+    const merged = mergeDefinitions([own, ...scenarios.map(({ definitions }) => definitions)]);
     const file = join(t.testdir({ 'definitions.json': JSON.stringify(merged) }), 'definitions.json');
     const old = await startRabbitMq(null, {
       version,

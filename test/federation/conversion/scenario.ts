@@ -5,6 +5,8 @@ export interface Probe {
   /** Null: the client sends no login. */
   readonly user: string | null;
   readonly passcode?: string;
+  /** Absent: that of the scenario. */
+  readonly host?: string;
   readonly frame?: {
     readonly command: 'SEND' | 'SUBSCRIBE';
     readonly headers: Headers & { readonly destination: string };
@@ -50,6 +52,8 @@ export interface Scenario {
   readonly seed: number;
   /** The input of `lockstep convert`, by file name. */
   readonly files: Readonly<Record<string, string>>;
+  /** Whether it is converted with `--one-broker`. */
+  readonly isOneBroker?: boolean;
   readonly host: string;
   readonly probes: readonly Probe[];
   readonly traffic: Traffic | null;

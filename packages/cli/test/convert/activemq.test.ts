@@ -145,15 +145,12 @@ t.test(
     const text = xml(
       `<plugins>${ann('a')}<authorizationPlugin><authorizationMap>${entry}</authorizationMap></authorizationPlugin></plugins>`,
     );
-    for (const [attribute, remedy] of [
-      ['', /give the link's user `read`/],
-      [' advisorySupport="false"', /Set it to `true` for the move/],
-    ] as const) {
+    for (const attribute of ['', ' advisorySupport="false"']) {
       const { document, report } = await convertTexts(t, {
         'activemq.xml': text.replace('<amq:broker', `$&${attribute}`),
       });
       t.match(document['links'], [{ drain: { length: 1, 0: '/queue/orders' } }]);
-      t.match(todoOf(report), remedy);
+      t.match(todoOf(report), /give the link's user `read`/);
     }
   },
 );
@@ -172,3 +169,31 @@ t.test('both delays of a redelivery are kept, or the report says which one is no
   t.match(document['destinations'], [{ redeliveryDelay: 5000 }]);
   t.match(todoOf(report), 'not 9000 ms');
 });
+
+t.test(
+  'without advisories, the link sends the topics that its user may write; the audit trail is closed',
+  async (t) => {
+    const entries = ['topic="news.>" read="ops" write="ops"', 'topic=">" read="ops"']
+      .map((attributes) => `<authorizationEntry ${attributes}/>`)
+      .join('');
+    const text = xml(
+      `<plugins>${ann('a')}<authorizationPlugin><authorizationMap>${entries}</authorizationMap></authorizationPlugin></plugins>`,
+    );
+    const { document, report, may } = await convertTexts(t, {
+      'activemq.xml': text.replace('<amq:broker', '$& advisorySupport="false"'),
+    });
+    t.match(document['links'], [{ static: { length: 1, 0: '/topic/news.>' } }]);
+    t.match(todoOf(report), /For other topics, give it `write`/);
+    const topics = [
+      '>',
+      'ActiveMQ.Advisory.Connection',
+      'ActiveMQ.Advisory.Audit',
+      'ActiveMQ.Advisory.>',
+      'ActiveMQ.>',
+    ];
+    t.same(
+      topics.map((name) => may('ann', 'read', `/topic/${name}`)),
+      [true, true, false, false, false],
+    );
+  },
+);

@@ -6,6 +6,7 @@ import { parse } from 'yaml';
 
 import { readConfig } from '@lockstep/config';
 import type { NodeSettings } from '@lockstep/config';
+import { appliesToHost } from '@lockstep/kernel';
 import { PermissionRules } from '@lockstep/security';
 
 import { lockstep } from '../lockstep.ts';
@@ -16,11 +17,16 @@ export interface Converted {
   readonly document: Record<string, unknown>;
   /** What a node has after `settings apply`. */
   readonly settings: NodeSettings;
-  readonly may: (user: string, action: 'read' | 'write', destination: string) => boolean;
+  readonly may: (user: string, action: 'read' | 'write', destination: string, host?: string) => boolean;
 }
 
 /** Converts the files, and reads the logical broker in `folder` as a node does. Rejects with the text of a refusal. */
-export async function convertTexts(t: Test, files: Record<string, string | Buffer>, folder = ''): Promise<Converted> {
+export async function convertTexts(
+  t: Test,
+  files: Record<string, string | Buffer>,
+  folder = '',
+  flags: readonly string[] = [],
+): Promise<Converted> {
   const directory = t.testdir(files);
   const to = join(directory, 'out');
   const { code, stderr } = await lockstep([
@@ -28,13 +34,14 @@ export async function convertTexts(t: Test, files: Record<string, string | Buffe
     ...Object.keys(files).map((name) => join(directory, name)),
     '--to',
     to,
+    ...flags,
   ]);
   if (code !== 0) throw new Error(`exit ${code}${existsSync(to) ? ' with files' : ''}: ${stderr}`);
   const read = (name: string): string => readFileSync(join(to, name), 'utf8');
   const document = parse(read(join(folder, 'broker.yaml'))) as Record<string, unknown>;
   const settings = (await readConfig(join(to, folder, 'lockstep.yaml'), {}, {}, false)).withDocument(document);
-  const rules = new PermissionRules(settings.security.permissions ?? []);
-  const may: Converted['may'] = (user, action, destination) => {
+  const may: Converted['may'] = (user, action, destination, host = '/') => {
+    const rules = new PermissionRules((settings.security.permissions ?? []).filter((one) => appliesToHost(one, host)));
     const groups = user === '' ? ['anonymous'] : settings.security.users.find(({ name }) => name === user)?.groups;
     return (
       groups !== undefined &&

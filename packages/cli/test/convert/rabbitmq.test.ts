@@ -230,3 +230,42 @@ t.test('a quorum queue has the delivery limit of its version, also as the defaul
     t.match(policies.policyOf('/queue/old'), { maxDeliveries: Infinity });
   }
 });
+
+t.test('streams keep their limits and bindings, and the link leaves them out', async (t) => {
+  const stream = { 'x-queue-type': 'stream', 'x-max-age': '2h', 'x-max-length-bytes': 5000 };
+  const { document, report } = await convertTexts(t, {
+    'definitions.json': JSON.stringify({
+      vhosts: [{ name: '/', default_queue_type: 'stream' }],
+      queues: [
+        { name: 'own', arguments: stream },
+        { name: 'log.a', arguments: stream },
+        { name: 'log.work', arguments: { 'x-queue-type': 'classic' } },
+      ],
+      bindings: [binding('amq.topic', 'a.#', 'own')],
+      policies: [
+        { pattern: '^log\\.', 'apply-to': 'streams', definition: { 'max-age': '7D', 'max-length-bytes': 9000 } },
+        { pattern: '^own$', priority: 1, definition: { 'message-ttl': 5, 'max-length-bytes': 10 } },
+      ],
+    }),
+  });
+  const entries = document['destinations'] as readonly Readonly<Record<string, unknown>>[];
+  const week = 7 * 86_400_000;
+  t.same(
+    entries.map(({ match, stream: isStream, retainFor, retainBytes, topics }) => [
+      match,
+      isStream,
+      retainFor,
+      retainBytes,
+      topics,
+    ]),
+    [
+      ['/queue/own', true, 7_200_000, 5000, ['/topic/a.>']],
+      ['/queue/log.work', undefined, undefined, undefined, undefined],
+      ['/queue/log.*.>', true, week, 9000, undefined],
+      ['/queue/>', true, undefined, undefined, undefined],
+      ['/topic/>', undefined, undefined, undefined, undefined],
+    ],
+  );
+  t.match(document['links'], [{ drain: { length: 1, 0: '/queue/log.work' } }]);
+  t.match(report, /name: "own".*\n.*does not fetch a stream.*Offsets change/);
+});

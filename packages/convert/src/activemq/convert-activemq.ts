@@ -26,6 +26,7 @@ const DIFFERENCES = [
   'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
+  'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
   'Every user can log in at the admin port, and sees the names of all queues and users there.',
 ];
 
@@ -194,7 +195,8 @@ function convertBroker(source: Bean, sources: Sources, login: string | undefined
       'The first SEND or SUBSCRIBE creates a destination. These queues need no `create` permission.',
     ]);
 
-  broker.access = convertActiveMqAccess(source, declared, sources);
+  const access = convertActiveMqAccess(source, declared, sources);
+  broker.access = access && { ...access, hasAdvisories: true };
   const uri = convertTransports(source, broker);
   convertDestinations(source, declared, broker);
   reportVirtualQueues(source, broker, sources.report);

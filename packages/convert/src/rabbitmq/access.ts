@@ -22,7 +22,7 @@ import { NameSet } from './name-set.ts';
 const ANY_USER = 'userHd7Kq2vXw9LpZc4N';
 
 /** RabbitMQ gives permissions to users, so each user gets a group of the same name. */
-function groupOf(user: string): string {
+export function groupOf(user: string): string {
   return ['*', ANONYMOUS_GROUP, ADMIN_GROUP, WATCH_GROUP].includes(user) || user.startsWith('user:')
     ? `user:${user}`
     : user;
@@ -49,8 +49,11 @@ export function seesAllHosts({ groups, watches }: RabbitMqUser): boolean {
   return watches === 'all' || groups.includes(ADMIN_GROUP);
 }
 
-/** Returns the user, or the reason why there is none. */
-export function convertUser(definition: Definition): {
+/** Returns the user, or the reason why there is none. `sharesBroker`: the broker has several virtual hosts. */
+export function convertUser(
+  definition: Definition,
+  sharesBroker: boolean,
+): {
   readonly user?: RabbitMqUser;
   readonly verdicts: readonly Verdict[];
 } {
@@ -66,7 +69,8 @@ export function convertUser(definition: Definition): {
   const isAdmin = tags.includes('administrator') || fields['administrator'] === true;
   const manages = tags.includes('management') || tags.includes('policymaker');
   const watches = tags.includes('monitoring') ? 'all' : manages ? 'own' : 'none';
-  const groups = [groupOf(name), ...(isAdmin ? [ADMIN_GROUP] : watches === 'none' ? [] : [WATCH_GROUP])];
+  const watchesBroker = watches === 'all' || (watches === 'own' && !sharesBroker);
+  const groups = [groupOf(name), ...(isAdmin ? [ADMIN_GROUP] : watchesBroker ? [WATCH_GROUP] : [])];
   const password = definition.text('password');
   const plainPassword = password === '' || isPlaceholder(password) ? undefined : password;
   const hash = plainPassword === undefined ? hashOf(definition) : undefined;

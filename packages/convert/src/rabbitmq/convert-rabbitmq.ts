@@ -1,7 +1,7 @@
-import { isLoopback, queueNamed } from '@lockstep/kernel';
+import { defaultHost, isLoopback, queueNamed } from '@lockstep/kernel';
 import { parsePasswordHash, ScryptHasher } from '@lockstep/security';
 
-import { freeName, newBroker, toId } from '../converted-broker.ts';
+import { freeName, MOVE_LINK, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, User } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
@@ -16,6 +16,8 @@ import { Exchanges } from './exchanges.ts';
 import { NameSet } from './name-set.ts';
 import { convertNodeSettings, explainSetting } from './node-settings.ts';
 import { convertQueues } from './queues.ts';
+import { defaultVhostOf, VirtualHosts } from './virtual-hosts.ts';
+import type { Server } from './virtual-hosts.ts';
 
 const DEFINITION_KEYS = /^(?:(?:management\.)?load_definitions|definitions\.local\.path)$/;
 
@@ -25,7 +27,7 @@ const DIFFERENCES = [
   'The keys of amq.topic and of all other exchanges are topics alike: /topic/NAME.KEY is /exchange/NAME/KEY, and /topic/# has the messages of all exchanges.',
   '`x-queue-name` adds no binding to a queue: a queue with `topics` refuses other ones, and any other queue stays apart from the subscription.',
   'Dead letters go to a queue, and not to the subscribers of the dead letter exchange. Lost connections never make a queue drop a message.',
-  'A frame for /amq/queue/NAME creates a missing queue, and a queue accepts frames that omit its arguments.',
+  'A frame for /amq/queue/NAME creates a missing queue, and a queue accepts frames that omit its arguments. `x-queue-type:stream` turns an empty queue without consumers into a stream.',
   'Every user may use temporary queues, and can log in at the admin port, which shows the names of all queues and users.',
 ];
 
@@ -86,7 +88,12 @@ function usesInternalUsers(conf: Conf): boolean {
   return backends.length === 0 || alone.length > 0;
 }
 
-function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroker): ReadonlyMap<string, RabbitMqUser> {
+function convertUsers(
+  definitions: Definitions,
+  conf: Conf,
+  node: ConvertedBroker,
+  sharesBroker: boolean,
+): ReadonlyMap<string, RabbitMqUser> {
   const users = new Map<string, RabbitMqUser>();
   const isInternal = usesInternalUsers(conf);
   const isReachable = node.listeners.some(({ host }) => !isLoopback(host));
@@ -97,7 +104,7 @@ function convertUsers(definitions: Definitions, conf: Conf, node: ConvertedBroke
       'A user who may connect only from the same machine is left out if a listener is beyond loopback.',
     ]);
   for (const definition of definitions.users) {
-    const { user, verdicts } = convertUser(definition);
+    const { user, verdicts } = convertUser(definition, sharesBroker);
     const byDefault = definition.name === 'guest' && conf.get('loopback_users')?.value !== 'none';
     const isLocal = (conf.get(`loopback_users.${definition.name}`)?.value ?? String(byDefault)) !== 'false';
     const remedy = 'Add the user with `lockstep users add` if it is needed.';
@@ -164,14 +171,19 @@ function linkTo(
   };
 }
 
-function convertShovelOrUpstream(parameter: Definition, definitions: Definitions, broker: ConvertedBroker): Verdict {
+function convertShovelOrUpstream(
+  parameter: Definition,
+  definitions: Definitions,
+  broker: ConvertedBroker,
+  localHost: string,
+): Verdict {
   const value = fieldsOf(parameter.fields['value']);
   const add = (keys: { readonly uri: string; readonly [key: string]: unknown }): Verdict => {
     const name = freeName(
       toId(parameter.name, 'link'),
-      (one) => one === 'old' || broker.laterLinks.some((link) => link.name === one),
+      (one) => one === MOVE_LINK || broker.laterLinks.some((link) => link.name === one),
     );
-    broker.laterLinks.push({ name, peer: 'stomp', ...keys });
+    broker.laterLinks.push({ name, peer: 'stomp', ...keys, ...(localHost !== defaultHost && { localHost }) });
     return [
       'todo',
       `The link ${name} in broker.yaml, as a comment. Enable it when the old broker is stopped, or messages take both ways. The other broker needs its STOMP plugin: check the port.`,
@@ -208,15 +220,6 @@ function convertShovelOrUpstream(parameter: Definition, definitions: Definitions
   return from === null ? add({ ...to!, static: [queue] }) : add({ ...from, drain: [queue] });
 }
 
-/** What all virtual hosts share. */
-interface Server {
-  readonly node: ConvertedBroker;
-  readonly users: ReadonlyMap<string, RabbitMqUser>;
-  readonly anonymous: string | null;
-  readonly conf: Conf;
-  readonly version: number | null;
-}
-
 function defaultQueueTypeOf(vhost: string, { vhosts }: Definitions, conf: Conf): string {
   const fields = vhosts.find(({ name }) => name === vhost)?.fields ?? {};
   const types = [fields, fieldsOf(fields['metadata'])].map((one) => textOf(one['default_queue_type']));
@@ -225,12 +228,16 @@ function defaultQueueTypeOf(vhost: string, { vhosts }: Definitions, conf: Conf):
   );
 }
 
+/** `host`: its name in a broker with several virtual hosts; null: it gets a broker of its own. */
 function convertVhost(
   vhost: string,
   definitions: Definitions,
   { node, users, anonymous, conf, version }: Server,
+  host: string | null,
 ): ConvertedBroker {
-  const broker: ConvertedBroker = { ...node, name: toId(vhost, node.name), collectors: new Map(), laterLinks: [] };
+  // The names of links must differ within a broker.
+  const laterLinks = host === null ? [] : node.laterLinks;
+  const broker: ConvertedBroker = { ...node, name: toId(vhost, node.name), collectors: new Map(), laterLinks };
   const exchanges = new Exchanges(definitions);
   broker.access = convertRabbitMqAccess(definitions, users, anonymous, exchanges);
   exchanges.convert(broker);
@@ -242,9 +249,9 @@ function convertVhost(
   const old =
     node.listeners.find(({ kind }) => kind === 'stomp') ?? node.listeners.find(({ kind }) => kind === 'stomps');
   const uri = `${old?.kind === 'stomps' ? 'ssl' : 'tcp'}://rabbitmq.example:${old?.port || 61_613}`;
-  if (drain.length > 0) broker.move = { name: 'old', peer: 'stomp', uri, host: vhost, duplex: true, drain };
+  if (drain.length > 0) broker.move = { name: MOVE_LINK, peer: 'stomp', uri, host: vhost, duplex: true, drain };
   for (const parameter of definitions.parameters) {
-    if (parameter.text('component') === 'vhost-limits')
+    if (parameter.text('component') === 'vhost-limits' && host === null)
       parameter.report([
         'todo',
         '`limits.connections` limits the connections of each node. The number of queues has no limit.',
@@ -252,7 +259,7 @@ function convertVhost(
     if (parameter.text('component') === 'federation-upstream-set')
       parameter.report(['unneeded', 'Each upstream is a link of its own.']);
     if (/^(?:shovel|federation-upstream)$/.test(parameter.text('component')))
-      parameter.report(convertShovelOrUpstream(parameter, definitions, broker));
+      parameter.report(convertShovelOrUpstream(parameter, definitions, broker, host ?? defaultHost));
   }
   return broker;
 }
@@ -265,12 +272,56 @@ function findVhosts({ queues, exchanges, permissions }: Definitions): readonly s
   return sizes.size === 0 ? ['/'] : [...sizes.keys()].sort((a, b) => sizes.get(b)! - sizes.get(a)!);
 }
 
-/** Converts each virtual host to a logical broker. @throws CommandError */
+function convertToBrokers(
+  vhosts: readonly string[],
+  definitions: Definitions,
+  server: Server,
+): readonly ConvertedBroker[] {
+  const brokers = vhosts.map((vhost) => {
+    const broker = convertVhost(vhost, ofVhost(definitions, vhost), server, null);
+    // A client of another virtual host must not end up here.
+    return vhosts.length > 1 ? { ...broker, hosts: [vhost] } : broker;
+  });
+  const text =
+    vhosts.length > 1
+      ? 'A logical broker of its own, which `hosts` limits to the clients of this virtual host.'
+      : 'The logical broker. It accepts any `host` in CONNECT.';
+  for (const definition of definitions.vhosts.filter(({ name }) => vhosts.includes(name))) {
+    const limits: Verdict[] =
+      Object.keys(definition.fields['limits'] ?? {}).length === 0
+        ? []
+        : [['todo', 'Its limits are not converted: see `limits`.']];
+    definition.report(['converted', text], ...limits);
+  }
+  return brokers;
+}
+
+function convertToOneBroker(
+  vhosts: readonly string[],
+  definitions: Definitions,
+  server: Server,
+  login: string | undefined,
+): VirtualHosts {
+  const hosts = new VirtualHosts(vhosts, definitions, server);
+  for (const vhost of vhosts)
+    hosts.add(vhost, convertVhost(vhost, ofVhost(definitions, vhost), server, hosts.nameOf(vhost)), login);
+  return hosts;
+}
+
+interface RabbitMqInput {
+  readonly json: readonly InputFile[];
+  readonly confs: readonly InputFile[];
+  readonly files: InputFiles;
+  readonly report: Report;
+}
+
+/**
+ * Converts each virtual host to a logical broker, or all to one. `login`: the user of the links at RabbitMQ.
+ * @throws CommandError
+ */
 export async function convertRabbitMq(
-  json: readonly InputFile[],
-  confs: readonly InputFile[],
-  files: InputFiles,
-  report: Report,
+  { json, confs, files, report }: RabbitMqInput,
+  { isOneBroker, login }: { readonly isOneBroker: boolean; readonly login: string | undefined },
 ): Promise<readonly ConvertedBroker[]> {
   const conf = new Conf(confs, report);
   const { definitions: exported, version } = readDefinitions(findDefinitions(json, conf, files), report);
@@ -280,7 +331,9 @@ export async function convertRabbitMq(
   if (clusterName !== undefined && !isPlaceholder(clusterName.value)) node.name = toId(clusterName.value, node.name);
   conf.report(clusterName, ['converted', `\`broker: ${node.name}\`, for the virtual host /.`]);
   convertNodeSettings(conf, node);
-  const users = convertUsers(definitions, conf, node);
+  const vhosts = findVhosts(definitions);
+  const sharesBroker = isOneBroker && vhosts.some((vhost) => vhost !== defaultVhostOf(conf));
+  const users = convertUsers(definitions, conf, node, sharesBroker);
   const anonymous = await findAnonymousUser(conf, users, report);
   const place = files.given[0]!.name;
   if (definitions.users.length === 0)
@@ -294,28 +347,15 @@ export async function convertRabbitMq(
       'The files name no queues, so there is no link that fetches messages. Convert an export of the running broker: `rabbitmqctl export_definitions FILE`.',
     ]);
 
-  const vhosts = findVhosts(definitions);
-  const brokers = vhosts.map((vhost) => {
-    const broker = convertVhost(vhost, ofVhost(definitions, vhost), { node, users, anonymous, conf, version });
-    // A client of another virtual host must not end up here.
-    return vhosts.length > 1 ? { ...broker, hosts: [vhost] } : broker;
-  });
-  for (const definition of definitions.vhosts) {
-    const limits: Verdict[] =
-      Object.keys(definition.fields['limits'] ?? {}).length === 0
-        ? []
-        : [['todo', 'Its limits are not converted: see `limits`.']];
-    const text =
-      vhosts.length > 1
-        ? 'A logical broker of its own, which `hosts` limits to the clients of this virtual host.'
-        : 'The logical broker. It accepts any `host` in CONNECT.';
-    definition.report(
-      vhosts.includes(definition.name)
-        ? ['converted', text]
-        : ['unneeded', 'It has no queues, exchanges or permissions.'],
-      ...limits,
-    );
-  }
+  const server = { node, users, anonymous, conf, version };
+  const brokers = sharesBroker
+    ? [convertToOneBroker(vhosts, definitions, server, login).join(place, report)]
+    : convertToBrokers(vhosts, definitions, server);
+  if (isOneBroker && !sharesBroker)
+    conf.report(conf.get('stomp.default_vhost'), ['converted', 'It is the only virtual host.']);
+  for (const definition of definitions.vhosts)
+    if (!vhosts.includes(definition.name))
+      definition.report(['unneeded', 'It has no queues, exchanges or permissions.']);
   for (const definition of definitions.global_parameters)
     definition.report(['unneeded', "It concerns only RabbitMQ's own cluster and plugins."]);
   for (const definition of Object.values(definitions).flat()) {

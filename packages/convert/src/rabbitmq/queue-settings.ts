@@ -6,6 +6,7 @@ import type { Verdict } from '../report.ts';
 import { textOf, toQueue } from './definitions.ts';
 import type { DefinitionFields } from './definitions.ts';
 import type { Exchanges } from './exchanges.ts';
+import { translateStream } from './streams.ts';
 
 /** RabbitMQ's limits and their keys. If an argument and a policy both have one, the lower value applies. */
 const LIMITS = {
@@ -114,6 +115,7 @@ export function translateQueue(
   type: string,
   context: QueueContext,
 ): Translation {
+  if (type === 'stream') return translateStream(settings);
   const { policy, remarks } = translate(settings, queue, context.exchanges);
   if (type !== 'quorum') return { policy, remarks };
   const deliveries = translateDeliveries(policy, context);

@@ -10,6 +10,7 @@ import type { Definition, Definitions, DefinitionFields } from './definitions.ts
 import { NameSet } from './name-set.ts';
 import { DEFAULTS, merge, translate, translateQueue } from './queue-settings.ts';
 import type { QueueContext, Translation } from './queue-settings.ts';
+import { STREAM_MOVE, translateStream } from './streams.ts';
 
 /** A policy with one of these keys does not apply to queues of that type at all. */
 const UNSUPPORTED_KEYS: Readonly<Record<string, RegExp>> = {
@@ -17,6 +18,8 @@ const UNSUPPORTED_KEYS: Readonly<Record<string, RegExp>> = {
     /^(?:delivery-limit|dead-letter-strategy|max-in-memory-|target-group-size|max-age|stream-|initial-cluster-size)/,
   quorum:
     /^(?:max-priority|queue-mode|single-active-consumer|ha-|queue-master-locator|max-age|stream-|initial-cluster-size)/,
+  stream:
+    /^(?:expires|message-ttl|dead-letter-|max-length$|max-in-memory-|max-priority|overflow|queue-mode|queue-version|single-active-consumer|delivery-limit|ha-|queue-master-locator|target-group-size)/,
 };
 
 /** Every `x-queue-name` needs the permissions of its queue. */
@@ -29,7 +32,11 @@ function argumentsOf(queue: Definition | undefined): DefinitionFields {
 }
 
 function typeOf(queue: Definition | undefined, { defaultType }: QueueContext): string {
-  return textOf(argumentsOf(queue)['queue-type']) || (queue?.text('type') ?? '') || defaultType;
+  // Only a classic queue can be transient, whatever the default is.
+  const isTransient = queue?.fields['durable'] === false || queue?.fields['auto_delete'] === true;
+  return (
+    textOf(argumentsOf(queue)['queue-type']) || (queue?.text('type') ?? '') || (isTransient ? 'classic' : defaultType)
+  );
 }
 
 interface Rule {
@@ -53,7 +60,7 @@ function readRule(definition: Definition): Rule {
 
 function appliesToType({ appliesTo, settings }: Rule, type: string): boolean {
   const isSupported = !Object.keys(settings).some((key) => UNSUPPORTED_KEYS[type]?.test(key) === true);
-  return isSupported && ['all', 'queues', `${type}_queues`].includes(appliesTo);
+  return isSupported && ['all', 'queues', type === 'stream' ? 'streams' : `${type}_queues`].includes(appliesTo);
 }
 
 /** How the policies apply to the queues that clients create. */
@@ -81,7 +88,10 @@ function describeRule(
   { exchanges, defaultType }: QueueContext,
 ): readonly Verdict[] {
   const { names, appliesTo, settings } = rule;
-  const { policy, remarks } = translate(settings, null, exchanges);
+  const isForStreams =
+    appliesToType(rule, 'stream') &&
+    (defaultType === 'stream' || !['classic', 'quorum'].some((type) => appliesToType(rule, type)));
+  const { policy, remarks } = isForStreams ? translateStream(settings) : translate(settings, null, exchanges);
   if (Object.keys(policy).length === 0 || appliesTo === 'exchanges')
     return remarks.length > 0 ? remarks : [['unneeded', 'It sets nothing for queues.']];
   const text = `${formatKeys(policy)} in \`destinations\`, for the queues in the definitions that it matches`;
@@ -126,7 +136,7 @@ function describeQueue(
       ],
     ];
   if (type === 'stream')
-    return [['todo', 'There are no streams, and the link cannot fetch one. Use a topic with durable subscriptions.']];
+    return [['converted', `${queue} has ${formatKeys(policy)} in \`destinations\`.`], STREAM_MOVE, ...remarks];
   const keys = Object.keys(policy).length === 0 ? '' : ` It has ${formatKeys(policy)} in \`destinations\`.`;
   const verdicts: Verdict[] = [['converted', `The link fetches ${queue}.${keys}`], ...remarks];
   if (getsDeadLetters && 'timeToLive' in policy)
@@ -135,12 +145,6 @@ function describeQueue(
     verdicts.push([
       'todo',
       'This queue gets dead letters and has its own, but a dead letter is never moved again. For retries, use `redeliveryDelay` and `maxDeliveries` at the first queue.',
-    ]);
-  }
-  if (isBound && 'timeToLive' in policy) {
-    verdicts.push([
-      'todo',
-      'The messages that it collects from topics do not expire. Give its `topics` an entry with `timeToLive`, which applies to all their queues and subscribers.',
     ]);
   }
   if (isBound && policy['whenFull'] === 'reject-publish') {
@@ -226,14 +230,15 @@ export function convertQueues(
     const rule = rules.find(applies);
     const own = { ...rule?.settings };
     if (rule !== undefined && name === null && order.uncertain.includes(rule)) delete own['expires'];
-    const settings = merge([argumentsOf(queue), operatorRules.find(applies)?.settings ?? {}, own]);
+    const ofPolicies = merge([operatorRules.find(applies)?.settings ?? {}, own]);
+    // The policies of a stream replace its arguments, also with a higher limit.
+    const settings =
+      type === 'stream' ? { ...argumentsOf(queue), ...ofPolicies } : merge([argumentsOf(queue), ofPolicies]);
     translations.set(pattern, translateQueue(settings, name, type, context));
     return translations.get(pattern)!;
   };
 
-  const queues = definitions.queues.flatMap((queue) =>
-    typeOf(queue, context) === 'stream' || isSubscriberQueue(queue.name) ? [] : (toQueue(queue.name) ?? []),
-  );
+  const queues = definitions.queues.flatMap(({ name }) => (isSubscriberQueue(name) ? [] : (toQueue(name) ?? [])));
   const patterns = read.flat().flatMap((rule) => (order.globbed.includes(rule) ? [] : rule.names.patterns));
   const ofOperator = operatorRules.find((rule) => appliesToType(rule, defaultType))?.settings ?? {};
   const globs = order.globbed.flatMap(({ names, settings }) => {
@@ -255,5 +260,5 @@ export function convertQueues(
     };
     definition.report(...describeQueue(definition, translationOf(queue), roles));
   }
-  return [...new Set(queues)];
+  return [...new Set(queues)].filter((queue) => typeOf(declared.get(queue), context) !== 'stream');
 }
