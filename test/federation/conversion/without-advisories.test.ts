@@ -11,7 +11,8 @@ import { Collector, remoteClient } from '../bridged-broker.ts';
 
 t.test('the converted link forwards topics both ways, once, although ActiveMQ has no advisories', async (t) => {
   const attributes = 'advisorySupport="false"';
-  const old = await startActiveMq({ attributes });
+  // The link asks for advisories in JSON in any case, for which ActiveMQ needs its libraries.
+  const old = await startActiveMq({ attributes, advisories: true });
   t.teardown(old.stop);
   const file = join(t.testdir({ 'activemq.xml': `<broker ${attributes}/>` }), 'activemq.xml');
   const { contents } = await convertFiles([file], { uri: `tcp://127.0.0.1:${old.port}`, login: old.login });
