@@ -4,6 +4,7 @@ import type { ReadonlySignal } from '@preact/signals';
 import type { MembersAnswer } from '@lockstep/admin/types';
 
 import { ask } from './api/ask.ts';
+import { seesBroker } from './console-session.ts';
 
 const known = signal<ReadonlyMap<string, string>>(new Map());
 
@@ -22,6 +23,7 @@ function isReachable(url: string): boolean {
 
 /** Asks for the addresses. A node that is down keeps the one that it had. */
 export async function learnConsoleUrls(): Promise<void> {
+  if (!seesBroker()) return;
   const answer = await ask<MembersAnswer>('GET', 'api/v1/members').catch(() => null);
   const urls = new Map(known.peek());
   for (const { id, consoleUrl = '' } of answer?.value.members ?? [])

@@ -80,7 +80,7 @@ export function enterScope(
   const seesBroker = (): boolean => access.denies('see', null) === null;
   const hasHosts = security !== null && security.virtualHosts.size > 0;
   if (scope === 'broker') {
-    const reason = `this concerns the whole broker, which has virtual hosts: it needs the permission admin or watch for '>' in an entry that names no host`;
+    const reason = `this concerns the whole broker, which has virtual hosts: it needs admin permission for '>' in an entry that names no host; to only look, watch is enough`;
     return !hasHosts || seesBroker() ? null : { code: 403, reason };
   }
   const { vhost } = request.params as { readonly vhost?: string };
