@@ -42,8 +42,11 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
   const page = await fetch(`http://${admin}/api/v1/queues/log/messages?since=4000000000`);
   t.match(await page.json(), { messages: { length: 0 } });
 
+  // Messages and jobs for temporary destinations are left out.
+  await producer.send('/temp-queue/replies', 'unread');
+  await producer.send('/temp-topic/events', 'later', { headers: { AMQ_SCHEDULED_DELAY: '3600000' } });
   const file = join(cluster.directory, 'backup.jsonl');
-  await lockstep('backup', file, '--admin', admin);
+  t.match(await lockstep('backup', file, '--admin', admin), { code: 0 });
   const restored = await ProcessCluster.start({ nodes: 1, config });
   t.teardown(async () => restored.stop());
   const [node] = restored.nodes;

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 
-import { inspectCommand, readMessage, splitComposite } from '@lockstep/core';
+import { inspectCommand, joinComposite, readMessage, splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
-import { bareName, isJobQueue, isTopicBacklog, prefixOf } from '@lockstep/kernel';
+import { bareName, isJobQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { bindingLine, endLine, headLine, isSingleTopic, messageLine, topicMatcher } from './export-file.ts';
@@ -52,12 +52,21 @@ export async function* exportBlocks({ replica, id, read }: ExportSource): AsyncG
     const records = await read(batch.map(({ position }) => position));
     const lines = batch.flatMap((live, i) => {
       const record = records[i] ?? null;
-      return record === null ? [] : [`${messageLine(toImportedMessage(live, record, boundTopics))}\n`];
+      const message = record === null ? null : withoutTemporary(toImportedMessage(live, record, boundTopics));
+      return message === null ? [] : [`${messageLine(message)}\n`];
     });
     messages += lines.length;
     yield block(lines.join(''));
   }
   yield { text: `${endLine(messages, hash.digest('hex'))}\n`, messages };
+}
+
+/** Temporary destinations end with their connections, so no import could fill them. Null: the message has no other. */
+function withoutTemporary(message: ImportedMessage): ImportedMessage | null {
+  const destinations = splitComposite(message.queue);
+  if (!destinations.some(isTemporary)) return message;
+  const lasting = destinations.filter((one) => !isTemporary(one));
+  return lasting.length === 0 ? null : { ...message, queue: joinComposite(lasting) };
 }
 
 function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessage[], void> {
