@@ -37,7 +37,11 @@ export function removeStream(state: ReplicatedState, name: string): void {
   streams.watcher?.onChanged(name);
   if (queue === undefined) return;
   queue.isStream = false;
-  if (queue.list.length > 0) streams.count(queue, -queue.list.length, -queue.bytes);
+  if (queue.list.length > 0) {
+    streams.count(queue, -queue.list.length, -queue.bytes);
+    // Wildcard subscriptions have left the stream out.
+    state.messages.newlyNonEmpty?.add(name);
+  }
   queue.listener?.onResumed();
 }
 
