@@ -56,8 +56,8 @@ export class EdgeSessions {
       session = new EdgeSession(request.session, ++this.#lastKey);
       this.#sessions.set(session.id, session);
     }
-    const isPlain = !session.isGated && (request.type === 'settle' || (request.type === 'send' && !request.stream));
-    if (isPlain) this.#handle(session, request, effects);
+    const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
+    if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
     else this.gate.pass(session, request, effects);
   }
 

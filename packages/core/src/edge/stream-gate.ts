@@ -47,8 +47,7 @@ export class StreamGate {
   pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     const gate = session.isGated ? this.#gates.get(session) : undefined;
     if (gate !== undefined && request.type !== 'confirmClient') return void gate.held.push(copyRequest(request));
-    if (request.type !== 'send' && request.type !== 'subscribe' && request.type !== 'declareStream')
-      return this.#sessions.handle(session, request, effects);
+    if (!isStreamRequest(request)) return this.#sessions.handle(session, request, effects);
     const needed = this.#findNeeded(request);
     if (needed === null) {
       if (request.type === 'subscribe' && this.#parts.readers.sourcesOf(request) !== null)
@@ -101,18 +100,12 @@ export class StreamGate {
   /** Returns a declaration that the request needs and the state lacks, or why it conflicts with the state. */
   #findNeeded(request: StreamRequest): Declaration<'stream'> | Refusal | null {
     const { state, options } = this.#parts;
+    if (request.type === 'commit' || request.stream === undefined) return this.#findByPolicy(request);
     const { destination, stream } = request;
-    const isSubscribe = request.type === 'subscribe';
-    if (stream === undefined) {
-      const isNew =
-        isSubscribe && isStreamByPolicy(options, destination) && !state.messages.streams.isDeclared(destination);
-      return isNew && this.#parts.readers.sourcesOf(request)?.length === 1 ? policyStream(destination) : null;
-    }
-    const durableName = isSubscribe ? (request.options?.durableName ?? null) : null;
-    const topic = durableName === null ? '' : destination;
-    const queues = durableName === null ? splitComposite(destination) : [durableQueueOf(destination, durableName)];
-    for (const queue of queues) {
-      if (durableName === null && !isNamedQueue(queue)) continue;
+    const name = request.type === 'subscribe' ? request.options?.durableName : null;
+    const durable = name ? durableQueueOf(destination, name) : null;
+    const topic = durable === null ? '' : destination;
+    for (const queue of durable === null ? splitComposite(destination).filter(isNamedQueue) : [durable]) {
       const existing = state.declarations.streamOf(queue);
       if (existing === undefined || (topic !== '' && state.declarations.get(queue) === undefined))
         return { kind: 'stream', queue, ...stream, isByPolicy: false, topic: topic || (virtualTopicOf(queue) ?? '') };
@@ -121,6 +114,25 @@ export class StreamGate {
     }
     return null;
   }
+
+  /** The master declares the stream of a policy within a second. Readers and delayed messages need it at once. */
+  #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
+    const { state, options, readers } = this.#parts;
+    if (!options.hasStreamPolicies() || request.type === 'declareStream') return null;
+    const queues =
+      request.type === 'subscribe'
+        ? (readers.sourcesOf(request) ?? [])
+        : (request.type === 'commit' ? request.sends : [request]).flatMap(({ destination, message }) =>
+            message.attributes?.schedule ? splitComposite(destination) : [],
+          );
+    const queue = queues.find((one) => isStreamByPolicy(options, one) && !state.messages.streams.isDeclared(one));
+    return queue === undefined ? null : policyStream(queue);
+  }
 }
 
-type StreamRequest = Extract<Request, { type: 'send' | 'subscribe' | 'declareStream' }>;
+type StreamRequest = Extract<Request, { type: 'send' | 'commit' | 'subscribe' | 'declareStream' }>;
+
+function isStreamRequest(request: Request): request is StreamRequest {
+  const { type } = request;
+  return type === 'send' || type === 'commit' || type === 'subscribe' || type === 'declareStream';
+}
