@@ -27,6 +27,7 @@ t.test('one node with client threads', async (t) => {
   const destinations = [
     { host: 'shop', match: '/queue/small', maxMessages: 1, whenFull: 'reject' },
     { host: '*', match: '/queue/audit', topics: ['/topic/audited'] },
+    { host: '*', match: '/topic/kept', retainBytes: 1000 },
   ];
   const cluster = await startWithHosts(1, { hosts: ['broker.example'], destinations }, ['--client-threads', '1']);
   t.teardown(() => cluster.stop());
@@ -97,6 +98,31 @@ t.test('one node with client threads', async (t) => {
     await until('a free place', async () => (await open('ann', 'tiny')).answer.command === 'CONNECTED');
     await changeHost(node, 'tiny', 'change', { groups: [] });
     t.match((await second!.raw.frame('ERROR')).headers['message'], /No access to virtual host tiny any more/);
+  });
+
+  await t.test('each host has its own streams, and one at its own limit goes on in a full host', async (t) => {
+    await changeHost(node, 'logs', 'add', { groups: ['shop'], maxBytes: 1000 });
+    await lockstep(node, 'permissions', 'set', '>', 'read=shop', 'write=shop', '--host', 'logs');
+    const [ann, dee] = [await open('ann', 'logs'), await open('dee', '/')];
+    const named = { 'x-queue-type': 'stream', 'x-queue-name': 'n', 'x-stream-offset': 'first' };
+    t.same([await ann.subscribe('/topic/s', named), await dee.subscribe('/topic/s', named)], ['RECEIPT', 'RECEIPT']);
+    await ann.send('/topic/s', 'of logs');
+    await dee.send('/topic/s', 'of default');
+    await Promise.all([ann.message('of logs'), dee.message('of default')]);
+    t.same([ann.bodies, dee.bodies], [['of logs'], ['of default']]);
+
+    const body = 'x'.repeat(400);
+    for (let i = 0; i < 4; i++) t.equal(await ann.send('/topic/kept', body), 'RECEIPT');
+    await ann.ask('BEGIN', { transaction: 't' });
+    await ann.send('/topic/kept', body, { transaction: 't' });
+    t.equal(await ann.ask('COMMIT', { transaction: 't' }), 'RECEIPT');
+    await until('the trimming', async () => (await depths(node, 'logs'))['/retained/kept'] === 2);
+    t.equal(await ann.subscribe('/queue/empty', { 'x-queue-type': 'stream' }), 'RECEIPT');
+    t.match(await ann.send('/topic/kept,/queue/q', body), /virtual host logs is full/);
+
+    await lockstep(node, 'hosts', 'remove', 'logs', '--force');
+    await changeHost(node, 'logs', 'add', { groups: ['shop'] });
+    t.match(await get(node, 'root', '/api/v1/queues?host=logs&search=empty'), { matched: 0 });
   });
 
   await t.test('a removed host leaves nothing behind, and a backup restores it alone', async (t) => {

@@ -185,6 +185,9 @@ export class SessionHost implements BrokerPort {
 
   readonly durableChange: BrokerPort['durableChange'] = (...args) => this.#broker.edge.durableChange(...args);
 
+  readonly replacesOldest = (destination: string, size: number): boolean =>
+    this.#broker.edge.replacesOldest(destination, size);
+
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);
   }

@@ -81,6 +81,8 @@ export interface BrokerPort {
   durableChange(request: SubscribeRequest, clientId: string): DurableChange;
   /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
+  /** Whether only streams would store a message of that size, in place of their oldest ones. Absent: there are none. */
+  replacesOldest?(destination: string, size: number): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

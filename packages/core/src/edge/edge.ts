@@ -12,6 +12,7 @@ import type { DestinationSendStatus, SubscriptionDetails, TopicStatus } from '..
 import { isSameDeclaration, requestedDeclaration } from '../model/declaration-encoding.ts';
 import type { TransactionPart } from '../state/proposal-stream-state.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import { replacesOldest } from '../state/stream-growth.ts';
 import type { MasterMessage, NodeMessage } from '../stream/messages.ts';
 import { boundQueueOf } from './bound-queue.ts';
 import type { EdgeOptions } from './edge-context.ts';
@@ -158,6 +159,11 @@ export class Edge {
   /** See `BrokerOptions.policyOf`. */
   policyOf(destination: string): DestinationPolicy {
     return this.#options.policyOf(destination);
+  }
+
+  /** See `replacesOldest`. */
+  replacesOldest(destination: string, size: number): boolean {
+    return splitComposite(destination).every((part) => replacesOldest(this.#parts.state, this.#options, part, size));
   }
 
   /** The policies have changed. Another turn must follow. */

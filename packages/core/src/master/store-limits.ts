@@ -6,6 +6,7 @@ import type { BrokerOptions } from '../model/options.ts';
 import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf, recordOverheadBytes } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import { replacesOldest } from '../state/stream-growth.ts';
 import { QueueLimits } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 import type { QueueAmounts } from '../model/destinations/queue-amounts.ts';
@@ -127,7 +128,8 @@ export class StoreLimits {
     if (!hasHostMark(destination)) return null;
     const host = hostOf(destination);
     const isFull = this.#state.messages.directory.usageOf(host).bytes + size > this.#options.hostBytesMax(host);
-    return isFull ? queueFull(destination, 'its virtual host has reached maxBytes') : null;
+    if (!isFull || replacesOldest(this.#state, this.#options, destination, size)) return null;
+    return queueFull(destination, 'its virtual host has reached maxBytes');
   }
 
   /** See `QueueLimits.countFree`. */

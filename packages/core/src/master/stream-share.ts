@@ -1,13 +1,12 @@
-import { isRetainedQueue, isTopic } from '@lockstep/kernel';
+import { isRetainedQueue } from '@lockstep/kernel';
 
 import type { StreamedMessage } from '../model/commands/streamed-message-reader.ts';
-import { splitComposite } from '../model/destinations/composite.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf } from '../state/costs.ts';
-import { boundQueues } from '../state/enqueue-message.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
+import { growthOf, receiversOf } from '../state/stream-growth.ts';
 
 /** Streams together may take this share of the store and of the index, so that queues keep the rest. */
 export const streamShare = 0.5;
@@ -38,19 +37,11 @@ export class StreamShare {
     if (this.admits(messages, bytes)) return null;
     const { streams } = this.#state.messages;
     const { storeBytesMax, indexBytesMax } = this.#options;
-    for (const name of isTopic(destination) ? boundQueues(this.#state, destination) : splitComposite(destination)) {
+    for (const name of receiversOf(this.#state, destination)) {
       if (!streams.isStream(name)) continue;
-      const { retained, retainedMs, retainedBytes } = this.#options.policyOf(name);
+      const { retainedMs, retainedBytes } = this.#options.policyOf(name);
       const share = isRetainedQueue(name) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;
-      // A stream at its own limit removes its oldest message for the new one. If it were refused, it would stay full.
-      const queue = this.#state.queues.get(name);
-      const oldest = queue?.list.findFrom(0) === true ? queue.list.size : null;
-      const isAtCount = oldest !== null && queue!.list.length >= (retained || Infinity);
-      const isAtSize = oldest !== null && queue!.bytes + size > (retainedBytes || Infinity);
-      const [keepsSize, keepsCount] = [
-        isAtSize || (isAtCount && size <= oldest),
-        isAtCount || (isAtSize && size >= oldest),
-      ];
+      const { keepsSize, keepsCount } = growthOf(this.#state, this.#options, name, size);
       if (!keepsSize && streams.storeBytes + bytes > storeBytesMax * share)
         return storeFull(destination, `streams take ${share * 100}% of journal.hardLimitBytes`);
       if (!keepsCount && streams.indexBytes + indexBytesOf(messages, 0) > indexBytesMax * share)

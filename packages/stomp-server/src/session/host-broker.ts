@@ -4,7 +4,7 @@ import type { BrokerPort, DurableChange, SubscribeRequest } from '../broker-port
 
 export type SessionBroker = Pick<
   BrokerPort,
-  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'policyOf' | 'sendStatusOf'
+  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'replacesOldest' | 'policyOf' | 'sendStatusOf'
 >;
 
 /**
@@ -45,6 +45,10 @@ export class HostBroker implements SessionBroker {
 
   needsLiteralName(destination: string): boolean {
     return this.#broker.needsLiteralName(this.toCanonical(destination));
+  }
+
+  replacesOldest(destination: string, size: number): boolean {
+    return this.#broker.replacesOldest?.(this.toCanonical(destination), size) === true;
   }
 
   policyOf(destination: string): DestinationPolicy {

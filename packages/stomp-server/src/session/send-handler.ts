@@ -118,8 +118,8 @@ export class SendHandler {
     }
     const bytes = message.headerBlock.length + message.body.length;
     // A full host can still delete its jobs.
-    const full =
-      this.#isJobCommand && jobsDeletedBy(message) !== null ? null : this.#context.findHostFull('SEND', bytes);
+    const isFull = this.#context.isHostFull(bytes) && !(this.#isJobCommand && jobsDeletedBy(message) !== null);
+    const full = isFull ? this.#context.refuseInFullHost('SEND', [{ destination, message }]) : null;
     if (full !== null) return full;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {

@@ -8,6 +8,7 @@ import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { SharedBytes } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './temporary-destinations.ts';
 import { OpenTransactions } from './transaction.ts';
+import type { Transaction } from './transaction.ts';
 import type { ExchangeNames, SessionId } from '@lockstep/kernel';
 import type { Access, ConnectCredentials, Action } from '../access.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
@@ -107,13 +108,23 @@ export class SessionContext {
     this.transactions = new OpenTransactions(limits, budget);
   }
 
-  /** Returns the error if messages of that size would exceed `maxBytes` of the virtual host, with those in flight at this node. */
-  findHostFull(command: string, bytes: number): FrameError | null {
+  /** True if messages of that size would exceed `maxBytes` of the virtual host, with those in flight at this node. */
+  isHostFull(bytes: number): boolean {
     const { host } = this.broker;
-    if (host === defaultHost) return null;
+    if (host === defaultHost) return false;
     const space = this.#hostSpace?.(host) ?? null;
     this.unanswered.countIn(space);
-    if (space === null || space.inFlightBytes + bytes <= space.freeBytes) return null;
+    return space !== null && space.inFlightBytes + bytes > space.freeBytes;
+  }
+
+  /** Returns the error for messages to a full host; null: they replace the oldest messages of streams. */
+  refuseInFullHost(command: string, sends: Transaction['sends']): FrameError | null {
+    const { host } = this.broker;
+    const needsNoSpace = sends.every(
+      ({ destination, message: { headerBlock, body, attributes } }) =>
+        !attributes?.schedule && this.broker.replacesOldest(destination, headerBlock.length + body.length),
+    );
+    if (needsNoSpace) return null;
     this.events.onRefused?.('host-full');
     return {
       message: `${command}: virtual host ${quoteForError(host)} is full (maxBytes); try again later`,

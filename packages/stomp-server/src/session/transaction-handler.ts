@@ -40,7 +40,9 @@ export class TransactionHandler {
     if (transaction.wouldRepeatSends) return { message: `COMMIT: ${notUnacknowledged().message}` };
     const denied =
       this.#findForbidden(transaction) ??
-      (transaction.sends.length > 0 ? this.#context.findHostFull('COMMIT', transaction.bytes) : null);
+      (this.#context.isHostFull(transaction.bytes)
+        ? this.#context.refuseInFullHost('COMMIT', transaction.sends)
+        : null);
     if (denied !== null) return denied;
     if (transaction.isEmpty) {
       this.#context.transactions.end(transaction);
