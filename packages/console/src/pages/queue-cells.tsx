@@ -36,12 +36,13 @@ export function shortName(destination: string): string {
   return isNamedDestination(destination) || isDurableQueue(destination) ? bareName(destination) : destination;
 }
 
-export function QueueName({ queue: { name, paused } }: CellProps): JSX.Element {
+export function QueueName({ queue: { name, paused, stream } }: CellProps): JSX.Element {
   return (
     <>
       <a href={destinationHref(name)} title={name}>
         {shortName(name)}
       </a>
+      {stream !== undefined && <span class="tag">stream</span>}
       {paused && <span class="tag warn">paused</span>}
     </>
   );
