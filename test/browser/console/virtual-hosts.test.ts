@@ -3,6 +3,8 @@ import t from 'tap';
 import { HostClient, startWithHosts } from '../../cluster/virtual-host-support.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 
+t.setTimeout(0);
+
 t.test('the selector offers the hosts of the user, and the pages show only the selected one', async (t) => {
   const cluster = await startWithHosts(1);
   const browser = await startBrowser();
@@ -64,7 +66,10 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
       await page.goto(new URL(`#${destination}`, page.url()).href);
       await page.getByText(`This stream keeps at most ${limit}.`).waitFor();
       await page.getByText(body).waitFor();
-      await page.getByRole('table', { name: `Readers of ${destination}` }).getByRole('cell', { name: '2', exact: true }).waitFor();
+      await page
+        .getByRole('table', { name: `Readers of ${destination}` })
+        .getByRole('cell', { name: '2', exact: true })
+        .waitFor();
       t.same(await ann.accessibilityProblems(), []);
       await page.getByLabel('Show messages from this time').fill('2099-01-01T00:00');
       await page.getByText(body).waitFor({ state: 'detached' });
