@@ -54,3 +54,14 @@ t.test('a wildcard consumer can settle messages that a new stream has removed or
   t.equal(got(bench.do(send('p', '/queue/other', 'x'), readAll('o', '/queue/other'))), 'x');
   t.equal(got(change({})).split(' ').toSorted().join(' '), '3 x');
 });
+
+t.test('a reader that resumes learns of a gap if its stream was a queue meanwhile', async (t) => {
+  const [bench, change] = withPolicy({ isStream: true });
+  const [start] = bench.do(readAll('r', '/queue/s')).flatMap((one) => (one.type === 'reply' ? [one.start] : []));
+  change({});
+  const taken = bench.do(subscribe('c', 1, '/queue/s'), send('p', '/queue/s', '1'));
+  bench.do(settle('c', 1, 'ack', tags(taken)));
+  change({ isStream: true });
+  const resume = { ...subscribe('r2', 1, '/queue/s'), options: { ...plain, start: { offset: start!.offset } } };
+  t.match(bench.do(resume as UnsentRequest), [{ type: 'reply', refusal: null, start: { isGap: true } }]);
+});

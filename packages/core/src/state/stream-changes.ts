@@ -31,8 +31,9 @@ export function removeStream(state: ReplicatedState, name: string): void {
   const { streams } = state.messages;
   const queue = state.queues.get(name);
   streams.declared.delete(name);
-  // Consumers may take what is left.
-  if (queue !== undefined && queue.list.length > 0) streams.noteRemoved(name, queue.list.lastPosition);
+  // Consumers may take what is left, and what comes until it is a stream again.
+  streams.advance(state.applied, null);
+  streams.noteRemoved(name, state.applied);
   streams.forget(name);
   streams.watcher?.onChanged(name);
   if (queue === undefined) return;
