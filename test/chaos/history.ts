@@ -52,9 +52,9 @@ export type ChaosEvent = { readonly atMs: number } & (
       readonly bodyBytes: number;
       readonly end: AutoEnd;
     }
-  /** The queues count every message that is sent from now on. */
   /** A reader of a stream has not got every message once and in order. */
   | { readonly type: 'misread'; readonly line: string }
+  /** The queues count every message that is sent from now on. */
   | { readonly type: 'countsBegan' }
   /** The counts of a queue on each node, after the last message. */
   | { readonly type: 'counted'; readonly role: QueueRole; readonly nodes: readonly QueueCounts[] }

@@ -25,9 +25,15 @@ const settings = {
 };
 
 /** Does a node hold no messages? */
+/** A stream keeps its messages, so the node must have exactly those. */
 async function hasNone(cluster: ProcessCluster, node: ProcessNode): Promise<boolean> {
   return cluster.ask(node, '/metrics', { waitMs: 5000 }).then(
-    async (answer) => /^lockstep_messages 0$/m.test(await answer.text()),
+    async (answer) => {
+      const metrics = await answer.text();
+      const inStreams = metrics.matchAll(/^lockstep_queue_messages\{queue="[^"]*-stream"\} (\d+)$/gm);
+      const kept = [...inStreams].reduce((sum, [, messages]) => sum + Number(messages), 0);
+      return metrics.includes(`\nlockstep_messages ${kept}\n`);
+    },
     () => false,
   );
 }
@@ -81,6 +87,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
   const hasTopics = released !== '0.1.0' && released !== '0.2.0';
   const near = clusterSystem(cluster);
   const features = new Set([...near.dialect.has].filter((one) => hasTopics || one !== 'topics'));
+  if (released !== undefined) features.delete('streams');
   return {
     ...near,
     linked: clusterSystem(far).places,
