@@ -49,6 +49,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['GET /api/v1/connections'],
   ['GET /api/v1/connections', '/api/v1/connections?limit=1'],
   ['GET /api/v1/clocks'],
+  ['GET /api/v1/hosts'],
   ['GET /api/v1/jobs'],
   ['GET /api/v1/users'],
   ['POST /api/v1/users/test', undefined, { name: 'ann', passcode: 'secret' }],
