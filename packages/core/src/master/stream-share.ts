@@ -6,7 +6,7 @@ import { storeFull } from '../model/refusals.ts';
 import type { Refusal } from '../model/requests.ts';
 import { indexBytesOf } from '../state/costs.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
-import { growthOf, receiversOf } from '../state/stream-growth.ts';
+import { streamGrowthOf, receiversOf } from '../state/stream-growth.ts';
 
 /** Streams together may take this share of the store and of the index, so that queues keep the rest. */
 export const streamShare = 0.5;
@@ -41,7 +41,7 @@ export class StreamShare {
       if (!streams.isStream(name)) continue;
       const { retainedMs, retainedBytes } = this.#options.policyOf(name);
       const share = isRetainedQueue(name) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;
-      const { keepsSize, keepsCount } = growthOf(this.#state, this.#options, name, size);
+      const { keepsSize, keepsCount } = streamGrowthOf(this.#state, this.#options, name, size);
       if (!keepsSize && streams.storeBytes + bytes > storeBytesMax * share)
         return storeFull(destination, `streams take ${share * 100}% of journal.hardLimitBytes`);
       if (!keepsCount && streams.indexBytes + indexBytesOf(messages, 0) > indexBytesMax * share)

@@ -18,7 +18,7 @@ export function receiversOf(state: ReplicatedState, destination: string): readon
  * Tells whether a stream grows with a message of that size. One at its own limit removes its oldest message for the new
  * one. If another limit refused that message, the stream would stay full.
  */
-export function growthOf(
+export function streamGrowthOf(
   state: ReplicatedState,
   options: Policies,
   name: string,
@@ -39,5 +39,5 @@ export function growthOf(
 /** True if only streams receive the message, and each of them removes old messages to make room for it. */
 export function replacesOldest(state: ReplicatedState, options: Policies, destination: string, size: number): boolean {
   const queues = receiversOf(state, destination);
-  return queues.length > 0 && queues.every((queue) => growthOf(state, options, queue, size).keepsSize);
+  return queues.length > 0 && queues.every((queue) => streamGrowthOf(state, options, queue, size).keepsSize);
 }
