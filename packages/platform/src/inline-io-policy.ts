@@ -1,12 +1,11 @@
 /** Larger writes run on a worker thread, so that the event loop can process other messages in the meantime. */
 const shortBytesMax = 16 * 1024;
-/** A longer sync of so few bytes is a disk hiccup, which should not block the event loop. */
+/** What a sync of so few bytes takes beyond this time is a hiccup of the disk, and uses up credit. */
 const shortMsMax = 4;
-/**
- * Number of small syncs that run on a worker thread for each millisecond of a hiccup. This limits the loss through
- * hiccups to a tenth of the gain, on any disk.
- */
-const asyncSyncsPerMs = 25;
+/** The credit that each sync without a hiccup earns. It is less than the time that a worker thread would add. */
+const earnedUs = 100;
+/** Hiccups block the event loop for this long, and one more sync, before a worker thread takes over. */
+const creditUsMax = 50_000;
 /** Number of small syncs that run on a worker thread after a hint. */
 const hintedSyncs = 3;
 
@@ -15,22 +14,27 @@ const hintedSyncs = 3;
  * more CPU than the work, and takes twice as long (ADR 0019).
  */
 export class InlineIoPolicy {
-  #remainingAsync = 0;
+  #creditUs = creditUsMax;
+  #hinted = 0;
 
   /** `bytes` are those of the write, or those written since the last sync. */
   isShort(bytes: number): boolean {
-    return bytes <= shortBytesMax && this.#remainingAsync === 0;
+    return bytes <= shortBytesMax && this.#creditUs >= 0 && this.#hinted === 0;
   }
 
   /** See `Disk.avoidBlocking`. */
   avoidBlocking(): void {
-    this.#remainingAsync = Math.max(this.#remainingAsync, hintedSyncs);
+    this.#hinted = hintedSyncs;
   }
 
   /** Records the duration of a sync. */
   recordSync(bytes: number, tookMs: number): void {
     if (bytes > shortBytesMax) return;
-    if (tookMs > shortMsMax) this.#remainingAsync = Math.max(this.#remainingAsync, Math.ceil(tookMs * asyncSyncsPerMs));
-    else if (this.#remainingAsync > 0) this.#remainingAsync--;
+    if (this.#hinted > 0) this.#hinted--;
+    const hiccupUs = (tookMs - shortMsMax) * 1000;
+    if (hiccupUs <= 0) this.#creditUs = Math.min(creditUsMax, this.#creditUs + earnedUs);
+    else if (this.#creditUs >= 0) this.#creditUs -= hiccupUs;
+    // Hiccups on a worker thread do not add up, or a disk that was slow for an hour would never get credit again.
+    else this.#creditUs = Math.min(this.#creditUs, -hiccupUs);
   }
 }
