@@ -52,7 +52,7 @@ class NodeTimer implements Timer {
 
 /** Clocks of the machine and timers of Node.js. */
 export class NodeClock implements Clock {
-  /** Position of the running turn-end callback in its chain. */
+  /** Length of the chain of turn-end callbacks so far. A turn's end lasts until its microtasks have run. */
   #step = NOT_AT_TURN_END;
 
   wallMs(): number {
@@ -71,7 +71,7 @@ export class NodeClock implements Clock {
    * Runs the callback after the poll phase, when all readable sockets have been read. A callback that is requested at
    * the end of a turn still runs at that end, up to a limit; otherwise a receipt would wait for the loop to poll once
    * more (bench `latency`). It runs as a microtask, so that work started before it, such as a disk write, is already in
-   * progress.
+   * progress. A write that the event loop does itself is thus answered in the turn that has caused it.
    */
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;
@@ -86,11 +86,15 @@ export class NodeClock implements Clock {
   }
 
   #run(step: number, callback: () => void): void {
-    this.#step = step;
-    try {
-      callback();
-    } finally {
-      this.#step = NOT_AT_TURN_END;
-    }
+    if (this.#step === NOT_AT_TURN_END) void resolved.then(this.#endAfterMicrotasks);
+    this.#step = Math.max(this.#step, step);
+    callback();
   }
+
+  /** A tick that a microtask requests runs when no microtask is left. */
+  readonly #endAfterMicrotasks = (): void => process.nextTick(this.#endTurn);
+
+  readonly #endTurn = (): void => {
+    this.#step = NOT_AT_TURN_END;
+  };
 }

@@ -51,6 +51,23 @@ t.test('callbacks at the end of a turn can add others to it, up to a limit', asy
   turning = false;
 });
 
+t.test('the end of a turn includes the promises that it resolves, and nothing later', async (t) => {
+  const clock = new NodeClock();
+  const events: string[] = [];
+  await new Promise<void>((resolve) => {
+    clock.atTurnEnd(async () => {
+      setImmediate(() => {
+        events.push('next turn');
+        clock.atTurnEnd(() => resolve(void events.push('its end')));
+        void Promise.resolve().then(() => events.push('its promise'));
+      });
+      for (let i = 0; i < 20; i++) await Promise.resolve();
+      clock.atTurnEnd(() => events.push('answer'));
+    });
+  });
+  t.same(events, ['answer', 'next turn', 'its promise', 'its end']);
+});
+
 t.test('an error of a chained callback is an uncaught exception', async (t) => {
   const clock = new NodeClock();
   const error = new Error('a broken invariant');
