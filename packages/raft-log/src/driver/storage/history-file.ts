@@ -29,6 +29,8 @@ const startsOffset = 512;
 
 /** A commit is written at once, unless another one was written this recently. A killed process forgets only those. */
 const writeEveryMs = 10;
+/** A commit after such a pause is written at once too: waking the process for it later would cost more. */
+const pauseMs = 4;
 /** A power failure forgets the commits of this time. */
 const syncEveryMs = 1000;
 
@@ -66,6 +68,7 @@ export class HistoryFile implements History {
   #writtenLast: HistoryPoint;
   #writtenStarts: readonly TermStart[];
   #writtenAtMs = Number.NEGATIVE_INFINITY;
+  #addedAtMs = Number.NEGATIVE_INFINITY;
   #writeTimer: Timer | null = null;
   #syncTimer: Timer | null = null;
   /** The last operation on the file; each waits for the one before. Never rejects. */
@@ -138,12 +141,15 @@ export class HistoryFile implements History {
   }
 
   #writeSoon(): void {
+    const { clock } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const hasPaused = nowMs - this.#addedAtMs >= pauseMs;
+    this.#addedAtMs = nowMs;
     if (this.#isWriteQueued || this.#isStopped) return;
     this.#isWriteQueued = true;
-    const { clock } = this.#options;
     const write = (): void => this.#enqueue(() => this.#write());
-    const waitMs = this.#writtenAtMs + writeEveryMs - clock.monotonicMs();
-    if (waitMs <= 0) write();
+    const waitMs = this.#writtenAtMs + writeEveryMs - nowMs;
+    if (hasPaused || waitMs <= 0) write();
     else this.#writeTimer = clock.setTimer(waitMs, write);
   }
 
