@@ -1,6 +1,7 @@
 import { releaseBodyMemory } from './body-buffer.ts';
 import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
 import { unescapeText } from './escaping.ts';
+import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
 
@@ -12,6 +13,8 @@ export interface FrameHead {
   readonly bytes: Buffer;
   readonly base: number;
   readonly lines: readonly number[];
+  /** The `nameBit`s of all headers. Most headers that a session asks for are absent, and this shows it at once. */
+  readonly nameBits: number;
   readonly start: number;
   readonly end: number;
   readonly hasBackslash: boolean;
@@ -122,11 +125,12 @@ export class Frame {
 
   /** The index in `lines` of the first header of that name; -1 if absent. */
   #findLine(name: string): number {
-    const { bytes, base, lines, hasBackslash } = this.head;
+    const { bytes, base, lines, nameBits, hasBackslash } = this.head;
     if (hasBackslash || !this.#isComparable(name)) {
       for (let i = 0; i < lines.length; i += 3) if (this.#nameAt(i) === name) return i;
       return -1;
     }
+    if ((nameBits & nameBit(name.length, name.charCodeAt(0))) === 0) return -1;
     for (let i = 0; i < lines.length; i += 3) {
       const start = lines[i]!;
       if (lines[i + 1]! - start === name.length && matchesAscii(bytes, base + start, name)) return i;

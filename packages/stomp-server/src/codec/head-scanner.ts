@@ -14,6 +14,11 @@ export interface HeadError {
 const CONTENT_LENGTH = 'content-length';
 const CONTENT_LENGTH_BYTES = Buffer.from(CONTENT_LENGTH);
 
+/** One of 32 bits for a header name, by its length and its first octet. */
+export function nameBit(length: number, first: number): number {
+  return 1 << (length + first);
+}
+
 /**
  * Scans header lines octet by octet, once, and resumes where it stopped when more bytes arrive. All offsets are
  * relative to the frame's first octet, because the bytes move when chunks are joined.
@@ -21,6 +26,7 @@ const CONTENT_LENGTH_BYTES = Buffer.from(CONTENT_LENGTH);
 export class HeadScanner {
   /** Name start, colon and end of each header line. Each head gets a new array, which its frame keeps. */
   lines: number[] = [];
+  nameBits = 0;
   hasBackslash = false;
   hasCarriageReturn = false;
   hasColonInValue = false;
@@ -44,6 +50,7 @@ export class HeadScanner {
   /** Begins a head whose command line ends just before `at`. */
   start(at: number): void {
     this.lines = [];
+    this.nameBits = 0;
     this.hasBackslash = false;
     this.hasCarriageReturn = false;
     this.hasColonInValue = false;
@@ -179,6 +186,7 @@ export class HeadScanner {
     ) {
       this.#contentLengthLine = this.lines.length; // the first one applies (STOMP 1.2, Repeated Header Entries)
     }
+    this.nameBits |= nameBit(colon - start, bytes[lineStart]!);
     this.lines.push(start, colon, lineEnd - base);
     return true;
   }
