@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -36,7 +36,7 @@ async function untilCurrent(master: ProcessNode, standby: ProcessNode): Promise<
   });
 }
 
-t.test('a standby site takes over, and the first site returns with the message that only it has', async (t) => {
+t.test('the recovered copy of a standby member leaves the first site serving', async (t) => {
   start(a);
   start(b);
   await send(a, 'both');
@@ -45,12 +45,32 @@ t.test('a standby site takes over, and the first site returns with the message t
   t.match(await (await cluster.ask(a, '/metrics')).text(), /^lockstep_member_lag_seconds\{member="b"\} /m);
 
   await cluster.kill(b);
+  const original = join(cluster.directory, 'original');
+  cpSync(b.data, original, { recursive: true, filter: (path) => !statSync(path).isSocket() });
+  const stdout = /warning: this is a standby member.* the first site \(a\) is not told.* `lockstep takeover`/;
+  t.match(await lockstep('recover', b.data, '--sole-member', '--yes'), { code: 0, stdout });
+  // At the member's address, so that the two meet.
+  start(b);
+  await send(b, 'rehearsal');
+  const [met] = await cluster.logged(a, /a is not a member of the cluster|belongs to the cluster|has taken over/);
+  t.not(met, 'has taken over');
+  t.match(await cluster.status(a), { role: 'master' });
+  t.notMatch(await (await cluster.ask(a, '/api/v1/alarms')).text(), '"replaced"');
+
+  await cluster.kill(b);
+  rmSync(b.data, { recursive: true });
+  renameSync(original, b.data);
+  start(b);
+  await until('the restart', async () => (await cluster.status(b))?.role === 'standby');
+  await untilCurrent(a, b);
+});
+
+t.test('a standby site takes over, and the first site returns with the message that only it has', async (t) => {
+  await cluster.kill(b);
   await send(a, 'first site');
   await cluster.kill(a);
   const file = join(cluster.directory, 'only-a.jsonl');
   t.match(await lockstep('members', 'rejoin', a.data, file), { code: 1, stderr: /has not heard of a takeover/ });
-  const warning = /warning: this is a standby member.* a stops serving permanently/;
-  t.match(await lockstep('recover', b.data, '--sole-member'), { code: 1, stdout: warning });
   start(b);
   await until('the restart', async () => (await cluster.status(b))?.role === 'standby');
   t.match(await at(b, 'takeover'), {

@@ -95,8 +95,9 @@ function describeEffects(
   }
   const site = at === null ? [] : siteOf(at.configuration, identity.node);
   if (at !== null && site.length > 0) {
+    const first = otherSiteOf(at.configuration, site).join(', ');
     lines.push(
-      `  warning: this is a standby member, so this is a takeover, even on a copy: when the node starts, each of ${otherSiteOf(at.configuration, site).join(', ')} stops serving permanently; to try a copy, use \`lockstep export\``,
+      `  warning: this is a standby member, and this is no takeover: the first site (${first}) is not told, and serves as a second broker whenever it runs; to replace that site, start this node as it is and run \`lockstep takeover\``,
     );
   }
   return lines;

@@ -36,8 +36,10 @@ export interface TakeoverOrder {
 
 /**
  * Turns a data directory into that of a new cluster with this node as its only voter. All entries in its log, committed
- * or not, become valid, and the log continues far behind them. If the node was a standby member, the nodes of the old
- * cluster stop serving when they meet the new one. Returns the new cluster id.
+ * or not, become valid, and the log continues far behind them. Returns the new cluster id.
+ *
+ * With an `order`, which only a running standby member gets, the nodes of the old cluster stop serving when they meet
+ * the new one. Without one, they are left alone, because the directory may be a copy.
  *
  * The first write decides. After a crash, the next start or another call does the rest.
  * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
@@ -45,16 +47,20 @@ export interface TakeoverOrder {
 export async function takeOver(
   ports: ClosedLogPorts & { readonly random: Random },
   machine: RecoveryMachine,
-  order: TakeoverOrder = { clusterId: makeClusterId(ports.random), term: 0, followers: [] },
+  order?: TakeoverOrder,
 ): Promise<string> {
+  const plan = order ?? { clusterId: makeClusterId(ports.random), term: 0, followers: [] };
   const clusterId = await withStorage(ports, async (storage) => {
     const { identity } = storage;
     if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
     if (identity.unfinished !== undefined) return identity.clusterId;
     // The identity separates this node from the old cluster, so that it cannot outvote the old members even if a later
     // step fails.
-    await storage.writeIdentity(nextIdentity(storage, order, makeClusterId(ports.random), ports.clock.wallMs()));
-    return order.clusterId;
+    await storage.writeIdentity({
+      ...nextIdentity(storage, plan, makeClusterId(ports.random)),
+      ...(order === undefined ? keepNotice(identity, plan) : describeTakeover(storage, order, ports.clock.wallMs())),
+    });
+    return plan.clusterId;
   });
   await finishTakeover(ports, machine);
   return clusterId;
@@ -102,7 +108,7 @@ async function withStorage<Result>(
   }
 }
 
-function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: string, nowMs: number): Identity {
+function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: string): Identity {
   const { broker, node } = storage.identity!;
   const { hardState, lastIndex: position, terms } = storage.recovered;
   const { clusterId, followers } = order;
@@ -117,22 +123,24 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
     state: 'founded',
     incarnation,
     unfinished: { position, term, followers },
-    ...describeTakeover(storage, order, nowMs),
   };
 }
 
-/**
- * Only a standby member replaces its cluster. A voter that is recovered may be a copy, and must not stop the members
- * that still run. It keeps replacing the clusters that its own has replaced.
- */
-function describeTakeover(storage: Storage, { clusterId, followers }: TakeoverOrder, nowMs: number): TakeoverIdentity {
+/** A recovered node replaces no cluster, except those that its own has replaced. */
+function keepNotice({ clusterId: formerId, takeover }: Identity, { clusterId }: TakeoverOrder): TakeoverIdentity {
+  // A node that was replaced itself holds the notice of the other side.
+  return takeover?.clusterId === formerId ? { takeover: { ...takeover, clusterId } } : {};
+}
+
+function describeTakeover(storage: Storage, order: TakeoverOrder, nowMs: number): TakeoverIdentity {
+  const { clusterId, followers } = order;
   const { node, clusterId: formerId, takeover: known } = storage.identity!;
   const { lastIndex: position, configurations } = storage.recovered;
   const configuration = configurations.at(-1)?.configuration;
-  // A node that was replaced itself holds the notice of the other side.
-  if (known !== undefined && known.clusterId !== formerId) return {};
-  if (configuration === undefined || siteOf(configuration, node).length === 0)
-    return known === undefined ? {} : { takeover: { ...known, clusterId } };
+  // The node may have been replaced or promoted while its log was being closed.
+  const isReplaced = known !== undefined && known.clusterId !== formerId;
+  if (isReplaced || configuration === undefined || siteOf(configuration, node).length === 0)
+    return keepNotice(storage.identity!, order);
   const others = Object.entries(configuration.addresses).filter(
     ([id]) => id !== node && !followers.includes(id as NodeId),
   );
