@@ -12,6 +12,7 @@ export const measurements = {
   'deep-queue': 'memory and speed with millions of messages in one queue',
   endurance: 'growth of memory, disk use, file descriptors and latencies during hours of mixed load',
   'failover-times': 'time that clients wait when one of three nodes fails or transfers mastership',
+  instructions: 'instructions for a message, in the working tree and in the revision that it is based on',
   'journal-bench': 'speed of the journal compared with the disk alone',
   'link-figures': 'cost of a link between two brokers',
   'longest-turns': 'time for which single requests and bursts block the event loop',

@@ -36,6 +36,27 @@ jobs:
           init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
 
+  comparisons:
+    if: github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      matrix:
+        part: [instructions]
+    # Valgrind is controlled through ptrace.
+    container:
+      image: node:20-bookworm
+      options: --cap-add=SYS_PTRACE --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The base is built from the history.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: bash .ci/run ${{ matrix.part }}
+        env:
+          BASE_REVISION: origin/${{ github.base_ref }}
+
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest

@@ -46,14 +46,14 @@ t.test('the gate or the nightly run has every suite', (t) => {
   t.end();
 });
 
-t.test('the workflow has a job for every part of the gate and of the nightly run', (t) => {
+t.test('the workflow has a job for every part of .ci/run', (t) => {
   const [script, workflow] = ['.ci/run', '.github/workflows/ci.yml'].map((file) =>
     readFileSync(join(root, file), 'utf8'),
   );
   const parts = [...script!.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!).toSorted();
   const listed = (text: string, pattern: RegExp): string[] =>
     [...text.matchAll(pattern)].flatMap(([, names]) => names!.split(/,? /)).toSorted();
-  t.same(listed(script!, /^(?:gate|nightly)=\((.*)\)$/gm), parts);
+  t.same(listed(script!, /^(?:gate|nightly|comparisons)=\((.*)\)$/gm), parts);
   t.same(listed(workflow!, /^ +part: \[(.*)\]$/gm), parts);
   t.end();
 });

@@ -16,6 +16,8 @@ export interface Ended {
 export interface Launch {
   /** `lockstep.js` of another build. Default: this checkout. */
   readonly build?: string;
+  /** A command that runs Node in its own process, such as valgrind. */
+  readonly wrapper?: readonly string[];
   /** Options for Node itself. */
   readonly nodeOptions?: readonly string[];
   /** Additional environment variables. */
@@ -34,14 +36,14 @@ const clientThreads = process.env['TEST_CLIENT_THREADS'];
  */
 export function spawnProgram(
   args: readonly string[],
-  { build = program, nodeOptions = [], variables = {} }: Launch = {},
+  { build = program, wrapper = [], nodeOptions = [], variables = {} }: Launch = {},
 ): ChildProcessByStdio<Writable | null, Readable, Readable> {
   const isNode = args[0] === 'start';
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (isNode) assignments.push(endsWithParent);
   if (isNode && clientThreads !== undefined) assignments.unshift(`LOCKSTEP_CLIENT_THREADS=${clientThreads}`);
-  const command = ['-u', 'NODE_OPTIONS', ...assignments, process.execPath, ...nodeOptions, build, ...args];
+  const command = ['-u', 'NODE_OPTIONS', ...assignments, ...wrapper, process.execPath, ...nodeOptions, build, ...args];
   return isNode
     ? spawn('env', command, { env, stdio: ['pipe', 'pipe', 'pipe'] })
     : spawn('env', command, { env, stdio: ['ignore', 'pipe', 'pipe'] });

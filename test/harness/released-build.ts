@@ -29,31 +29,35 @@ async function runIn(directory: string, command: string, ...args: readonly strin
   await run(command, args, { cwd: directory, env, maxBuffer: 64 * 1024 * 1024 });
 }
 
+export function buildReleased(version: ReleasedVersion): Promise<string> {
+  return buildCommit(releasedCommits[version]);
+}
+
 /**
- * Builds a released version from the repository's history, unless an earlier run has built it, and returns the path of
- * its `lockstep.js`.
+ * Builds the commit with this full hash from the repository's history, unless an earlier run has built it, and returns
+ * the path of its `lockstep.js`.
  */
-export async function buildReleased(version: ReleasedVersion): Promise<string> {
-  const releasedCommit = releasedCommits[version];
-  const directory = join(root, 'node_modules/.cache/lockstep-released', releasedCommit);
+export async function buildCommit(commit: string): Promise<string> {
+  const directory = join(root, 'node_modules/.cache/lockstep-released', commit);
   const built = join(directory, 'packages/broker/bin/lockstep.js');
   if (existsSync(built)) return built;
   try {
-    await runIn(root, 'git', 'cat-file', '-e', `${releasedCommit}^{commit}`);
+    await runIn(root, 'git', 'cat-file', '-e', `${commit}^{commit}`);
   } catch (error) {
     const remedy = 'fetch the history first: git fetch --unshallow';
-    throw new Error(`the repository lacks the released commit ${releasedCommit}: ${remedy}`, { cause: error });
+    throw new Error(`the repository lacks the commit ${commit}: ${remedy}`, { cause: error });
   }
   // The folder gets its name when the build is complete, so that an interrupted build is not used.
   const unfinished = `${directory}.${process.pid}`;
   await mkdir(unfinished, { recursive: true });
   try {
     const archive = join(unfinished, 'source.tar');
-    await runIn(root, 'git', 'archive', `--output=${archive}`, releasedCommit);
+    await runIn(root, 'git', 'archive', `--output=${archive}`, commit);
     await runIn(unfinished, 'tar', '-xf', archive);
     await rm(archive);
     await runIn(unfinished, 'npx', '--yes', 'pnpm@12', 'install', '--frozen-lockfile', '--prefer-offline');
-    await runIn(unfinished, 'npx', '--yes', 'pnpm@12', 'exec', 'tsc', '-b', 'packages/broker/src');
+    const project = existsSync(join(unfinished, 'packages/broker/src')) ? 'packages/broker/src' : 'packages/cli/src';
+    await runIn(unfinished, 'npx', '--yes', 'pnpm@12', 'exec', 'tsc', '-b', project);
     // Later versions are published as a bundle, which starts in half the time.
     const bundler = 'scripts/package/bundle-program.js';
     if (existsSync(join(unfinished, bundler))) await runIn(unfinished, process.execPath, bundler);
