@@ -10,6 +10,12 @@ import type { LinkTransport, LinkTransportEvents } from './link-transport.ts';
 import { disconnect, RemoteConnection } from './remote-connection.ts';
 import type { RemoteConnectionPorts } from './remote-connection.ts';
 
+/** Names the empty transaction whose receipt shows that ActiveMQ has survived the subscription to its advisories. */
+const probe = 'advisories';
+/** An ActiveMQ that cannot load XStream closes the connection when it reads that subscription, without an ERROR. */
+const missingXStream =
+  'at the subscription to its advisories; if this repeats, ActiveMQ probably lacks XStream: add `xstream.jar` and `jettison.jar` to its `lib` directory (Debian: libxstream-java, libjettison-java), and restart it';
+
 /**
  * The connections of a link to a broker that speaks only STOMP, with a bridge between the two. The link is up as long
  * as its first connection is. That one carries only advisories, so no message or destination can end it.
@@ -23,6 +29,7 @@ export class BridgeConnection implements LinkTransport {
   readonly #timer: WakeTimer;
   /** Messages for the link. They are delivered at the end of the turn, not within the link's own calls. */
   readonly #messagesForLink: LinkMessage<ForwardedMessage>[] = [];
+  #isProbing = false;
   #isTurnDue = false;
   #isOver = false;
 
@@ -37,7 +44,10 @@ export class BridgeConnection implements LinkTransport {
     this.#ports = ports;
     this.#events = events;
     this.#timer = new WakeTimer(ports.clock, () => this.#scheduleTurn());
-    first.listen({ frame: (frame) => this.#handleFrame(frame), closed: (error) => this.#lose(error.message) });
+    first.listen({
+      frame: (frame) => this.#handleFrame(frame),
+      closed: ({ message }) => this.#lose(this.#isProbing ? `${message} ${missingXStream}` : message),
+    });
   }
 
   /** null: the link is down. */
@@ -80,6 +90,8 @@ export class BridgeConnection implements LinkTransport {
   }
 
   #handleFrame(frame: Frame): void {
+    this.#isProbing = false;
+    if (frame.command === 'RECEIPT' && frame.header('receipt-id') === probe) return;
     if (frame.command === 'ERROR') this.#lose(`the remote broker says: ${toClientError(frame).message}`);
     else if (frame.command !== 'MESSAGE') this.#lose(toClientError(frame).message);
     else this.#handleEvent({ type: 'advisory', topic: frame.header('destination') ?? '', body: frame.body });
@@ -114,6 +126,13 @@ export class BridgeConnection implements LinkTransport {
       ['ack', 'auto'],
       ['transformation', 'jms-advisory-json'],
     ]);
+    // A receipt for the subscription itself would change how ActiveMQ starts its deliveries.
+    this.#first.write('BEGIN', [['transaction', probe]]);
+    this.#first.write('ABORT', [
+      ['transaction', probe],
+      ['receipt', probe],
+    ]);
+    this.#isProbing = true;
   }
 
   #lose(reason: string): void {

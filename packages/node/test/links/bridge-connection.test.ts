@@ -270,3 +270,16 @@ t.test('the reason in an ERROR that ends the link names the remote broker', asyn
   await bench.hear('ERROR\nmessage:this node is stopping\n\n\0');
   t.same(bench.lost, ['the remote broker says: this node is stopping']);
 });
+
+t.test('an ActiveMQ that closes the connection at the subscription to its advisories lacks XStream', async (t) => {
+  const [without, complete] = [
+    await Bench.open(activeMq, { peer: 'activemq' }),
+    await Bench.open(activeMq, { peer: 'activemq' }),
+  ];
+  const [, receipt] = /jms-advisory-json[^]*\nreceipt:(.*)/.exec(complete.wrote())!;
+  await complete.hear(`RECEIPT\nreceipt-id:${receipt}\n\n\0`);
+  t.same(complete.lost, []);
+  for (const { connections } of [without, complete]) connections[0]!.break();
+  t.match(without.lost, [/ lost at the subscription .* lacks XStream: add `xstream.jar`/]);
+  t.match(complete.lost, [/ lost$/]);
+});
