@@ -136,6 +136,14 @@ t.test('one node with client threads', async (t) => {
       await readFile(file, 'utf8'),
       /^\{"lockstep":"export","version":2,[^]*^\{"host":"lab","queue":"\/queue\/once"/m,
     );
+    const pastOf = async (path: string): Promise<string> =>
+      JSON.stringify(await ask(node, 'root', 'GET', `/api/v1/${path}?host=lab`));
+    const history = `queues/${encodeURIComponent('/queue/once')}/history`;
+    await bob.subscribe('/topic/missed', { ack: 'client-individual' });
+    await bob.send('/topic/missed', 'unwanted');
+    await bob.ask('NACK', { id: (await bob.message('unwanted')).headers['ack']!, requeue: 'false' });
+    await until('the drop', async () => (await pastOf('topic-drops')).includes('/topic/missed'));
+    await until('a sample', async () => (await pastOf(history)).includes('depth'));
     t.match(await lockstep(node, 'hosts', 'remove', 'lab'), /virtual host lab has 11 messages: .*--force/);
     t.match(await lockstep(node, 'hosts', 'remove', 'lab', '--force'), /- permissions > \(host lab\)/);
     await bob.raw.end();
@@ -143,6 +151,8 @@ t.test('one node with client threads', async (t) => {
     t.same(await get(node, 'root', '/api/v1/queues?host=lab&search=dsub'), { items: [], matched: 0, next: null });
     t.same(await depths(node, 'lab'), {});
     t.same(await get(node, 'root', '/api/v1/jobs?host=lab'), []);
+    t.notMatch(await pastOf('topic-drops'), '/topic/missed');
+    t.notMatch(await pastOf(history), 'depth');
     t.match(await lockstep(node, 'import', file, '--host', 'lab'), /11 messages imported/);
     t.same([await depths(node, 'lab'), await depths(node, 'shop')], [ofLab, ofShop]);
     t.match(await lockstep(node, 'hosts'), /^lab +11 /m);

@@ -281,6 +281,11 @@ export class Replica {
     return this.#state.messages.directory.usageOf(host);
   }
 
+  /** Tells a virtual host from earlier ones of its name: the position of its latest removal, or 0. */
+  generationOf(host: string): number {
+    return this.#state.hostRemovals.get(host) ?? 0;
+  }
+
   /** True if the broker has ever had links to other logical brokers. */
   get hasLinked(): boolean {
     return this.#state.links.hasLinked;

@@ -87,7 +87,7 @@ export class BrokerNode implements RunningNode {
     const openedLog = (): ReplicatedLog | null => this.#log;
     const log = (): ReplicatedLog => this.log;
     const host = (): SessionHost => this.#host;
-    this.#topicDrops = new TopicDrops(clock, options.log);
+    this.#topicDrops = new TopicDrops(clock, options.log, (name) => this.#broker.replica.generationOf(name));
     const onTopicDrop = this.#topicDrops.count;
     this.#broker = createNodeBroker(options, { run, limits: this.#limits, openedLog, log, host, onTopicDrop });
     this.appliedSettings = new AppliedSettings(options, this.#broker, run);

@@ -42,6 +42,7 @@ export interface CapturedState {
   readonly copies: readonly PendingCopy[] | null;
   readonly accounts: readonly CapturedAccount[];
   readonly streamStore: Iterable<StreamItem>;
+  readonly hostRemovals: readonly (readonly [host: string, position: number])[];
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly streams: readonly ProposalStreamView[];
@@ -86,6 +87,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     copies: state.copies.isEnabled ? [...state.copies.all()] : null,
     accounts: captureAccounts(state.accounts),
     streamStore: captureStreams(state.messages.streams),
+    hostRemovals: [...state.hostRemovals],
     parts: parts.slice(),
     streams,
     bins,

@@ -34,6 +34,8 @@ export const sectionType = {
   accounts: 80,
   /** Present once streams are enabled: see `StreamStore`. From feature level 5. */
   streams: 85,
+  /** See `ReplicatedState.hostRemovals`. From feature level 5. */
+  hostRemovals: 90,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

@@ -137,6 +137,9 @@ export class StateSnapshotReader {
       case sectionType.streams:
         while (input.at < input.end) readStreamItem(input, this.#names, this.#state.messages.streams);
         break;
+      case sectionType.hostRemovals:
+        while (input.at < input.end) this.#state.hostRemovals.set(decodeText(input.prefixed()), input.number());
+        break;
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
         break;

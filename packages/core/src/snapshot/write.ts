@@ -71,6 +71,10 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     for (const stream of streams) yield* this.#stream(stream);
     yield* this.#runs(sectionType.accounts, this.#capture.accounts, (account) => writeAccount(this.#section, account));
     yield* this.#runs(sectionType.streams, this.#capture.streamStore, (item) => writeStreamItem(this.#section, item));
+    yield* this.#runs(sectionType.hostRemovals, this.#capture.hostRemovals, ([host, position]) => {
+      this.#section.prefixed(encodeText(host));
+      this.#section.number(position);
+    });
     for (const bin of this.#capture.bins) for (const queue of sortByHash(bin)) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);

@@ -12,6 +12,9 @@ import type { Stored } from './declarations.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { addStream, beginStreams, endRetention, removeStream, trimStream } from './stream-changes.ts';
 
+/** Far more than are removed within the day that a history lasts. */
+const hostRemovalsMax = 10_000;
+
 /** Applies `bind`, whose type has been read. */
 export function applyBind(state: ReplicatedState, names: DestinationNames, position: number, input: ByteReader): void {
   const usedMs = input.number();
@@ -40,7 +43,8 @@ export function applyUnbind(state: ReplicatedState, names: DestinationNames, inp
 }
 
 /** Removes what remains of a virtual host after its queues, so that a later host of that name starts empty. */
-export function forgetHost(state: ReplicatedState, host: string): void {
+export function forgetHost(state: ReplicatedState, host: string, position: number): void {
+  noteRemoval(state, host, position);
   state.duplicateIds.forgetHost(host);
   for (const key of state.committedTopicIds.keys()) if (hostOf(key) === host) state.committedTopicIds.delete(key);
   const left = [...state.declarations.all()].filter(({ kind, queue }) => {
@@ -51,6 +55,14 @@ export function forgetHost(state: ReplicatedState, host: string): void {
     removeDeclaration(state, stored);
     if (stored.kind === 'stream') removeStream(state, stored.queue);
   }
+}
+
+function noteRemoval({ accounts, hostRemovals }: ReplicatedState, host: string, position: number): void {
+  // The accounts begin with the feature level whose snapshots can hold removals.
+  if (!accounts.isEnabled) return;
+  hostRemovals.delete(host);
+  hostRemovals.set(host, position);
+  if (hostRemovals.size > hostRemovalsMax) hostRemovals.delete(hostRemovals.keys().next().value!);
 }
 
 function removeDeclaration(state: ReplicatedState, stored: Stored): void {

@@ -52,7 +52,7 @@ export function applyQueueCommand(
     }
     case commandType.forget: {
       const name = names.read(input, input.end - input.at);
-      if (isWholeHostName(name)) forgetHost(state, hostOf(name));
+      if (isWholeHostName(name)) forgetHost(state, hostOf(name), position);
       state.accounts.end(name);
       const queue = state.queues.get(name);
       if (queue === undefined) return true;

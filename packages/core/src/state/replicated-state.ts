@@ -48,6 +48,8 @@ export class ReplicatedState {
   readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds();
   readonly settings: SettingsHistory = new SettingsHistory();
+  /** The virtual hosts that were removed last, oldest first, each with the position of its latest removal. */
+  readonly hostRemovals: Map<string, number> = new Map();
   /** Position of the last applied command; 0: none. */
   applied = 0;
   mastershipStart: MastershipStart = { position: 0, wallMs: 0 };

@@ -1,6 +1,9 @@
+import { encodeText, wholeHostName } from '@lockstep/kernel';
 import t from 'tap';
+import { ByteWriter } from '../../src/model/commands/byte-writer.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { commandType } from '../../src/model/commands/format.ts';
+import { writeBeginAccounts, writeForgetQueue } from '../../src/model/commands/queue-admin.ts';
 import { hashChunks } from '../../src/snapshot/digest.ts';
 import { StateSnapshotReader } from '../../src/snapshot/read.ts';
 import { StateSnapshot } from '../../src/snapshot/write.ts';
@@ -120,4 +123,18 @@ t.test('a snapshot divides many marks into chunks of at most 64 KiB', async (t) 
   t.ok(chunks.length > 2);
   t.ok(chunks.every(({ length }) => length <= 64 * 1024));
   t.same(restored(chunks, [], 60_000).streams.get('a')!.marks, new Set(queues));
+});
+
+t.test('a snapshot contains the latest removal of each virtual host, from feature level 5 on', async (t) => {
+  const bench = new StateBench();
+  const apply = (write: (out: ByteWriter) => void): number => {
+    const out = new ByteWriter(0);
+    write(out);
+    return bench.apply(out.view(0, out.length));
+  };
+  const remove = (host: string): number => apply((out) => writeForgetQueue(out, encodeText(wholeHostName(host))));
+  remove('early');
+  apply(writeBeginAccounts);
+  const [, lab, shop] = ['shop', 'lab', 'shop'].map(remove);
+  t.same([...restored(new StateSnapshot(bench.state)).hostRemovals], Object.entries({ lab, shop }));
 });

@@ -1,5 +1,5 @@
 import type { QueueCounters } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
+import { hostOf, runInTurns } from '@lockstep/kernel';
 import type { Clock, Disk, Timer } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
@@ -29,6 +29,8 @@ export interface BrokerHistoryPorts {
   readonly requests: NodeRequests;
   readonly isMaster: () => boolean;
   readonly eachQueue: () => Iterable<QueueCounters>;
+  /** See `Replica.generationOf`. */
+  readonly generationOf: (host: string) => number;
   /** The rates are those since the previous call. Must not reject. */
   readonly readFigures: () => Promise<FiguresEvent>;
 }
@@ -104,7 +106,7 @@ export class BrokerHistory {
 
   /** Oldest first; empty if no sample knows the queue. */
   ofQueue(name: string, spanMs: number): readonly QueueSample[] {
-    const [key, sinceMs] = [keyOf(name), this.#ports.clock.wallMs() - spanMs];
+    const [key, sinceMs] = [keyOf(this.#idOf(name)), this.#ports.clock.wallMs() - spanMs];
     const unconsumed = new Map(this.#store.historyOf(unconsumedKeyOf(key), sinceMs).map((one) => [one.atMs, one]));
     return this.#store.historyOf(key, sinceMs).map((sample) => {
       const { inPerSecond: moved, outPerSecond: destroyed } = unconsumed.get(sample.atMs) ?? noFigures;
@@ -113,6 +115,12 @@ export class BrokerHistory {
       const consumedPerSecond = moved > 0 && destroyed > 0 && rest <= 1 ? 0 : Math.max(0, rest) / 1000;
       return { ...sample, consumedPerSecond, destroyedPerSecond: destroyed };
     });
+  }
+
+  /** The queues of a virtual host that is added again have new histories. No name contains a line feed. */
+  #idOf(name: string): string {
+    const generation = this.#ports.generationOf(hostOf(name));
+    return generation === 0 ? name : `${name}\n${generation}`;
   }
 
   async #update(): Promise<void> {
@@ -154,9 +162,10 @@ export class BrokerHistory {
     for (const { name, depth, consumers, added, removed, moved, destroyed } of eachQueue()) {
       if (++count % queuesPerTurn === 0) await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
       if (this.#isStopped) return rows;
-      const seen = this.#seen.get(name);
+      const id = this.#idOf(name);
+      const seen = this.#seen.get(id);
       if (seen === undefined && this.#seen.size >= queuesMax) continue;
-      const key = seen?.key ?? keyOf(name);
+      const key = seen?.key ?? keyOf(id);
       const [inPerSecond, outPerSecond] = [perSecond(added, seen?.added ?? 0), perSecond(removed, seen?.removed ?? 0)];
       const previous = this.#needsComplete || seen === undefined ? noFigures : seen;
       if (inPerSecond + outPerSecond > 0 || depth !== previous.depth || consumers !== previous.consumers)
@@ -168,12 +177,12 @@ export class BrokerHistory {
       if (unconsumed.inPerSecond + unconsumed.outPerSecond > 0)
         rows.set(unconsumedKeyOf(key), { ...noFigures, ...unconsumed });
       const now = { key, scan, depth, consumers, added, removed, moved, destroyed };
-      if (seen === undefined) this.#seen.set(name, now);
+      if (seen === undefined) this.#seen.set(id, now);
       else Object.assign(seen, now);
     }
-    for (const [name, seen] of this.#seen) {
+    for (const [id, seen] of this.#seen) {
       if (seen.scan === scan) continue;
-      this.#seen.delete(name);
+      this.#seen.delete(id);
       if (seen.depth + seen.consumers > 0) rows.set(seen.key, noFigures);
     }
     return rows;

@@ -56,6 +56,7 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking): Monito
     requests,
     isMaster,
     eachQueue: () => broker.status.eachQueueCounters(),
+    generationOf: (name) => broker.replica.generationOf(name),
     readFigures: createFiguresReader(overview, clock),
   });
   requests.nodeDetails.serve(async () => [{ node, masters: status().masters, ...(await options.describeProcess?.()) }]);

@@ -44,6 +44,9 @@ const linesPerMinuteMax = 20;
 interface Row {
   readonly topic: string;
   readonly cause: TopicDropCause;
+  readonly host: string;
+  /** Of the host. The row does not count for a later one of that name. */
+  readonly generation: number;
   messages: number;
   lastMs: number;
   isLogged: boolean;
@@ -54,6 +57,7 @@ export class TopicDrops {
   readonly totals: Record<TopicDropReason, number> = { displaced: 0, expired: 0, dropped: 0 };
   readonly #clock: Pick<Clock, 'wallMs'>;
   readonly #logger: Pick<Logger, 'warn'>;
+  readonly #generationOf: (host: string) => number;
   /** The rows of each virtual host, ordered by the latest drop. */
   readonly #byHost = new Map<string, Map<string, Row>>();
   #rowCount = 0;
@@ -61,13 +65,17 @@ export class TopicDrops {
   #minute = 0;
   #lines = 0;
 
-  constructor(clock: Pick<Clock, 'wallMs'>, logger: Pick<Logger, 'warn'>) {
+  /** `generationOf`: see `Replica.generationOf`. */
+  constructor(clock: Pick<Clock, 'wallMs'>, logger: Pick<Logger, 'warn'>, generationOf: (host: string) => number) {
+    this.#generationOf = generationOf;
     this.#clock = clock;
     this.#logger = logger;
   }
 
   readonly count: TopicDropListener = (topic, cause, subscriber) => {
-    const row = this.#latest?.topic === topic && this.#latest.cause === cause ? this.#latest : this.#use(topic, cause);
+    const latest = this.#latest;
+    const isLatest = latest?.topic === topic && latest.cause === cause && this.#isCurrent(latest);
+    const row = isLatest ? latest : this.#use(topic, cause);
     row.messages++;
     row.lastMs = Math.round(this.#clock.wallMs());
     this.totals[causes[cause][0]]++;
@@ -76,17 +84,26 @@ export class TopicDrops {
 
   list(): readonly TopicDropView[] {
     const rows = [...this.#byHost.values()].flatMap((ofHost) => [...ofHost.values()]);
-    return rows.map(({ topic, cause, messages, lastMs }) => {
-      const [reason, text] = causes[cause];
-      return { topic, reason, cause, messages, lastMs, text };
-    });
+    return rows
+      .filter((row) => this.#isCurrent(row))
+      .map(({ topic, cause, messages, lastMs }) => {
+        const [reason, text] = causes[cause];
+        return { topic, reason, cause, messages, lastMs, text };
+      });
+  }
+
+  #isCurrent({ host, generation }: Row): boolean {
+    return generation === this.#generationOf(host);
   }
 
   #use(topic: string, cause: TopicDropCause): Row {
     const key = `${cause} ${topic}`;
     const host = hostOf(topic);
     const rows = this.#byHost.get(host) ?? new Map<string, Row>();
-    const row = rows.get(key) ?? { topic, cause, messages: 0, lastMs: 0, isLogged: false };
+    const generation = this.#generationOf(host);
+    let row = rows.get(key);
+    if (row?.generation !== generation)
+      row = { topic, cause, host, generation, messages: 0, lastMs: 0, isLogged: false };
     if (!rows.delete(key) && ++this.#rowCount > rowsMax) this.#makeRoom(rows);
     this.#byHost.set(host, rows.set(key, row));
     return (this.#latest = row);

@@ -18,6 +18,7 @@ class Nodes {
   readonly network = new RequestNetwork();
   /** Returns the queues at a time since the start. */
   queues: (seconds: number) => readonly QueueCounters[] = () => [];
+  readonly generations = new Map<string, number>();
 
   start(name: string): BrokerHistory {
     const { clock, disk } = this.world.host(name).start();
@@ -26,6 +27,7 @@ class Nodes {
       disk,
       isMaster: () => this.network.master === name,
       eachQueue: () => this.queues(this.world.simulation.nowMs / 1000),
+      generationOf: (host) => this.generations.get(host) ?? 0,
       readFigures: async () => ({ messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 }) as FiguresEvent,
       requests: this.network.join(name),
     });
@@ -154,4 +156,20 @@ t.test('destroyed and moved messages are not consumed, also in merged and copied
       [one.outPerSecond, one.consumedPerSecond, one.destroyedPerSecond].map((rate) => rate.toFixed(2)).join(' '),
     );
   t.same([rates[1], rates[8], rates.at(-1)], ['2.00 2.00 0.00', '2.00 0.25 1.50', '2.00 0.25 1.50']);
+});
+
+t.test('a virtual host that is added again starts without history, on all nodes', async (t) => {
+  const nodes = new Nodes();
+  const [shop, lab] = ['/queue@shop/q', '/queue@lab/q'];
+  nodes.queues = () => [shop, lab].map((name) => ({ ...idle, name }));
+  const histories = [nodes.start('a'), nodes.start('b')];
+  const depths = (name: string): readonly (readonly number[])[] =>
+    histories.map((history) => [...new Set(history.ofQueue(name, hourMs).map(({ depth }) => depth))]);
+  await nodes.pass(60_000);
+  nodes.generations.set('shop', 7);
+  t.same(depths(shop), [[], []]);
+  nodes.queues = () => [shop, lab].map((name) => ({ ...idle, name, depth: 1 }));
+  await nodes.pass(60_000);
+  t.same(depths(shop), [[1], [1]]);
+  t.same(depths(lab)[0], [20_000, 1]);
 });

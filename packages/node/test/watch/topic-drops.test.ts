@@ -2,10 +2,18 @@ import t from 'tap';
 
 import { mergeTopicDrops, TopicDrops } from '../../src/watch/topic-drops.ts';
 
-function create(): { readonly drops: TopicDrops; readonly lines: string[]; readonly time: { ms: number } } {
+function create(generationOf: (host: string) => number = () => 0): {
+  readonly drops: TopicDrops;
+  readonly lines: string[];
+  readonly time: { ms: number };
+} {
   const lines: string[] = [];
   const time = { ms: 1000 };
-  return { drops: new TopicDrops({ wallMs: () => time.ms }, { warn: (line) => void lines.push(line) }), lines, time };
+  return {
+    drops: new TopicDrops({ wallMs: () => time.ms }, { warn: (line) => void lines.push(line) }, generationOf),
+    lines,
+    time,
+  };
 }
 
 t.test('drops are counted by topic and cause, and the first of each is logged', async (t) => {
@@ -38,4 +46,15 @@ t.test('a virtual host with very many topics does not displace the drops of anot
   const topics = drops.list().map(({ topic }) => topic);
   t.equal(topics.length, 1000);
   t.same(topics.filter((topic) => !topic.includes('@lab')).toSorted(), ['/topic/t', '/topic@shop/t']);
+});
+
+t.test('a virtual host that is added again starts without drops', async (t) => {
+  let generation = 0;
+  const { drops } = create((host) => (host === 'shop' ? generation : 0));
+  const counts = (): readonly string[] => drops.list().map(({ topic, messages }) => `${topic} ${messages}`);
+  for (const topic of ['/topic@lab/t', '/topic@shop/t', '/topic@shop/t']) drops.count(topic, 'rejected', 'a-1');
+  generation = 7;
+  t.same(counts(), ['/topic@lab/t 1']);
+  drops.count('/topic@shop/t', 'rejected', 'a-1');
+  t.same(counts(), ['/topic@lab/t 1', '/topic@shop/t 1']);
 });
