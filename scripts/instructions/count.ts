@@ -11,7 +11,7 @@ import { loads, openLoad } from './loads.ts';
 const run = promisify(execFile);
 
 /** Each load is counted this often. The lower quartile leaves out the counts in which V8 collects the whole heap. */
-const counts = 7;
+const counts = 5;
 
 const nodeOptions = [
   // Compiles and collects at the same points in each run.
@@ -38,7 +38,8 @@ export async function countInstructions(build?: string): Promise<readonly number
     cluster.revive(node);
     await until('the node to start', () => {
       if (node.process === null) throw new Error('the node has ended');
-      return cluster.log(node).includes('"msg":"ready"');
+      // A new broker raises its level just after its start, which changes the work for a message.
+      return cluster.log(node).includes('feature level');
     });
     return await countLoads(node);
   } catch (error) {
