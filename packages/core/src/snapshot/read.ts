@@ -88,10 +88,8 @@ export class StateSnapshotReader {
 
   #section(input: ByteReader): void {
     const type = input.byte();
-    assert(
-      !this.#hasEnded && this.#hasBegun === (type !== sectionType.head),
-      'the snapshot has a section before its head or after its end',
-    );
+    const isInPlace = !this.#hasEnded && this.#hasBegun === (type !== sectionType.head);
+    assert(isInPlace, 'the snapshot has a section before its head or after its end');
     switch (type) {
       case sectionType.head:
         this.#head(input);
@@ -128,8 +126,7 @@ export class StateSnapshotReader {
         while (input.at < input.end) this.#openStream.refused.set(input.number(), input.number());
         break;
       case sectionType.owners:
-        while (input.at < input.end)
-          this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
+        this.#owners(input);
         break;
       case sectionType.accounts:
         while (input.at < input.end) readAccount(input, this.#names, this.#state);
@@ -178,6 +175,10 @@ export class StateSnapshotReader {
     whole.start(this.#settings.view(0, this.#settings.length));
     this.#state.settings.add(whole);
     this.#settings.clear();
+  }
+
+  #owners(input: ByteReader): void {
+    while (input.at < input.end) this.#state.temporaryQueues.addOwner(this.#openStream, decodeText(input.prefixed()));
   }
 
   #copies(input: ByteReader): void {
