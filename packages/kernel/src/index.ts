@@ -8,6 +8,7 @@ export { assert, AssertionError } from './assert.ts';
 export type { Clock, Timer } from './clock.ts';
 export { DiskError, isOutOfSpace } from './disk.ts';
 export type { Disk, DiskFile, DiskSpace } from './disk.ts';
+export { extendFront, headroomBodyBytesMin, headroomOf, isKeepable, withHeadroom } from './headroom.ts';
 export { ResumedConnection } from './resumed-connection.ts';
 export type { Brand, BrokerId, LogPosition, NodeId, SessionId } from './ids.ts';
 export {

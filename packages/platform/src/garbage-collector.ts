@@ -12,7 +12,8 @@ const headroomBytes = 192 * 1024 * 1024;
 /** Adapts V8 to a node. It affects the whole process, so an embedded broker does not call it. */
 export function tuneGarbageCollector(cores: number): void {
   // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
-  if (cores <= 2) setFlagsFromString('--no-parallel-scavenge');
+  // Freeing buffers on the main thread likewise takes less CPU time.
+  if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
   enlargeHeapSteps();
 }
 

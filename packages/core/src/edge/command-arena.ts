@@ -1,12 +1,11 @@
-import { assert } from '@lockstep/kernel';
+import { assert, extendFront, headroomOf, withHeadroom } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 
 const chunkBytes = 256 * 1024;
-/**
- * Buffers kept for later commands. Allocating a new one for each costs more in page faults and garbage collection than
- * everything else (bench `large-64k`).
- */
+/** Buffers kept for later commands, because new ones cost page faults and garbage collections. */
 const spareBytesMax = 4 * 1024 * 1024;
+/** Headroom for the header that the log puts before a command. */
+const logHeaderBytes = 32;
 
 class Chunk {
   readonly bytes: Uint8Array;
@@ -52,6 +51,24 @@ export class CommandArena {
     assert(this.#offset <= chunk.bytes.length, 'a command is longer than its announced size');
     chunk.commands++;
     return chunk.bytes.subarray(this.#commandStart, this.#offset);
+  }
+
+  /**
+   * Like `end`, for a command that ends with a large body, which `begin` has not counted. Such a command has memory of
+   * its own: that of the body, if its headroom is free. The log can keep it without a copy.
+   */
+  endWithBody(body: Uint8Array): Uint8Array {
+    const head = this.end();
+    const headroomBytes = logHeaderBytes + head.length;
+    let placed = body;
+    if (headroomOf(body) < headroomBytes) {
+      const memory = new Uint8Array(headroomBytes + body.length);
+      memory.set(body, headroomBytes);
+      placed = withHeadroom(memory, headroomBytes);
+    }
+    const command = extendFront(placed, head.length);
+    command.set(head);
+    return command;
   }
 
   /** Releases the oldest command. */

@@ -1,4 +1,4 @@
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, headroomBodyBytesMin } from '@lockstep/kernel';
 import { withTimestamp } from '../model/attributes.ts';
 import type { MessageAttributes } from '../model/attributes.ts';
 import { attributesBytesMax } from '../model/commands/attributes.ts';
@@ -36,6 +36,8 @@ export function messageCommandBytesMax(destination: string, { attributes, header
  * others.
  */
 const noSession = 0;
+
+const noBody = new Uint8Array(0);
 
 /** Maximum number of messages that share a timestamp, so that it stays accurate in a long turn. */
 const runLengthMax = 64;
@@ -154,7 +156,7 @@ export class ProposalStream {
     const out = this.#arena.begin(messageHeadBytesMax + name.length);
     writeStreamedHead(out, this.#epoch, ++this.#lastNumber, commandType.temporary);
     writeTemporaryOwner(out, on, name);
-    this.#propose(this.#endCommand(session, null));
+    this.#propose(this.#toProposal(this.#arena.end(), session, null));
   }
 
   /** Returns the number of the command. */
@@ -332,17 +334,20 @@ export class ProposalStream {
     message: NewMessage,
   ): CommandProposal {
     const { name, timestampMs, attributes } = this.#runOf(session, destination, message.attributes);
-    const size = message.headerBlock.length + message.body.length;
-    const out = this.#arena.begin(messageHeadBytesMax + attributesBytesMax(attributes) + name.length + size);
+    const { headerBlock, body } = message;
+    const size = headerBlock.length + body.length;
+    const isLarge = body.length >= headroomBodyBytesMin;
+    const writtenBytes = isLarge ? headerBlock.length : size;
+    const out = this.#arena.begin(messageHeadBytesMax + attributesBytesMax(attributes) + name.length + writtenBytes);
     writeStreamedHead(out, this.#epoch, ++this.#lastNumber, type);
-    writeStoredMessage(out, name, timestampMs, message, attributes);
-    if (!this.#context.options.hasQueueLimits()) return this.#endCommand(session, null);
+    writeStoredMessage(out, name, timestampMs, isLarge ? { ...message, body: noBody } : message, attributes);
+    const bytes = isLarge ? this.#arena.endWithBody(body) : this.#arena.end();
+    if (!this.#context.options.hasQueueLimits()) return this.#toProposal(bytes, session, null);
     for (const queue of splitComposite(destination)) addAmount(this.queueAmounts, queue, 1, size);
-    return this.#endCommand(session, { destination, size });
+    return this.#toProposal(bytes, session, { destination, size });
   }
 
-  #endCommand(session: EdgeSession | null, counted: CommandProposal['counted']): CommandProposal {
-    const bytes = this.#arena.end();
+  #toProposal(bytes: Uint8Array, session: EdgeSession | null, counted: CommandProposal['counted']): CommandProposal {
     this.#messageBytes += bytes.length;
     return { type: 'command', number: this.#lastNumber, session, bytes, counted };
   }

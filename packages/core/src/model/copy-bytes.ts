@@ -1,3 +1,4 @@
+import { isKeepable } from '@lockstep/kernel';
 import type { NewMessage } from './requests.ts';
 import type { EdgeMessage } from '../stream/messages.ts';
 
@@ -11,11 +12,12 @@ let used = 0;
 
 /**
  * Copies bytes that the caller wants to keep: received bytes lie in memory that is soon reused, or that is much larger.
- * (`slice` does not copy a Buffer.) Short copies share memory with copies made shortly before and after them.
+ * (`slice` does not copy a Buffer.) Short copies share memory with copies made shortly before and after them. A large body
+ * in memory of its own needs no copy.
  */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   const { length } = bytes;
-  if (length > sharedBytesMax) return new Uint8Array(bytes);
+  if (length > sharedBytesMax) return isKeepable(bytes) ? bytes : new Uint8Array(bytes);
   if (used + length > slab.length) {
     slab = new Uint8Array(slabBytes);
     used = 0;

@@ -13,7 +13,7 @@ export type AckMode = 'auto' | 'client' | 'client-individual';
  */
 export type NackAction = 'requeue' | 'delay' | 'dead-letter' | 'discard';
 
-/** A new message from a session. The broker copies what it keeps before `handle` returns. */
+/** A new message from a session. The broker copies what it keeps before `handle` returns, except a body with headroom. */
 export interface NewMessage {
   /**
    * The protocol side's code for the encoding of `headerBlock` (0–255). Core stores and returns it, but does not read

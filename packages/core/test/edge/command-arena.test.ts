@@ -1,3 +1,4 @@
+import { headroomOf, withHeadroom } from '@lockstep/kernel';
 import t from 'tap';
 import { CommandArena } from '../../src/edge/command-arena.ts';
 
@@ -53,5 +54,22 @@ t.test('preventReuse protects the bytes of earlier commands after their release'
   }
   t.ok(isFilledWith(kept[0]!, 7));
   t.ok(isFilledWith(kept[1]!, 8));
+  t.end();
+});
+
+t.test('a large body is copied only if its headroom is taken, and its command outlasts the release', (t) => {
+  const arena = new CommandArena();
+  const body = withHeadroom(new Uint8Array(20_100).fill(5), 100);
+  const [first, second] = [1, 2].map((head) => {
+    arena.begin(16).byte(head);
+    return arena.endWithBody(body);
+  }) as [Uint8Array, Uint8Array];
+  arena.release();
+  arena.release();
+  write(arena, 30_000, 9);
+  t.ok(first.buffer === body.buffer && second.buffer !== body.buffer);
+  t.same([first[0], first.length, second[0], second.length], [1, 20_001, 2, 20_001]);
+  t.ok(isFilledWith(first.subarray(1), 5) && isFilledWith(second.subarray(1), 5));
+  t.same([headroomOf(first), headroomOf(second)], [99, 32], 'the header of a record fits before both');
   t.end();
 });

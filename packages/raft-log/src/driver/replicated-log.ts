@@ -120,9 +120,9 @@ export class ReplicatedLog {
   }
 
   /**
-   * Returns the position of the first payload; the others follow consecutively. Payloads are copied before this
-   * returns. An accepted proposal may still be lost: only the state machine's `apply` confirms it. `waitMs`: how long
-   * it may be delayed to share its write with later proposals.
+   * Returns the position of the first payload; the others follow consecutively. Payloads without headroom are copied
+   * before this returns. An accepted proposal may still be lost: only the state machine's `apply` confirms it. `waitMs`:
+   * how long it may be delayed to share its write with later proposals.
    */
   propose(payloads: readonly Uint8Array[], waitMs = 0): LogPosition | ProposeRefusal {
     const context = this.#context;

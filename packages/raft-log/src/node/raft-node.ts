@@ -166,8 +166,24 @@ export class RaftNode {
     const done = Math.min(member.appliedIndex, log.persistedIndex);
     log.tail.pack(done);
     if (log.tail.bytes <= options.tailBytesMax) return;
-    log.tail.shrink(Math.min(done, this.#roles.leadership?.neededAbove ?? done), options.tailBytesMax);
+    this.forget(done, options.tailBytesMax);
     log.tail.shrink(done, options.tailBytesMax * SLOW_PEER_FACTOR);
+  }
+
+  /** The entries in memory, and the size of their records. */
+  get inMemory(): { readonly firstIndex: number; readonly lastIndex: number; readonly bytes: number } {
+    const { tail, lastIndex } = this.#member.log;
+    return { firstIndex: tail.firstIndex, lastIndex, bytes: tail.bytes };
+  }
+
+  /**
+   * Removes the oldest entries up to `index` from memory while it holds more than `keptBytes`. Entries stay until they
+   * are on disk, applied, and acknowledged by the followers that keep up.
+   */
+  forget(index: number, keptBytes: number): void {
+    const { log, appliedIndex } = this.#member;
+    const neededAbove = this.#roles.leadership?.neededAbove ?? index;
+    log.tail.shrink(Math.min(index, appliedIndex, log.persistedIndex, neededAbove), keptBytes);
   }
 
   /**

@@ -142,3 +142,28 @@ t.test('a leader above its hard disk limit does not retain its log for a snapsho
   }
   t.ok(most > hardLimitBytes / 2 && most < 1.5 * hardLimitBytes, `${most} bytes, the limit is ${hardLimitBytes}`);
 });
+
+for (const [depth, isKept] of [
+  [4, false],
+  [100, true],
+] as const) {
+  t.test(
+    `large records ${isKept ? 'stay in memory while they are live' : 'leave memory soon after their release'}`,
+    async (t) => {
+      const changes = (): { machine: StateMachine } => ({ machine: new FixedQueue(depth) });
+      const cluster = new Cluster('large records', { changes }).startAll();
+      const log = cluster.member(await cluster.untilLed()).log!;
+      const positions: LogPosition[] = [];
+      while (positions.length < 32) {
+        positions.push(log.propose([new Uint8Array(256 * 1024).fill(1)]) as LogPosition);
+        await cluster.pass(100);
+      }
+      await cluster.pass(1000);
+      for (const name of cluster.names) {
+        const inMemory = positions.map((position) => cluster.member(name).log!.payload(position) !== null);
+        t.same(inMemory.slice(0, 8), Array(8).fill(isKept), `the oldest on ${name}`);
+        t.same(inMemory.slice(-8), Array(8).fill(true), `the newest on ${name}`);
+      }
+    },
+  );
+}

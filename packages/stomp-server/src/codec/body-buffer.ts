@@ -1,80 +1,93 @@
+import { withHeadroom } from '@lockstep/kernel';
 import { EMPTY } from './bytes.ts';
 
+/** The memory that a body may take before any of it has arrived. */
 const FIRST_BYTES = 64 * 1024;
+/** Shorter pieces are copied into blocks, because a view costs memory too. */
+const KEPT_PIECE_BYTES_MIN = 1024;
+const BLOCK_BYTES = 16 * 1024;
 
 /**
- * Collects a body with a content-length from several chunks. The buffer grows with the received bytes, so the
- * content-length alone allocates nothing.
+ * Collects a body with a content-length from several chunks, and copies it once, into memory of its own. That is
+ * allocated when half of the body has arrived, so that the content-length alone allocates little. Until then the
+ * received chunks are kept.
  */
 export class BodyBuffer {
   receivedBytes = 0;
   readonly #length: number;
-  #buffer: Buffer = EMPTY;
+  readonly #headroomBytes: number;
+  /** The headroom and the body; null while the received bytes are in `#pieces` and `#block`. */
+  #memory: Buffer | null = null;
+  #pieces: Uint8Array[] = [];
+  /** Begins with the `#blockBytes` that follow the pieces. */
+  #block: Buffer = EMPTY;
+  #blockBytes = 0;
 
-  constructor(length: number) {
+  constructor(length: number, headroomBytes: number) {
     this.#length = length;
+    this.#headroomBytes = headroomBytes;
   }
 
-  /** Copies the bytes of `[from, to)` that belong to the body. Returns their number. */
+  /** Takes the bytes of `[from, to)` that belong to the body, which must not change. Returns their number. */
   append(bytes: Buffer, from: number, to: number): number {
     const count = Math.min(to - from, this.#length - this.receivedBytes);
-    this.#grow(this.sizeAfter(count));
-    bytes.copy(this.#buffer, this.receivedBytes, from, from + count);
+    if (this.#memory === null && this.#allowedAfter(count) >= this.#length) this.#allocate();
+    if (this.#memory === null) this.#keep(bytes.subarray(from, from + count));
+    else bytes.copy(this.#memory, this.#headroomBytes + this.receivedBytes, from, from + count);
     this.receivedBytes += count;
     return count;
   }
 
-  /** The buffer. It begins with the body once the body is complete. */
-  get bytes(): Buffer {
-    return this.#buffer;
+  /** Returns the complete body. Call it once. */
+  finish(): Uint8Array {
+    return this.#headroomBytes === 0 ? this.#memory! : withHeadroom(this.#memory!, this.#headroomBytes);
   }
 
-  /** The size of the buffer after `offered` more bytes. */
+  /** The most memory that is held after `offered` more bytes. */
   sizeAfter(offered: number): number {
-    const needed = Math.min(this.#length, this.receivedBytes + offered);
-    const size = this.#buffer.length;
-    if (needed <= size) return size;
-    return bodyMemorySize(Math.min(this.#length, Math.max(FIRST_BYTES, needed, size * 2)));
+    const allowed = this.#allowedAfter(offered);
+    return allowed < this.#length ? allowed : this.#headroomBytes + this.#length;
   }
 
-  #grow(size: number): void {
-    if (size === this.#buffer.length) return;
-    const grown = acquireBodyMemory(size);
-    this.#buffer.copy(grown, 0, 0, this.receivedBytes);
-    releaseBodyMemory(this.#buffer);
-    this.#buffer = grown;
+  #allowedAfter(offered: number): number {
+    return Math.max(FIRST_BYTES, 2 * (this.receivedBytes + offered));
   }
-}
 
-const pooledBytesMin = 32 * 1024;
-const pooledBytesMax = 1024 * 1024;
-/** The most memory kept for reuse per size. */
-const bytesPerSizeMax = 2 * pooledBytesMax;
+  #allocate(): void {
+    const memory = Buffer.allocUnsafeSlow(this.#headroomBytes + this.#length);
+    this.#endPiece();
+    let at = this.#headroomBytes;
+    for (const piece of this.#pieces) {
+      memory.set(piece, at);
+      at += piece.length;
+    }
+    this.#memory = memory;
+    this.#pieces = [];
+    this.#block = EMPTY;
+  }
 
-const pool = new Map<number, Buffer[]>();
-for (let size = pooledBytesMin; size <= pooledBytesMax; size *= 2) pool.set(size, []);
+  /** A piece is kept in place only if it fills most of its memory. */
+  #keep(piece: Buffer): void {
+    if (piece.length >= KEPT_PIECE_BYTES_MIN && piece.length * 3 >= piece.buffer.byteLength * 2) {
+      this.#endPiece();
+      this.#pieces.push(piece);
+      return;
+    }
+    for (let at = 0; at < piece.length;) {
+      if (this.#blockBytes === this.#block.length) {
+        this.#endPiece();
+        this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
+      }
+      const copied = piece.copy(this.#block, this.#blockBytes, at);
+      this.#blockBytes += copied;
+      at += copied;
+    }
+  }
 
-/*
- * Memory for bodies that arrive in several chunks is pooled. Fresh memory costs a page fault per 4 KiB, and every few
- * megabytes of memory outside the heap trigger a full garbage collection: with 64 KiB bodies the two took more time
- * than all other work.
- */
-
-/** The size of the buffer that is allocated for a body of `bytes` bytes. */
-function bodyMemorySize(bytes: number): number {
-  if (bytes > pooledBytesMax) return bytes;
-  let size = pooledBytesMin;
-  while (size < bytes) size *= 2;
-  return size;
-}
-
-/** `size` must come from `bodyMemorySize`. The buffer's content is undefined. */
-function acquireBodyMemory(size: number): Buffer {
-  return pool.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size);
-}
-
-/** Returns a buffer from `acquireBodyMemory` to the pool; ignores an empty one. No view of it may remain in use. */
-export function releaseBodyMemory(memory: Buffer): void {
-  const pooled = pool.get(memory.length);
-  if (pooled !== undefined && (pooled.length + 1) * memory.length <= bytesPerSizeMax) pooled.push(memory);
+  #endPiece(): void {
+    if (this.#blockBytes === 0) return;
+    this.#pieces.push(this.#block.subarray(0, this.#blockBytes));
+    this.#block = this.#block.subarray(this.#blockBytes);
+    this.#blockBytes = 0;
+  }
 }

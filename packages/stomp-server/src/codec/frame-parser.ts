@@ -37,6 +37,8 @@ const STRAY_BODY_BYTES_MAX = 1024;
  * An incomplete body with a content-length above this size is read into a buffer of its own instead of joined chunks.
  */
 const COLLECT_ABOVE_BYTES = 16 * 1024;
+/** The headroom of a collected body takes its headers, and this much for the fields of command and record. */
+const HEADROOM_FIELDS_BYTES = 512;
 /** The first octet of a TLS connection (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 0x16;
 /** An incomplete frame is charged to the budget only above this size, so that small frames never touch it. */
@@ -62,6 +64,8 @@ export class FrameParser {
    */
   version: StompVersion = '1.0';
   readonly #bodyBytesMax: number;
+  readonly #frameBytesMax: number;
+  readonly #leavesHeadroom: boolean;
   readonly #scanner: HeadScanner;
   readonly #budgetShare: BudgetShare;
   #state = BETWEEN_FRAMES;
@@ -80,9 +84,12 @@ export class FrameParser {
   #collectedHead: Buffer = EMPTY;
   #error: StompError | null = null;
 
-  constructor(limits: CodecLimits, budget: InputBudget = new InputBudget(Infinity)) {
+  /** `leavesHeadroom`: a large body that is joined from chunks gets headroom (see `withHeadroom`). */
+  constructor(limits: CodecLimits, budget: InputBudget = new InputBudget(Infinity), leavesHeadroom: boolean = false) {
+    this.#leavesHeadroom = leavesHeadroom;
     this.#budgetShare = new BudgetShare(budget);
     this.#bodyBytesMax = limits.bodyBytesMax;
+    this.#frameBytesMax = limits.headerBytesMax + limits.bodyBytesMax;
     this.#scanner = new HeadScanner(limits.headerBytesMax, limits.headersMax);
   }
 
@@ -244,10 +251,20 @@ export class FrameParser {
     }
     if (this.#bodyLength <= COLLECT_ABOVE_BYTES) return this.#waitForMore();
     this.#collectedHead = Buffer.from(this.#window.subarray(this.#at, bodyStart));
-    this.#collectedBody = new BodyBuffer(this.#bodyLength);
+    this.#collectedBody = new BodyBuffer(this.#bodyLength, this.#leavesHeadroom ? this.#headroomBytes() : 0);
     this.#at = bodyStart;
     this.#state = COLLECTING_BODY;
     return this.#collectBody();
+  }
+
+  /**
+   * Headroom is small beside the body, because the log counts only the part that the record uses. And a frame takes no
+   * more of the budget with it than the largest frame does without.
+   */
+  #headroomBytes(): number {
+    const headBytes = this.#collectedHead.length;
+    const spareBytes = this.#frameBytesMax - headBytes - this.#bodyLength;
+    return Math.min(headBytes + HEADROOM_FIELDS_BYTES, this.#bodyLength >> 3, spareBytes);
   }
 
   #collectBody(): Frame | null {
@@ -260,7 +277,7 @@ export class FrameParser {
       return null;
     }
     if (this.#window[this.#at] !== NUL) throw this.#failNul();
-    const frame = this.#createFrame(this.#collectedHead, 0, body.bytes, 0, this.#bodyLength);
+    const frame = this.#createFrame(this.#collectedHead, 0, asBuffer(body.finish()), 0, this.#bodyLength);
     this.#collectedBody = null;
     this.#collectedHead = EMPTY;
     this.#finishFrame(this.#at + 1);

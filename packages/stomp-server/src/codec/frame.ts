@@ -1,4 +1,3 @@
-import { releaseBodyMemory } from './body-buffer.ts';
 import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
 import { unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
@@ -26,8 +25,7 @@ export interface FrameHead {
 
 /**
  * One frame. Its header block and body are views of the received bytes (a large split body has its own buffer). They
- * stay unchanged as long as they are referenced, unless `releaseBody` is called, and keep the whole chunk alive: copy
- * data that outlives the turn. Header text is decoded on demand.
+ * never change, and keep the whole chunk alive: copy data that outlives the turn. Header text is decoded on demand.
  */
 export class Frame {
   readonly command: Command;
@@ -38,7 +36,7 @@ export class Frame {
   readonly bodyLength: number;
   readonly head: FrameHead;
   readonly rule: EscapingRule;
-  #bodyBytes: Buffer;
+  readonly #bodyBytes: Buffer;
   readonly #bodyStart: number;
 
   constructor(
@@ -65,16 +63,6 @@ export class Frame {
   get body(): Uint8Array {
     if (this.bodyLength === 0) return EMPTY;
     return this.#bodyBytes.subarray(this.#bodyStart, this.#bodyStart + this.bodyLength);
-  }
-
-  /**
-   * Releases the body's memory for reuse. Neither the body nor views of it may be used afterwards. Optional; worthwhile
-   * for large bodies. Only for frames returned by a parser.
-   */
-  releaseBody(): void {
-    if (this.#bodyBytes === this.head.bytes) return;
-    releaseBodyMemory(this.#bodyBytes);
-    this.#bodyBytes = EMPTY;
   }
 
   /** The header lines as received, each with its line end, without the blank line; a new view at each call. */

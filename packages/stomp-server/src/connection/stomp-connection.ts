@@ -69,7 +69,7 @@ export class StompConnection implements SessionEndpoint {
     this.#writer = new FrameWriter({ frameEnd: connection.writeMessage === undefined ? 'nul-lf' : 'nul' });
     const { limits, budget, turns = new InputScheduler(options.clock) } = options;
     const { headerBytes: headerBytesMax, headers: headersMax, bodyBytes: bodyBytesMax } = limits;
-    this.#parser = new FrameParser({ headerBytesMax, headersMax, bodyBytesMax }, budget);
+    this.#parser = new FrameParser({ headerBytesMax, headersMax, bodyBytesMax }, budget, true);
     this.#session = new Session(options, this.#writer, port, {
       checkLogin: (claim) => {
         const { remote, certifiedNames } = connection;

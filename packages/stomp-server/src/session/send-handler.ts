@@ -136,8 +136,6 @@ export class SendHandler {
     const { id: session, broker } = this.#context;
     if (stream === null) broker.submit({ type: 'send', session, token, destination, message, canWait });
     else broker.submit({ type: 'send', session, token, destination, message, canWait, stream });
-    // The broker has copied what it keeps.
-    frame.releaseBody();
     return null;
   }
 

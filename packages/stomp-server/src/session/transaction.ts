@@ -1,3 +1,4 @@
+import { isKeepable } from '@lockstep/kernel';
 import { BudgetShare } from '../input-budget.ts';
 import { quoteForError } from './frame-error.ts';
 import type { NewMessage, Settlement } from '@lockstep/core';
@@ -35,10 +36,11 @@ export class Transaction {
     this.generation = generation;
   }
 
-  /** Copies the message, because its bytes are valid only during this turn. */
+  /** Copies the bytes of the message that would keep a received chunk alive. */
   addSend(destination: string, message: NewMessage): void {
     const { envelope, headerBlock, body, attributes } = message;
-    const copy = { envelope, headerBlock: new Uint8Array(headerBlock), body: new Uint8Array(body), attributes };
+    const kept = isKeepable(body) ? body : new Uint8Array(body);
+    const copy = { envelope, headerBlock: new Uint8Array(headerBlock), body: kept, attributes };
     this.sends.push({ destination, message: copy });
     this.bytes += headerBlock.length + body.length;
   }

@@ -1,5 +1,7 @@
+import { headroomOf } from '@lockstep/kernel';
 import t from 'tap';
 import { encodeFrame, FrameParser } from '../../src/codec/index.ts';
+import { InputBudget } from '../../src/input-budget.ts';
 import { bytewise, octets, parse, roomy } from './support.ts';
 import type { Frame } from '../../src/codec/index.ts';
 
@@ -47,25 +49,6 @@ t.test('a large body that arrives in pieces is joined in a buffer of its exact s
   t.strictSame(frames[0]!.headers(), headers);
   t.equal(frames[0]!.body.buffer.byteLength, body.length, 'the buffer has the announced length');
   t.equal(frames[1]!.header('id'), '1');
-});
-
-t.test('a parser reuses only the memory of released bodies', async (t) => {
-  const parser = new FrameParser(generous);
-  const send = (fill: string): Frame => {
-    const body = Buffer.alloc(100_000, fill);
-    const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', '100000']], body, version: '1.2' });
-    return pull(parser, [bytes.subarray(0, 50_000), bytes.subarray(50_000)])[0]!;
-  };
-  const first = send('a');
-  const memory = first.body.buffer;
-  t.not(send('b').body.buffer, memory);
-  t.equal(Buffer.compare(first.body, Buffer.alloc(100_000, 'a')), 0);
-  first.releaseBody();
-  first.releaseBody();
-  const [third, fourth] = [send('c'), send('d')];
-  t.equal(third.body.buffer, memory);
-  t.not(fourth.body.buffer, memory, 'a body released twice is reused once');
-  t.equal(Buffer.compare(third.body, Buffer.alloc(100_000, 'c')), 0);
 });
 
 t.test('parsed frames do not change when the parser gets more input', async (t) => {
@@ -174,4 +157,37 @@ t.test('the work for a body that arrives octet by octet is linear', async (t) =>
   t.equal(frames[0]!.body.length, length);
   t.ok(searched < 4 * length, `searched ${searched} octets`);
   t.ok(copied < 4 * length, `copied ${copied} octets`);
+});
+
+t.test('a large body is copied once, however many reads of a socket it takes', async (t) => {
+  const body = Buffer.alloc(MEBIBYTE, 'abc\0d');
+  const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', `${MEBIBYTE}`]], body, version: '1.2' });
+  const chunks = Array.from({ length: 17 }, (_, i) => new Uint8Array(bytes.subarray(i * 65_536, (i + 1) * 65_536)));
+  let allocated = 0;
+  const { allocUnsafeSlow } = Buffer;
+  t.teardown(() => Object.assign(Buffer, { allocUnsafeSlow }));
+  Object.assign(Buffer, { allocUnsafeSlow: (size: number) => ((allocated += size), allocUnsafeSlow(size)) });
+  const [frame] = pull(new FrameParser(generous, undefined, true), chunks);
+  t.equal(Buffer.compare(frame!.body, body), 0);
+  t.equal(allocated, frame!.body.buffer.byteLength, 'it has been in no other memory');
+  t.ok(headroomOf(frame!.body) > frame!.headerBlock.length);
+});
+
+t.test('a body is joined from any mixture of kept and copied pieces', async (t) => {
+  const body = Buffer.alloc(400_000, 'abcdefghijklm');
+  const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', '400000']], body, version: '1.2' });
+  const chunks: Uint8Array[] = [];
+  for (let at = 0, i = 0; at < bytes.length; at += chunks[i++]!.length) {
+    const piece = bytes.subarray(at, at + [1, 900, 5000, 20_000, 7][i % 5]!);
+    chunks.push(i % 2 === 0 ? piece : new Uint8Array(piece));
+  }
+  t.equal(Buffer.compare(pull(new FrameParser(generous), chunks)[0]!.body, body), 0);
+});
+
+t.test('the largest frame needs no more of the budget with headroom than its limits', async (t) => {
+  const limits = { headerBytesMax: 100, headersMax: 10, bodyBytesMax: 100_000 };
+  const body = Buffer.alloc(100_000, 'a');
+  const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', '100000']], body, version: '1.2' });
+  const parser = new FrameParser(limits, new InputBudget(100_100), true);
+  t.equal(pull(parser, [bytes.subarray(0, 90_000), bytes.subarray(90_000)]).length, 1);
 });

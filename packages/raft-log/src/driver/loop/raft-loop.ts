@@ -8,6 +8,7 @@ import { chooseStateMachine, foundingConfiguration, isWitness } from '../members
 import { isTransferMessage } from '../peers/messages.ts';
 import { Snapshots } from '../snapshots/snapshots.ts';
 import { makeConfigurationEntry, makeEntry } from '../storage/index.ts';
+import { trimTail } from '../trim-tail.ts';
 import type { LeadershipState } from '../types.ts';
 import { Applier } from './applier.ts';
 import { PeerReads } from './peer-reads.ts';
@@ -122,7 +123,10 @@ export class RaftLoop {
     context.transport!.flush();
     if (raft.hasMoreToSend) this.#sendMoreNextTurn();
     if (!raft.isInContact) this.#ticks.hasten();
-    if (this.#bytesUntilSnapshotCheck <= 0) this.#takeDueSnapshot();
+    if (this.#bytesUntilSnapshotCheck <= 0) {
+      trimTail(raft, context.live);
+      this.#takeDueSnapshot();
+    }
     if (context.options.checksInvariants === true) this.#checkInvariants();
   }
 

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { crc32 } from 'node:zlib';
-import { assert } from '@lockstep/kernel';
+import { assert, extendFront, headroomOf } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
 import type { Configuration, Entry, EntryKind } from '../../node/index.ts';
 import { decodeConfiguration, encodeConfiguration, unknownConfiguration } from '../membership/configuration-codec.ts';
@@ -55,26 +55,32 @@ function readU64(bytes: Buffer, offset: number): number {
 }
 
 /**
- * Creates an entry and its record. Copies `payload` before it returns. Records created in succession are adjacent in
- * memory, so that a batch of them goes to disk and to peers as one piece.
+ * Creates an entry and its record. A payload with headroom stays in place; any other is copied before the call returns.
  */
 export function makeEntry(index: number, term: number, kind: EntryKind, payload: Uint8Array): Entry {
   const length = recordHeaderBytes + payload.length;
   assert(length <= recordBytesMax, 'an entry must stay below 1 GiB');
-  const isShared = length <= slabBytes / 4;
-  if (isShared && slabUsed + length > slab.byteLength) {
-    slab = Buffer.allocUnsafeSlow(slabBytes).buffer;
-    slabUsed = 0;
+  const isInPlace = headroomOf(payload) >= recordHeaderBytes;
+  let memory: ArrayBufferLike;
+  let start = 0;
+  if (isInPlace) ({ buffer: memory, byteOffset: start } = extendFront(payload, recordHeaderBytes));
+  else if (length > slabBytes / 4) memory = Buffer.allocUnsafeSlow(length).buffer;
+  else {
+    // Records created in succession are adjacent, so that a batch of them goes to disk and to peers as one piece.
+    if (slabUsed + length > slab.byteLength) {
+      slab = Buffer.allocUnsafeSlow(slabBytes).buffer;
+      slabUsed = 0;
+    }
+    memory = slab;
+    start = slabUsed;
+    slabUsed += length;
   }
-  const memory = isShared ? slab : Buffer.allocUnsafeSlow(length).buffer;
-  const start = isShared ? slabUsed : 0;
-  if (isShared) slabUsed += length;
   const record = Buffer.from(memory, start, length);
   writeU32(record, length, 0);
   writeU64(record, index, 8);
   writeU64(record, term, 16);
   writeU64(record, kind | (recordVersion << 8), 24);
-  record.set(payload, recordHeaderBytes);
+  if (!isInPlace) record.set(payload, recordHeaderBytes);
   writeU32(record, crc32(new Uint8Array(memory, start + 8, length - 8), length), 4);
   return { index, term, kind, record };
 }
