@@ -11,6 +11,7 @@ import type { InputBudget } from '@lockstep/stomp-server';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
+import { toServerFrame } from './web-socket-frames.ts';
 import { WebSocketPings } from './web-socket-pings.ts';
 
 /** Close code for a message that is too long (RFC 6455, §7.4.1). */
@@ -34,7 +35,7 @@ export class ExplainingWebSocket extends WebSocket {
 
 /** Twice the size of a socket read. Incomplete messages up to this size are not counted in the budget. */
 const UNCOUNTED_BYTES = 128 * 1024;
-/** The clients of small devices can't read fragmented messages. Larger messages are not copied to avoid fragments. */
+/** Some peers can't read fragmented messages. The side that has dialled copies messages up to this size into one piece. */
 const UNFRAGMENTED_BYTES_MAX = 1024 * 1024;
 /** RFC 6455, §7.4.1. */
 const NORMAL = 1000;
@@ -65,6 +66,8 @@ export class WebSocketConnection implements Connection {
   declare readonly certifiedNames?: readonly string[];
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
+  /** This side has accepted the connection, so its frames have no mask. */
+  readonly #isServer: boolean;
   readonly #share: BudgetShare | null;
   readonly #pings: WebSocketPings;
   #handlers: ConnectionHandlers | null = null;
@@ -74,6 +77,8 @@ export class WebSocketConnection implements Connection {
   readonly #unsentSizes = new Fifo<number>();
   #unsentBytes = 0;
   #sentBytes = 0;
+  /** Messages that count as sent before their writes have been reported. */
+  #earlyCounts = 0;
   #isSentScheduled = false;
   /** The WebSocket is closing without a call of `end`. No more messages arrive, and none counts as sent. */
   #isOutputClosed = false;
@@ -95,6 +100,7 @@ export class WebSocketConnection implements Connection {
   constructor(webSocket: WebSocket, socket: Socket, options: WebSocketConnectionOptions) {
     this.#webSocket = webSocket;
     this.#socket = socket;
+    this.#isServer = webSocket instanceof ExplainingWebSocket;
     const { remote, local } = addressesOf(socket);
     this.remote = options.remote ?? remote;
     this.local = local;
@@ -152,14 +158,36 @@ export class WebSocketConnection implements Connection {
     if (!this.#isOpen) return true;
     let bytes = 0;
     for (const part of parts) bytes += part.length;
+    if (this.#isServer) this.#writeFrame(toServerFrame(parts, bytes, this.#usesText));
+    else this.#sendMasked(parts, bytes);
+    const socket = this.#socket;
+    // A write that has failed also leaves the socket's buffer.
+    if (this.#unsentSizes.size === 0 && socket.writableLength === 0 && !socket.destroyed && socket.errored === null) {
+      this.#sentBytes += bytes;
+      this.#earlyCounts++;
+      return true;
+    }
+    this.#unsentSizes.push(bytes);
+    this.#unsentBytes += bytes;
+    return !socket.writableNeedDrain;
+  }
+
+  /** Without compression, `ws` writes its pings and Close frames at once, so they stay in order with these frames. */
+  #writeFrame(chunks: readonly Uint8Array[]): void {
+    const socket = this.#socket;
+    if (chunks.length === 1) return void socket.write(chunks[0]!, this.#onWritten);
+    socket.cork();
+    for (const [index, chunk] of chunks.entries())
+      socket.write(chunk, index === chunks.length - 1 ? this.#onWritten : undefined);
+    socket.uncork();
+  }
+
+  #sendMasked(parts: readonly Uint8Array[], bytes: number): void {
     const chunks = parts.length > 1 && bytes <= UNFRAGMENTED_BYTES_MAX ? [Buffer.concat(parts, bytes)] : parts;
     const binary = !this.#usesText || !chunks.every((chunk) => isUtf8(chunk));
     const last = chunks.length - 1;
-    this.#unsentSizes.push(bytes);
-    this.#unsentBytes += bytes;
     for (const [index, chunk] of chunks.entries())
       this.#webSocket.send(chunk, { binary, fin: index === last }, index === last ? this.#onWritten : undefined);
-    return !this.#socket.writableNeedDrain;
   }
 
   cork(): void {
@@ -203,11 +231,13 @@ export class WebSocketConnection implements Connection {
 
   /** Node.js also reports a write as done when it was cancelled by the socket's end. */
   readonly #onWritten = (error?: Error | null): void => {
+    if (this.#earlyCounts > 0) return void this.#earlyCounts--;
     const bytes = this.#unsentSizes.shift()!;
     this.#unsentBytes -= bytes;
     if (error || this.#socket.destroyed || this.#isOutputClosed) return;
     this.#sentBytes += bytes;
     if (this.#isSentScheduled) return;
+    if (this.#unsentSizes.size === 0) return this.#reportSent();
     // The messages of one write of the socket are reported together.
     this.#isSentScheduled = true;
     queueMicrotask(this.#reportSent);

@@ -94,6 +94,51 @@ testInBothPlaces(
   },
 );
 
+testInBothPlaces(t, 'messages of every form of length arrive whole, as text or binary', async (t, openListener) => {
+  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+  const client = webSocket(t, address);
+  await once(client, 'open');
+  const { connection } = await next();
+  for (const bytes of [3, 125, 126, 16_384, 16_385, 65_535, 65_536, 2_000_000]) {
+    for (const filler of [0x78, 0xff]) {
+      const parts = [Buffer.from('M'), Buffer.alloc(bytes - 2, filler), Buffer.from('\0')];
+      // The second time, the body has already been checked.
+      for (const time of ['first', 'second']) {
+        const answer = received(client);
+        connection.writeMessage!(parts);
+        const { text, isBinary } = await answer;
+        const isWhole = text === Buffer.concat(parts).toString('latin1');
+        t.same([isWhole, isBinary], [true, filler === 0xff], `${bytes} bytes of ${filler}, the ${time} time`);
+      }
+    }
+  }
+});
+
+t.test('clients that get the same chunk each get their own kind of message', async (t) => {
+  const { address, next } = await openListener(t, { webSocket: anyOrigin() });
+  const peers = [];
+  for (const greeting of ['x', 'x', Buffer.from('x'), 'x']) {
+    const client = webSocket(t, address);
+    await once(client, 'open');
+    const accepted = await next();
+    client.send(greeting);
+    await accepted.until(() => accepted.received === 'x');
+    peers.push({ answer: received(client), connection: accepted.connection });
+  }
+  const chunk = Buffer.from('shared');
+  for (const { connection } of peers) connection.writeMessage!([chunk]);
+  t.same(
+    peers.map(({ connection }) => [connection.sentBytes, connection.bufferedBytes]),
+    peers.map(() => [6, 0]),
+    'a message that the operating system takes at once counts as sent at once',
+  );
+  t.same(
+    await Promise.all(peers.map(async ({ answer }) => answer)),
+    [false, false, true, false].map((isBinary) => ({ text: 'shared', isBinary })),
+  );
+  t.equal(peers[0]!.connection.sentBytes, 6, 'and only once');
+});
+
 testInBothPlaces(t, 'a client that sends binary messages gets binary messages', async (t, openListener) => {
   const { address, next } = await openListener(t, { webSocket: anyOrigin() });
   const client = webSocket(t, address);

@@ -1,0 +1,52 @@
+import { isUtf8 } from 'node:buffer';
+
+/** The first byte of an unfragmented message (RFC 6455, §5.2). */
+const FINAL_TEXT = 0x81;
+const FINAL_BINARY = 0x82;
+/** The second byte holds a length below 126, or one of these values if the length follows in 16 or 64 bits. */
+const LENGTH_16 = 126;
+const LENGTH_64 = 127;
+/** A message up to this size is copied behind its header, because a socket takes one chunk faster than several. */
+const COPIED_BYTES_MAX = 16 * 1024;
+
+/** The subscribers of a topic get the same chunk, one after the other. */
+let last: { readonly chunk: Uint8Array; readonly usesText: boolean; readonly frame: readonly Uint8Array[] } | null =
+  null;
+/** They also share a long body, which is checked once. */
+const checkedChunks = new WeakMap<Uint8Array, boolean>();
+
+/**
+ * Returns the chunks of a server's frame with the whole message: text if `usesText` and the message is valid UTF-8,
+ * otherwise binary. `bytes` is the size of all parts together. Neither the parts nor the result may ever change.
+ */
+export function toServerFrame(parts: readonly Uint8Array[], bytes: number, usesText: boolean): readonly Uint8Array[] {
+  if (bytes > COPIED_BYTES_MAX) {
+    const header = allocateFrame(bytes, 0);
+    header[0] = usesText && parts.every(isText) ? FINAL_TEXT : FINAL_BINARY;
+    return [header, ...parts];
+  }
+  const chunk = parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes);
+  if (last?.chunk === chunk && last.usesText === usesText) return last.frame;
+  const frame = allocateFrame(bytes, bytes);
+  frame[0] = usesText && isUtf8(chunk) ? FINAL_TEXT : FINAL_BINARY;
+  frame.set(chunk, frame.length - bytes);
+  last = { chunk, usesText, frame: [frame] };
+  return last.frame;
+}
+
+/** Returns a header with the message's length, followed by `spareBytes`. The caller sets the first byte. */
+function allocateFrame(bytes: number, spareBytes: number): Buffer {
+  const lengthBytes = bytes < LENGTH_16 ? 0 : bytes <= 0xffff ? 2 : 8;
+  const frame = Buffer.allocUnsafe(2 + lengthBytes + spareBytes);
+  frame[1] = lengthBytes === 0 ? bytes : lengthBytes === 2 ? LENGTH_16 : LENGTH_64;
+  if (lengthBytes === 2) frame.writeUInt16BE(bytes, 2);
+  else if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(bytes), 2);
+  return frame;
+}
+
+function isText(chunk: Uint8Array): boolean {
+  if (chunk.length <= COPIED_BYTES_MAX) return isUtf8(chunk);
+  const isValid = checkedChunks.get(chunk) ?? isUtf8(chunk);
+  checkedChunks.set(chunk, isValid);
+  return isValid;
+}
