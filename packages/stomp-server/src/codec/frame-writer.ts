@@ -114,6 +114,17 @@ export class FrameWriter {
     this.end();
   }
 
+  /** Writes a whole frame that ends with its NUL. As a message it is passed on without a copy, so it must never change. */
+  encodedFrame(frame: Uint8Array): void {
+    if (this.#endsWithLf) {
+      this.#reserve(frame.length + 1);
+      this.#writeBytes(frame);
+      return this.#writeOctet(LF);
+    }
+    this.#messageEnds.push(this.#chunks.push(frame));
+    this.#sealedBytes += frame.length;
+  }
+
   /** Writes a line end between frames (STOMP 1.2, Heart-beating). */
   heartBeat(): void {
     this.#writeOctet(LF);
@@ -125,6 +136,7 @@ export class FrameWriter {
     const ends = this.#messageEnds;
     this.#messageEnds = [];
     const chunks = this.take(isContinued);
+    if (ends.length === 1 && ends[0] === chunks.length) return [chunks];
     return ends.map((end, index) => chunks.slice(ends[index - 1] ?? 0, end));
   }
 
