@@ -177,7 +177,9 @@ export class OutputQueue {
     if ((unsent.peek()?.end ?? Infinity) > sentBytes) return;
     // Otherwise messages would be settled while they can still be lost.
     assert(sentBytes <= this.#passedBytes, 'a connection sends no more bytes than it got');
-    const sent: WrittenMessages[] = [];
+    const { written } = unsent.shift()!;
+    if ((unsent.peek()?.end ?? Infinity) > sentBytes) return this.#session.handleSent(written);
+    const sent = [...written];
     while ((unsent.peek()?.end ?? Infinity) <= sentBytes) sent.push(...unsent.shift()!.written);
     this.#session.handleSent(sent);
   }

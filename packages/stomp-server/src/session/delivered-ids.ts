@@ -71,6 +71,9 @@ class NumberRuns {
   }
 }
 
+/** All subscribers of a topic get the same id, which is parsed once. */
+let lastVolatile = { id: '', mastership: '', number: 0 };
+
 /**
  * Remembers which messages were delivered to this session, in bounded memory: an ACK of a settled message has no
  * effect, but an ACK of a message that was never delivered is an error. `has` is always true for delivered messages. It
@@ -91,8 +94,11 @@ export class DeliveredIds {
 
   /** @param id `v<opening position>-<n>` */
   addVolatile(id: string): void {
-    const dash = id.indexOf('-');
-    const mastership = id.slice(0, dash);
+    if (id !== lastVolatile.id) {
+      const dash = id.indexOf('-');
+      lastVolatile = { id, mastership: id.slice(0, dash), number: Number(id.slice(dash + 1)) };
+    }
+    const { mastership, number } = lastVolatile;
     let runs = this.#volatile.get(mastership);
     if (runs === undefined) {
       if (this.#volatile.size === MASTERSHIPS_MAX) {
@@ -102,7 +108,7 @@ export class DeliveredIds {
       runs = new NumberRuns();
       this.#volatile.set(mastership, runs);
     }
-    runs.add(Number(id.slice(dash + 1)));
+    runs.add(number);
   }
 
   /** @param id the `message-id` of the MESSAGE */

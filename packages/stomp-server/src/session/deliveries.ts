@@ -4,6 +4,7 @@ import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-
 import { toExchangeAddress } from './exchange-destinations.ts';
 import { missingHeader, quoteForError } from './frame-error.ts';
 import { writeBrowseEnd, writeMessageFrame } from './message-frame.ts';
+import { writeSharedFrame } from './shared-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { BrokerPort } from '../broker-port.ts';
 import type { Frame, FrameWriter } from '../codec/index.ts';
@@ -16,6 +17,12 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 /** The id of the MESSAGE that ends a browse. No message has this position. */
 const BROWSE_END_ID = 0;
 const NONE: readonly WrittenMessages[] = [];
+
+function takeTags(subscription: Subscription): WrittenMessages {
+  const tags = subscription.unsubmittedTags;
+  subscription.unsubmittedTags = [];
+  return { subscription, tags };
+}
 
 /** The subscriptions of a session, and the lookup of messages named by ACK and NACK. */
 export class Deliveries {
@@ -92,11 +99,8 @@ export class Deliveries {
   /** Returns the messages with `ack:auto` that have been written since the last call. */
   takeWritten(): readonly WrittenMessages[] {
     if (this.#withWritten.length === 0) return NONE;
-    return this.#withWritten.splice(0).map((subscription) => {
-      const tags = subscription.unsubmittedTags;
-      subscription.unsubmittedTags = [];
-      return { subscription, tags };
-    });
+    if (this.#withWritten.length === 1) return [takeTags(this.#withWritten.pop()!)];
+    return this.#withWritten.splice(0).map(takeTags);
   }
 
   add(subscription: Subscription): void {
@@ -130,7 +134,12 @@ export class Deliveries {
     else this.#deliveredIds.addVolatile(volatileId);
     let ackId: string | null = null;
     if (subscription.mode === 'auto') {
-      if (subscription.unsubmittedTags.push(delivery.tag) === 1) this.#withWritten.push(subscription);
+      if (subscription.unsubmittedTags.length > 0) subscription.unsubmittedTags.push(delivery.tag);
+      else {
+        // The first `push` would allocate room for 17 tags.
+        subscription.unsubmittedTags = [delivery.tag];
+        this.#withWritten.push(subscription);
+      }
       subscription.unsentMessages++;
     } else {
       const held = subscription.hold(messageId, delivery.tag, ++this.#order);
@@ -143,6 +152,8 @@ export class Deliveries {
     const address = exchanges && toExchangeAddress(exchanges, delivery.message, !isComposite(subscription.destination));
     const topic = subscription.showsTopics ? delivery.message.topic : null;
     const destination = address ?? this.#temporary.toClientName(plainName(topic ?? delivery.message.destination));
+    if (subscription.source === 'copies' && !subscription.isBrowser)
+      return writeSharedFrame(this.#writer, delivery, messageId, subscription.id, shownAckId, destination);
     writeMessageFrame(
       this.#writer,
       delivery,
