@@ -37,6 +37,21 @@ t.test('a topic message goes to all current subscribers without a log entry', as
   t.same(bench.broker.edge.topics(), []);
 });
 
+t.test('sent topic messages free their window at once, unless a message waits for it', async (t) => {
+  const bench = new Bench();
+  const { edge } = bench.broker;
+  bench.do(subscribe('a', 1, '/topic/t', 1), subscribe('a', 2, '/queue/q'));
+  const first = bench.ask(send('p', '/topic/t', '1'));
+  t.ok(edge.releaseCopies(session('a'), 1, tags(first)));
+  const second = bench.ask(send('p', '/topic/t', '2'), send('p', '/topic/t', '3'));
+  t.same(deliveries(second), ['a/1 2']);
+  t.notOk(edge.releaseCopies(session('a'), 1, tags(second)), 'the next delivery needs a turn');
+  t.match(edge.subscriptions('/topic/t'), [{ unsettled: 1, waitingMessages: 1 }]);
+  t.same(deliveries(bench.ask(settle('a', 1, 'ack', tags(second)))), ['a/1 3']);
+  t.notOk(edge.releaseCopies(session('a'), 2, [1]), 'a queue needs the log');
+  t.notOk(edge.releaseCopies(session('unknown'), 1, [1]));
+});
+
 t.test('a topic message and its reply wait for the producer’s earlier messages', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('c', 1, '/topic/t'));

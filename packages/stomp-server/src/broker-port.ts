@@ -54,6 +54,11 @@ export interface BrokerPort {
   /** Routes the session's effects to `endpoint` until its `endSession` has been submitted. */
   attach(session: SessionId, endpoint: SessionEndpoint): void;
   submit(request: Request): void;
+  /**
+   * Settles sent topic messages with `ack:auto` at once, without a reply. False: nothing has changed, and the session
+   * must submit a request for them.
+   */
+  releaseCopies?(session: SessionId, subscription: number, tags: readonly number[]): boolean;
   /** The client has accepted output that had remained after `flush`, so more messages may be delivered. */
   notifyOutputDrained(session: SessionId): void;
   /**

@@ -16,6 +16,7 @@ import { RequestLimits } from './request-limits.ts';
 import { isStoredTopic, splitSends, storedTopicsVersion } from './send-routing.ts';
 import type { Sent, TopicPublication } from './send-routing.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
+import type { SessionSubscription } from './session-subscriptions.ts';
 import { StreamGate } from './stream-gate.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 import { hasFeature } from '../model/features.ts';
@@ -117,6 +118,11 @@ export class EdgeSessions {
       case 'endDurable':
         this.#runInTurn(session, request, effects);
     }
+  }
+
+  findSubscription(id: SessionId, number: number): SessionSubscription | undefined {
+    const session = this.#sessions.get(id);
+    return session && this.#subscriptions.of(session).get(number);
   }
 
   /** See `Edge.recheckAccess`. */

@@ -67,6 +67,17 @@ export class Edge {
     } else this.#sessions.handle(request, effects);
   }
 
+  /**
+   * Settles topic messages with `ack:auto`, if that only frees space in a window for which no message waits. It needs no
+   * reply and no `flush`. False: nothing has changed.
+   */
+  releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
+    const consumer = this.#sessions.findSubscription(session, subscription);
+    if (consumer?.kind !== 'topic' || consumer.replay !== null || consumer.hasWaiting) return false;
+    for (const tag of tags) consumer.settle(tag, 'auto-ack', this.#options.policyOf);
+    return true;
+  }
+
   /** The permissions of the session's client have changed: see `BrokerOptions.mayRead`. */
   recheckAccess(session: SessionId): void {
     this.#sessions.recheckAccess(session);

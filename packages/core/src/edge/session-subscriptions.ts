@@ -23,7 +23,11 @@ import { expandQueues } from './multi-queue-subscriptions.ts';
 import { hasFeature } from '../model/features.ts';
 
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
-type SessionSubscription = QueueSubscription | TopicSubscription | MultiQueueSubscription | LocalCopySubscription;
+export type SessionSubscription =
+  | QueueSubscription
+  | TopicSubscription
+  | MultiQueueSubscription
+  | LocalCopySubscription;
 
 /** Number of the subscriptions that claim the client-id or store a declaration. Sessions number theirs from 1. */
 const internalSubscription = 0;

@@ -49,7 +49,9 @@ class DeliveredMessages {
     let settled = 1;
     while (messages[settled] === null) settled++;
     if (settled < 64 && settled < messages.length) return;
-    messages.splice(0, settled);
+    // Unlike `splice`, `pop` keeps the array's memory for the next message.
+    if (messages.length === 1) messages.pop();
+    else messages.splice(0, settled);
     this.#firstTag += settled;
   }
 }
@@ -128,8 +130,13 @@ export class TopicSubscription {
     return this.#window.messages;
   }
 
+  /** Whether messages wait for their delivery. */
+  get hasWaiting(): boolean {
+    return this.#backlog.size + this.#returned.size > 0;
+  }
+
   get hasWork(): boolean {
-    return this.#isLive && this.#backlog.size + this.#returned.size > 0 && this.#window.hasCapacity;
+    return this.#isLive && this.hasWaiting && this.#window.hasCapacity;
   }
 
   /** Delivers the retained messages; null: there is no replay. */

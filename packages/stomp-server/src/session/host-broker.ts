@@ -1,10 +1,18 @@
 import type { DestinationPolicy, DestinationSendStatus, Request } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
+import type { SessionId } from '@lockstep/kernel';
 import type { BrokerPort, DurableChange, SubscribeRequest } from '../broker-port.ts';
 
 export type SessionBroker = Pick<
   BrokerPort,
-  'submit' | 'appliedPosition' | 'durableChange' | 'needsLiteralName' | 'replacesOldest' | 'policyOf' | 'sendStatusOf'
+  | 'submit'
+  | 'releaseCopies'
+  | 'appliedPosition'
+  | 'durableChange'
+  | 'needsLiteralName'
+  | 'replacesOldest'
+  | 'policyOf'
+  | 'sendStatusOf'
 >;
 
 /**
@@ -37,6 +45,10 @@ export class HostBroker implements SessionBroker {
     // Plain names are canonical in the default host, and `resolveDestination` refuses all others.
     const isCanonical = this.host === defaultHost && request.type !== 'cancelDelayed';
     this.#broker.submit(isCanonical ? request : this.#translate(request));
+  }
+
+  releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
+    return this.#broker.releaseCopies?.(session, subscription, tags) === true;
   }
 
   durableChange(request: SubscribeRequest, clientId: string): DurableChange {

@@ -94,12 +94,16 @@ export class SettleHandler {
 
   /** The operating system has accepted these messages with `ack:auto`, so they leave their queues. */
   settleSent(sent: readonly WrittenMessages[]): void {
-    const bySubscription = new Map<Subscription, number[]>();
+    const { broker, id } = this.#context;
+    let bySubscription: Map<Subscription, number[]> | null = null;
     for (const { subscription, tags } of sent) {
       subscription.unsentMessages -= tags.length;
-      if (!subscription.hasEnded)
-        bySubscription.set(subscription, bySubscription.get(subscription)?.concat(tags) ?? tags);
+      if (subscription.hasEnded) continue;
+      if (subscription.source === 'copies' && broker.releaseCopies?.(id, subscription.number, tags) === true) continue;
+      bySubscription ??= new Map();
+      bySubscription.set(subscription, bySubscription.get(subscription)?.concat(tags) ?? tags);
     }
+    if (bySubscription === null) return;
     for (const [subscription, tags] of bySubscription)
       this.#submit('SUBSCRIBE', subscription, AUTO_ACK, tags, undefined);
   }

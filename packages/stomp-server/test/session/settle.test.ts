@@ -171,6 +171,23 @@ t.test('the first 1.0 ACK of a message for two subscriptions settles the first s
   t.same(bench.client('ACK', { 'message-id': 'v3-7' }).asked(), []);
 });
 
+t.test('topic messages with ack mode auto need a request only if the broker cannot release them at once', async (t) => {
+  const released: string[] = [];
+  const releaseCopies = (_session: unknown, subscription: number, tags: readonly number[]): boolean => {
+    released.push(`${subscription} ${tags.join(',')}`);
+    return subscription === 1;
+  };
+  const bench = Object.assign(SessionBench.connected('1.2'), { releaseCopies });
+  for (const destination of ['/topic/a', '/topic/b', '/queue/c'])
+    bench.client('SUBSCRIBE', { id: destination, destination });
+  bench.requests();
+  for (const subscription of [1, 1, 2, 3]) bench.deliver({ subscription, position: 4 + subscription });
+  t.same(released, [], 'nothing is released before it is sent');
+  bench.written();
+  t.same(released, ['1 5,5', '2 6']);
+  t.same(bench.asked(), ['settle 2 auto-ack 6', 'settle 3 auto-ack 7']);
+});
+
 t.test('messages with ack mode auto are settled together after they are written', async () => {
   const bench = SessionBench.connected('1.2').client('SUBSCRIBE', { id: 's', destination: '/queue/a' });
   bench.client('SUBSCRIBE', { id: 't', destination: '/queue/b', ack: 'auto' });
