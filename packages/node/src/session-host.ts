@@ -145,6 +145,10 @@ export class SessionHost implements BrokerPort {
     this.wake();
   }
 
+  releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
+    return this.#broker.edge.releaseCopies(session, subscription, tags);
+  }
+
   get isAccepting(): boolean {
     return !this.#isStopping && !this.isStalled && this.#broker.edge.isAccepting;
   }
