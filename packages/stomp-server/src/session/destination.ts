@@ -98,9 +98,8 @@ function checkLength(command: string, written: string, canonical: string): Frame
 }
 
 function checkWildcards(command: string, written: string, canonical: string): FrameError | null {
-  const levels = bareName(canonical).split('.');
   if (command === 'SEND') {
-    if (!levels.includes('*') && !levels.includes('>') && !levels.includes('#')) return null;
+    if (!/(?:^|\.)[*>#](?:\.|$)/.test(bareName(canonical))) return null;
     return {
       message: `SEND: a wildcard in a destination: ${quoteForError(written)}`,
       hint: 'SEND needs an exact name.',
@@ -145,11 +144,11 @@ export function resolveDestinations(
   names: SessionNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): readonly string[] | FrameError {
-  const texts = written.split(',');
-  if (texts.length === 1) {
+  if (!written.includes(',')) {
     const resolved = resolveDestination(command, written, names, unprefixed);
     return typeof resolved === 'string' ? [resolved] : resolved;
   }
+  const texts = written.split(',');
   if (texts.length > PARTS_MAX) {
     return { message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}` };
   }
