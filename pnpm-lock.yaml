@@ -624,7 +624,13 @@ importers:
       hdr-histogram-js:
         specifier: ^3.0.1
         version: 3.0.1
+      ws:
+        specifier: ^8.23.0
+        version: 8.23.0
     devDependencies:
+      '@types/ws':
+        specifier: ^8.18.2
+        version: 8.18.2
       json-schema-to-typescript:
         specifier: ^16.0.0
         version: 16.0.0

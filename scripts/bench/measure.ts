@@ -12,8 +12,10 @@ import { Load } from './run-load.ts';
 import { acknowledges, lockstepDialect, targetsOf } from './scenario.ts';
 import type { Dialect, Scenario, Targets } from './scenario.ts';
 
-/** Time to consume the rest of a run. */
-const drainMs = 700;
+/** Time to consume the rest of a run. Little is left in a queue whose producers have a fixed rate or a short backlog. */
+function drainMsOf({ rate, window, backlogMax = Infinity }: Scenario): number {
+  return rate > 0 || window === 1 || backlogMax < 100 ? 100 : 700;
+}
 
 /** The nodes of the clients. */
 export interface Placement {
@@ -58,7 +60,7 @@ export async function measure(
   await load.ready;
   const measureFromMs = nowMs() + warmupSeconds * 1000;
   const measureToMs = measureFromMs + seconds * 1000;
-  const drainToMs = measureToMs + drainMs;
+  const drainToMs = measureToMs + drainMsOf(scenario);
   load.go({ measureFromMs, measureToMs, drainToMs });
   const cpu = await Promise.race([cpuBetween(cluster, measureFromMs, measureToMs), load.results.then(() => [])]);
   return figures(await load.results, seconds, cpu, (drainToMs - startMs) / 1000);
@@ -83,15 +85,20 @@ function plansOf(
   const both = {
     connect: dialect.connect,
     ca: dialect.ca,
+    isWebSocket: dialect.isWebSocket,
     bodyBytes,
     window,
     batch,
     messages: 0,
     subscribesLate: false,
   };
-  const consuming = { ...both, acknowledges: acknowledges(scenario), rate: 0, backlogMax: 0, targets: subscriptions };
+  const hasOwnTargets = scenario.many?.of === 'topics';
+  const consuming = { ...both, acknowledges: acknowledges(scenario), rate: 0, backlogMax: 0, hasOwnTargets };
   return [
-    ...split(scenario.consumers, at.consumers).map((share) => ({ ...consuming, ...share, role: 'consumers' as const })),
+    ...split(scenario.consumers, at.consumers).map((share, i) => {
+      const targets = hasOwnTargets && i > 0 ? subscriptions.slice(-share.connections) : subscriptions;
+      return { ...consuming, ...share, targets, role: 'consumers' as const };
+    }),
     ...split(producers, at.producers).map((share) => {
       const part = share.connections / producers;
       const limits = { rate: rate * part, backlogMax: Math.ceil(backlogMax * part) };

@@ -7,11 +7,15 @@ export interface WorkerPlan {
   readonly connect: string;
   /** See `Dialect.ca`. */
   readonly ca?: string | undefined;
+  /** See `Dialect.isWebSocket`. */
+  readonly isWebSocket?: boolean | undefined;
   /**
    * Header lines of each SEND, or SUBSCRIBE, `destination` among them. Every producer goes through them in turn; every consumer has a subscription
    * for each.
    */
   readonly targets: readonly string[];
+  /** Each consumer subscribes only to the target with its own number. */
+  readonly hasOwnTargets?: boolean;
   /** Consumers acknowledge each message. */
   readonly acknowledges: boolean;
   readonly bodyBytes: number;

@@ -27,11 +27,13 @@ function nameOf(result: Compared): string {
 
 function ratiosOf(lockstep: Compared, peer: Compared): string {
   if (lockstep.kind === 'flow' && peer.kind === 'flow') {
-    const p99 = (of: FlowResult): number => medianOf(of.runs, (run) => run.receiptMs.p99);
+    const hasReceipts = lockstep.runs.some((run) => run.receiptMs.p50 > 0);
+    const p99 = (of: FlowResult): number =>
+      medianOf(of.runs, (run) => run[hasReceipts ? 'receiptMs' : 'endToEndMs'].p99);
     const rate = (of: FlowResult): number => medianOf(of.runs, (run) => run.messagesPerSecond);
     const cpu = (of: FlowResult): number => medianOf(of.runs, (run) => run.cpuMicrosPerMessage);
     const first = hasFixedRate(lockstep.scenario)
-      ? `receipt p99 ${formatRatio(p99(peer), p99(lockstep))}`
+      ? `${hasReceipts ? 'receipt' : 'end-to-end'} p99 ${formatRatio(p99(peer), p99(lockstep))}`
       : `msg/s ${formatRatio(rate(lockstep), rate(peer))}`;
     return `${first}, CPU a message ${formatRatio(cpu(peer), cpu(lockstep))}`;
   }

@@ -6,6 +6,13 @@ import type { FromWorker, Span, ToWorker, WorkerPlan, WorkerResult } from './pla
 
 const program = fileURLToPath(new URL('./load-worker.js', import.meta.url));
 
+const running = new Set<ChildProcess>();
+
+/** Ends all load processes, so that those of a failed measurement disturb no other. */
+export function stopLoads(): void {
+  for (const child of running) child.kill('SIGKILL');
+}
+
 /** Load processes that belong together. Producers learn how much the consumers have received, and limit their backlog by it. */
 export class Load {
   /** Resolves when all are connected and subscribed. */
@@ -20,8 +27,9 @@ export class Load {
     const delivered = (): void => {
       const messages = this.#workers.reduce((sum, worker) => sum + worker.delivered, 0) / copies;
       for (const worker of this.#workers) {
-        const { role, connections } = worker.plan;
-        if (role === 'producers') worker.tell({ type: 'delivered', messages: (messages * connections) / producers });
+        const { role, connections, backlogMax } = worker.plan;
+        if (role === 'producers' && backlogMax > 0)
+          worker.tell({ type: 'delivered', messages: (messages * connections) / producers });
       }
     };
     this.#workers = plans.map((plan) => new Worker(plan, delivered));
@@ -53,6 +61,7 @@ class Worker {
     // Without a test runner's options.
     this.#child = fork(program, { env: { ...process.env, NODE_OPTIONS: '' } });
     const child = this.#child;
+    running.add(child.once('exit', () => running.delete(child)));
     this.ready = new Promise((resolve) => {
       child.on('message', (message: FromWorker) => {
         if (message.type === 'ready') resolve();

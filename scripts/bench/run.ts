@@ -1,16 +1,24 @@
+import { setTimeout as pause } from 'node:timers/promises';
+
 import { diskSpeed } from './disk-speed.ts';
 import { measure } from './measure.ts';
 import type { Figures } from './measure.ts';
+import { cpuSeconds } from './processes.ts';
 import type { Result } from './results.ts';
+import { stopLoads } from './run-load.ts';
 import type { Scenario } from './scenario.ts';
-import { curves, flows } from './scenarios.ts';
+import { browsers, curves, flows } from './scenarios.ts';
 import { startRelay } from './systems/relay.ts';
 import { measureStreams } from './streams.ts';
 import type { System, SystemPlan } from './systems/system.ts';
 import { measureBacklog, measureIdle } from './waiting.ts';
 
-/** So long warm-ups last at most, which are the compiler's, and the points of curves, of which there are many. */
+/** So long the points of curves last at most, of which there are many. */
 const shortSeconds = 2;
+/** The first run of a scenario also warms up the compiler. */
+const firstWarmUpSeconds = 3;
+/** Systems that use less than `cores` count as idle. */
+const calm = { cores: 0.25, checkMs: 200, waitMsMax: 30_000 };
 const relayed = 'one-to-one-volatile';
 /** Bodies from this size on are written beside the disk by itself. */
 const largeBytes = 65_536;
@@ -21,33 +29,86 @@ export interface RunOptions {
   readonly messages: number;
   readonly streamMessages: number;
   readonly connections: number;
+  /** Maximum duration of one start or run. */
+  readonly limitSeconds: number;
   readonly wants: (name: string) => boolean;
   readonly onResult: (result: Result) => void;
 }
 
-/** One that fails is told of, and costs the others nothing. The exit code will be 1. */
-async function attempt<T>(what: string, measuring: () => Promise<T>): Promise<readonly T[]> {
+/** One that fails or takes too long is told of, and costs the others nothing. The exit code will be 1. */
+async function attempt<T>(what: string, { limitSeconds }: RunOptions, measuring: () => Promise<T>): Promise<T[]> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    timer = setTimeout(() => reject(new Error(`no result within ${limitSeconds} s (--limit)`)), limitSeconds * 1000);
+  });
   try {
-    return [await measuring()];
+    return [await Promise.race([measuring(), late])];
   } catch (error) {
     process.stderr.write(`${what}: ${error instanceof Error ? error.message : String(error)}\n`);
     process.exitCode = 1;
+    stopLoads();
     return [];
+  } finally {
+    clearTimeout(timer);
   }
 }
 
-/** All that is wanted, on systems that run at the same time and take turns. */
-export async function runOn(plans: readonly SystemPlan[], options: RunOptions): Promise<void> {
-  const systems: System[] = [];
+/** Starts the systems at the same time, and stops them after the work. One that does not start is left out. */
+async function withSystems(
+  plans: readonly SystemPlan[],
+  options: RunOptions,
+  work: (systems: readonly System[]) => Promise<void>,
+): Promise<void> {
+  const starts = plans.map(async ({ name, start }) => attempt(`${name}, start`, options, start));
+  const systems = (await Promise.all(starts)).flat();
   try {
-    for (const { start } of plans) systems.push(await start());
+    if (systems.length > 0) await work(systems);
+  } finally {
+    await Promise.all(systems.map(async (system) => system.stop()));
+  }
+}
+
+/** All that is wanted, except browsers, on systems that run at the same time and take turns. */
+export async function runOn(plans: readonly SystemPlan[], options: RunOptions): Promise<void> {
+  await withSystems(plans, options, async (systems) => {
     await waitingOn(systems, options);
     await flowsOn(systems, options);
     await streamsOn(systems, options);
     if (plans.length === 1 && plans[0]!.nodes === 1) await curvesOn(systems[0]!, options);
-  } finally {
-    for (const system of systems) await system.stop();
+  });
+}
+
+/** Each scenario has one run, as long as the runs of another together, because its clients take long to connect. */
+export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOptions): Promise<void> {
+  await withSystems(plans, options, async (systems) => {
+    for (const scenario of browsers.filter(({ name }) => options.wants(name))) {
+      for (const system of systems) {
+        const { port, tlsPort, ca } = system.webSockets!;
+        const nodes = [{ process: system.nodes[0]!.process, stompPort: scenario.usesTls ? tlsPort : port }];
+        const dialect = { ...system.dialect, isWebSocket: true, ca: scenario.usesTls ? ca : undefined };
+        await untilCalm(systems);
+        const runs = await attempt(`${system.name}, ${scenario.name}`, options, async () =>
+          measure({ nodes, dialect }, scenario, '0', firstWarmUpSeconds, options.runs * options.seconds),
+        );
+        report(system, scenario, runs, options);
+      }
+    }
+  });
+}
+
+/** Waits until the systems have removed the clients of the last run, which can take them seconds. */
+async function untilCalm(systems: readonly System[]): Promise<void> {
+  const all = { nodes: systems.flatMap(({ nodes }) => nodes) };
+  for (let waitedMs = 0; waitedMs < calm.waitMsMax; waitedMs += calm.checkMs) {
+    const before = await cpuSeconds(all);
+    await pause(calm.checkMs);
+    if (((await cpuSeconds(all)) - before) * 1000 < calm.cores * calm.checkMs) return;
   }
+}
+
+function report(system: System, { name, bodyBytes }: Scenario, runs: readonly Figures[], options: RunOptions): void {
+  if (runs.length === 0) return;
+  options.onResult({ kind: 'flow', system: system.name, nodes: system.nodes.length, scenario: name, bodyBytes, runs });
 }
 
 /** Before anything else: what memory tells is true of processes that have done nothing yet. */
@@ -55,11 +116,11 @@ async function waitingOn(systems: readonly System[], options: RunOptions): Promi
   const { wants, onResult, connections, messages, seconds } = options;
   for (const system of wants('idle') ? systems : []) {
     const measuring = async (): Promise<Result> => measureIdle(system, connections, seconds);
-    (await attempt(`${system.name}, idle`, measuring)).forEach(onResult);
+    (await attempt(`${system.name}, idle`, options, measuring)).forEach(onResult);
   }
   for (const system of wants('backlog') ? systems : []) {
     const measuring = async (): Promise<Result> => measureBacklog(system, messages);
-    (await attempt(`${system.name}, backlog`, measuring)).forEach(onResult);
+    (await attempt(`${system.name}, backlog`, options, measuring)).forEach(onResult);
   }
 }
 
@@ -69,7 +130,7 @@ async function streamsOn(systems: readonly System[], options: RunOptions): Promi
   for (const system of wants('streams') ? systems : []) {
     if (system.name === 'ActiveMQ' || system.dialect.ca !== undefined) continue;
     const measuring = async (): Promise<Result> => measureStreams(system, streamMessages, seconds);
-    (await attempt(`${system.name}, streams`, measuring)).forEach(onResult);
+    (await attempt(`${system.name}, streams`, options, measuring)).forEach(onResult);
   }
 }
 
@@ -85,37 +146,36 @@ async function flowsOn(systems: readonly System[], options: RunOptions): Promise
   }
 }
 
-/** Every run goes through all of them, so that what else the machine does hits them alike. */
+/** Every run goes through all of them, so that what else the machine does hits them alike. A failed one leaves the round. */
 async function inTurns(systems: readonly System[], scenario: Scenario, options: RunOptions): Promise<void> {
-  const figures = systems.map((): Figures[] => []);
+  const figures = new Map(systems.map((system) => [system, [] as Figures[]]));
   const disk: number[] = [];
-  const run = async (system: System, name: string, warmUp: number, seconds: number): Promise<readonly Figures[]> =>
-    attempt(`${system.name}, ${scenario.name}`, async () => {
-      const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
-      const at = slave === undefined ? system.nodes : [slave];
-      return measure(system, scenario, name, warmUp, seconds, { producers: at, consumers: at });
-    });
-  for (const system of systems) await run(system, 'warm-up', 0, Math.min(shortSeconds, options.seconds));
   for (let i = 0; i < options.runs; i++) {
-    for (const [at, system] of systems.entries()) {
-      figures[at]!.push(...(await run(system, String(i), 1, options.seconds)));
+    for (const [system, runs] of figures) {
+      const run = await attempt(`${system.name}, ${scenario.name}`, options, async () => {
+        const slave = scenario.atSlave === true ? await system.slave?.() : undefined;
+        const at = slave === undefined ? system.nodes : [slave];
+        const warmUp = i === 0 ? firstWarmUpSeconds : 1;
+        return measure(system, scenario, String(i), warmUp, options.seconds, { producers: at, consumers: at });
+      });
+      runs.push(...run);
+      if (run.length > 0 && i < options.runs - 1) continue;
+      figures.delete(system);
+      report(system, scenario, runs, options);
     }
     if (scenario.bodyBytes >= largeBytes) disk.push(await diskSpeed(1));
   }
-  const { name, bodyBytes } = scenario;
-  for (const [i, { name: system, nodes }] of systems.entries()) {
-    const runs = figures[i]!;
-    if (runs.length === 0) continue;
-    options.onResult({ kind: 'flow', system, nodes: nodes.length, scenario: name, bodyBytes, runs });
-  }
-  if (disk.length > 0) options.onResult({ kind: 'disk', scenario: name, megabytesPerSecond: disk });
+  if (disk.length > 0) options.onResult({ kind: 'disk', scenario: scenario.name, megabytesPerSecond: disk });
 }
 
 /** One run of each point, after one that warms up: neighbours tell whether it was the machine. */
-async function curvesOn(system: System, { wants, seconds, onResult }: RunOptions): Promise<void> {
+async function curvesOn(system: System, options: RunOptions): Promise<void> {
+  const { wants, seconds, onResult } = options;
   for (const { axis, points } of curves.filter((curve) => wants(curve.name))) {
     const run = async (scenario: Scenario, name: string, warmUp: number): Promise<readonly Figures[]> =>
-      attempt(scenario.name, async () => measure(system, scenario, name, warmUp, Math.min(seconds, shortSeconds)));
+      attempt(scenario.name, options, async () =>
+        measure(system, scenario, name, warmUp, Math.min(seconds, shortSeconds)),
+      );
     await run(points[0]!.scenario, 'warm-up', 0);
     for (const { at, scenario } of points) {
       const runs = await run(scenario, '0', 1);

@@ -13,7 +13,7 @@ export interface Scenario {
   readonly topic?: boolean;
   /** The queue's consumers acknowledge nothing. */
   readonly auto?: boolean;
-  /** `persistent:false`. */
+  /** The messages are not persistent. */
   readonly volatile?: boolean;
   /** Messages that may be on their way between producers and consumers. Left out: no limit. */
   readonly backlogMax?: number;
@@ -21,12 +21,12 @@ export interface Scenario {
   readonly batch?: number;
   /** All clients are at one slave, if the broker has any. */
   readonly atSlave?: boolean;
-  /** Many queues, wildcards or selectors, of which each message matches one. */
+  /** Many queues, wildcards or selectors, of which each message matches one. `topics`: one for each consumer. */
   readonly many?: Many;
 }
 
 export interface Many {
-  readonly of: 'queues' | 'wildcards' | 'selectors';
+  readonly of: 'queues' | 'topics' | 'wildcards' | 'selectors';
   readonly count: number;
 }
 
@@ -35,8 +35,12 @@ export interface Dialect {
   readonly connect: string;
   /** The authority that clients trust, as PEM. Absent: they use no TLS. */
   readonly ca?: string | undefined;
+  /** Clients use WebSocket. */
+  readonly isWebSocket?: boolean;
   /** Of SEND and SUBSCRIBE, for queues. */
   readonly queue: string;
+  /** Of a SEND that is not persistent. Absent: `persistent:false`. */
+  readonly volatile?: string;
   /** Of SUBSCRIBE where messages are acknowledged: at most 100 at a time. */
   readonly prefetch: string;
   /** A queue must exist before several clients use it. */
@@ -54,7 +58,8 @@ export interface Targets {
 export function targetsOf(scenario: Scenario, dialect: Dialect, run: string): Targets {
   const isTopic = scenario.topic === true;
   const name = `/${isTopic ? 'topic' : 'queue'}/bench-${scenario.name}-${run}`;
-  const send = `${isTopic ? '' : dialect.queue}persistent:${scenario.volatile !== true}\n`;
+  const persistence = scenario.volatile === true ? (dialect.volatile ?? 'persistent:false\n') : 'persistent:true\n';
+  const send = `${isTopic ? '' : dialect.queue}${persistence}`;
   const prefetch = acknowledges(scenario) ? dialect.prefetch : '';
   const subscribe = `${isTopic ? '' : dialect.queue}${prefetch}`;
   const each = (line: (i: number) => string): readonly string[] =>
@@ -65,6 +70,7 @@ export function targetsOf(scenario: Scenario, dialect: Dialect, run: string): Ta
     each((i) => `destination:${line(i)}\n${subscribe}`);
   switch (scenario.many?.of) {
     case 'queues':
+    case 'topics':
       return { sends: sends((i) => `${name}.${i}`), subscriptions: subscriptions((i) => `${name}.${i}`) };
     case 'wildcards':
       return { sends: sends((i) => `${name}.${i}.a`), subscriptions: subscriptions((i) => `${name}.${i}.*`) };

@@ -76,9 +76,36 @@ export const flows: readonly Scenario[] = [
   },
 ];
 
+/** A load whose clients use WebSocket. */
+export interface BrowserScenario extends Scenario {
+  readonly usesTls: boolean;
+}
+
+/** The two loads of browsers. `rate`: messages a second to the topic that they share. */
+function browserLoads(suffix: string, consumers: number, usesTls: boolean, rate: number): readonly BrowserScenario[] {
+  const both = { producers: 1, consumers, window: 0, bodyBytes: 256, topic: true, volatile: true, usesTls };
+  const clients = `${consumers.toLocaleString('en')} WebSocket clients${usesTls ? ' with TLS' : ''}`;
+  return [
+    { name: `ws-shared${suffix}`, what: `${clients}, one topic, ${rate} msg/s; each delivery counts`, ...both, rate },
+    {
+      name: `ws-own${suffix}`,
+      what: `${clients}, a topic for each, 1,000 msg/s in all`,
+      ...both,
+      rate: 1000,
+      many: { of: 'topics', count: consumers },
+    },
+  ];
+}
+
+export const browsers: readonly BrowserScenario[] = [
+  ...browserLoads('', 2000, false, 3),
+  ...browserLoads('-tls', 2000, true, 3),
+  ...browserLoads('-10k', 10_000, false, 1),
+];
+
 /** Such a scenario has no throughput to compare. */
 export function hasFixedRate(scenario: string): boolean {
-  return flows.some(({ name, rate }) => name === scenario && rate > 0);
+  return [...flows, ...browsers].some(({ name, rate }) => name === scenario && rate > 0);
 }
 
 /** Shows how the cost grows with one quantity. */

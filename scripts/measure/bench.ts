@@ -4,11 +4,11 @@ import { drawCharts } from '../bench/charts/draw.ts';
 import { ratios } from '../bench/ratios.ts';
 import { machine } from '../bench/results.ts';
 import type { Report, Result } from '../bench/results.ts';
-import { runOn } from '../bench/run.ts';
-import { curves, flows } from '../bench/scenarios.ts';
-import { lockstep, setups } from '../bench/systems/lockstep.ts';
+import { runBrowsersOn, runOn } from '../bench/run.ts';
+import { browsers, curves, flows } from '../bench/scenarios.ts';
+import { lockstep, lockstepForBrowsers, setups } from '../bench/systems/lockstep.ts';
 import type { Setup } from '../bench/systems/lockstep.ts';
-import { activeMq, explainMissingPeers, rabbitMq } from '../bench/systems/peers.ts';
+import { activeMq, explainMissingPeers, rabbitMq, rabbitMqForBrowsers } from '../bench/systems/peers.ts';
 import { compareWithMachine, ResultPrinter } from '../bench/table.ts';
 import { measurement } from '../measurements.ts';
 import { list, Option, print, wholeNumber } from '../shared/command-line.ts';
@@ -37,6 +37,7 @@ const program = measurement(
     5_000_000,
   )
   .option('--connections <n>', 'connections of the scenario idle', wholeNumber, 2000)
+  .option('--limit <seconds>', 'a start or a run that takes longer counts as failed', wholeNumber, 300)
   .option('--peers', "RabbitMQ 4.2 and Debian's ActiveMQ take turns with Lockstep", false)
   .option('--save <file>', 'write all results to this file')
   .option('--charts <directory>', 'draw the results')
@@ -62,7 +63,7 @@ const descriptions: ReadonlyMap<string, string> = new Map([
     'streams',
     `a stream of up to ${streamMessages} messages of 256 bytes: written with receipts, replayed, and followed`,
   ],
-  ...[...flows, ...curves].map(({ name, what }) => [name, what] as const),
+  ...[...flows, ...browsers, ...curves].map(({ name, what }) => [name, what] as const),
 ]);
 const unknown = only.filter((name) => !descriptions.has(name));
 if (unknown.length > 0) {
@@ -80,7 +81,7 @@ const printer = new ResultPrinter(options.json ? () => {} : print);
 if (!options.json) {
   print(report.machine);
   for (const [name, what] of descriptions) if (wants(name)) print(`${name}: ${what}`);
-  print(`medians of ${runs} runs of ${seconds} s, each after 1 s of warm-up; one run of each point of a curve;`);
+  print(`medians of ${runs} runs of ${seconds} s, each after a warm-up; one run for browsers and points of curves;`);
   print('CPU of all nodes together, user and system, by message delivered');
 }
 const onResult = (result: Result): void => {
@@ -89,11 +90,19 @@ const onResult = (result: Result): void => {
   if (options.save !== undefined) writeFileSync(options.save, `${JSON.stringify(report)}\n`);
   printer.add(result);
 };
-for (const nodes of options.nodes === 'both' ? [1, 3] : [Number(options.nodes)]) {
+const run = { runs, seconds, messages, streamMessages, connections, limitSeconds: options.limit, wants, onResult };
+const isForBrowsers = (name: string): boolean => browsers.some((scenario) => scenario.name === name);
+const wanted = [...descriptions.keys()].filter(wants);
+const sizes = options.nodes === 'both' ? [1, 3] : [Number(options.nodes)];
+for (const nodes of wanted.every(isForBrowsers) ? [] : sizes) {
   const peers = !options.peers ? [] : nodes === 1 ? [rabbitMq(1), activeMq] : [rabbitMq(nodes)];
   const setups = nodes === 1 ? [lockstep(1)] : options.setups.map((setup) => lockstep(nodes, setup as Setup));
-  await runOn([...setups, ...peers], { runs, seconds, messages, streamMessages, connections, wants, onResult });
+  await runOn([...setups, ...peers], run);
 }
+if (sizes.includes(1) && wanted.some(isForBrowsers))
+  await runBrowsersOn([lockstepForBrowsers, ...(options.peers ? [rabbitMqForBrowsers] : [])], run);
 if (options.json) print(JSON.stringify(report));
 else for (const line of ['', ...compareWithMachine(report), ...ratios(report)]) print(line);
 if (options.charts !== undefined) draw(options.charts, [report]);
+// A run that has exceeded its limit may have left timers and connections.
+process.stdout.write('', () => process.exit());

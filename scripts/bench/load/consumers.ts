@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 
 import type { Frame } from '@lockstep/stomp-server/codec';
 
@@ -19,9 +19,10 @@ const ZERO = 48;
 export class Consumers implements Role {
   readonly #plan: WorkerPlan;
   readonly #host: Host;
-  readonly #sockets: Socket[] = [];
+  readonly #sockets: Duplex[] = [];
   #latencies: Latencies = new Latencies({ measureFromMs: 0, measureToMs: 0, drainToMs: 0 });
   #opened = 0;
+  #subscribed = 0;
   #received = 0;
   #toldMs = 0;
   #telling: NodeJS.Timeout | null = null;
@@ -52,22 +53,27 @@ export class Consumers implements Role {
   #openNext(): void {
     const { ports, connections } = this.#plan;
     if (this.#opened === connections) return;
-    let socket: Socket | null = null;
+    let socket: Duplex | null = null;
     open(ports[this.#opened++ % ports.length]!, this.#plan, {
       onConnected: (connected) => {
         socket = connected;
         this.#sockets.push(connected);
-        this.#openNext();
-        if (this.#plan.subscribesLate) this.#host.ready();
+        if (this.#plan.subscribesLate) this.#handleReady();
         else this.#subscribe(connected);
       },
       onFrames: (frames) => this.#take(frames, socket!),
     });
   }
 
+  #handleReady(): void {
+    this.#openNext();
+    this.#host.ready();
+  }
+
   /** The last SUBSCRIBE has a receipt, which confirms all of them. */
-  #subscribe(socket: Socket): void {
-    const { targets, acknowledges } = this.#plan;
+  #subscribe(socket: Duplex): void {
+    const { targets: all, hasOwnTargets, acknowledges } = this.#plan;
+    const targets = hasOwnTargets === true ? [all[this.#subscribed++]!] : all;
     const ack = acknowledges ? 'client-individual' : 'auto';
     const frames = targets.map((target, i) => {
       const receipt = i === targets.length - 1 ? 'receipt:subscribed\n' : '';
@@ -76,12 +82,12 @@ export class Consumers implements Role {
     socket.write(frames.join(''));
   }
 
-  #take(frames: readonly Frame[], socket: Socket): void {
+  #take(frames: readonly Frame[], socket: Duplex): void {
     const now = nowMs();
     let acks = '';
     for (const frame of frames) {
       if (frame.command !== 'MESSAGE') {
-        if (!this.#plan.subscribesLate) this.#host.ready();
+        if (!this.#plan.subscribesLate) this.#handleReady();
         continue;
       }
       this.#received++;

@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 
 import { nowMs } from '../plan.ts';
 import type { Span, WorkerPlan } from '../plan.ts';
@@ -73,7 +73,7 @@ class Producer {
   readonly #sends: Sends;
   readonly #atOnce: number;
   readonly #index: number;
-  #socket: Socket | null = null;
+  #socket: Duplex | null = null;
   #openReceipts = 0;
   /** With a rate: when the next message is due. */
   #dueMs = 0;

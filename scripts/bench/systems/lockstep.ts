@@ -1,4 +1,4 @@
-import { clientLogin, ProcessCluster } from '@lockstep/test/harness';
+import { Authority, clientLogin, freePorts, ProcessCluster } from '@lockstep/test/harness';
 
 import { lockstepDialect } from '../scenario.ts';
 import type { SystemPlan } from './system.ts';
@@ -37,3 +37,31 @@ export function lockstep(nodes: number, setup: Setup = 'plain'): SystemPlan {
     },
   };
 }
+
+const browsersName = 'Lockstep, one node';
+
+/** One node that also listens for WebSocket with TLS. */
+export const lockstepForBrowsers: SystemPlan = {
+  name: browsersName,
+  nodes: 1,
+  start: async () => {
+    const cluster = await ProcessCluster.prepare({ nodes: 1 });
+    const [node, authority] = [cluster.nodes[0]!, await Authority.create('authority')];
+    const { cert, key } = await authority.certify(cluster.directory, 'bench');
+    const [tlsPort = 0] = await freePorts(1);
+    await cluster.configure(`${config}tls: ${JSON.stringify({ cert, key })}
+listeners: [{ stomp: 127.0.0.1:${node.stompPort} }, { ws: 127.0.0.1:${node.wsPort} }, { wss: 127.0.0.1:${tlsPort} }]
+admin: { listen: 127.0.0.1:${node.adminPort} }
+`);
+    cluster.revive(node, [], true);
+    await cluster.settled();
+    const webSockets = { port: node.wsPort, tlsPort, ca: authority.cert };
+    return {
+      name: browsersName,
+      dialect: lockstepDialect,
+      nodes: [node],
+      webSockets,
+      stop: async () => cluster.stop(),
+    };
+  },
+};

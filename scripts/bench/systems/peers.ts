@@ -6,17 +6,17 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import {
+  killChild,
   rabbitMqEnvironment,
   rabbitMqProgram,
   spawnActiveMq,
   spawnPortMapper,
   spawnRabbitMq,
-  stopChild,
   untilConnects,
 } from '@lockstep/test/compatibility';
-import { freePorts } from '@lockstep/test/harness';
+import { Authority, freePorts, RawClient, until } from '@lockstep/test/harness';
 
-import type { System, SystemPlan } from './system.ts';
+import type { System, SystemPlan, WebSockets } from './system.ts';
 
 const version = 4 as const;
 const guest = 'login:guest\npasscode:guest\n';
@@ -42,12 +42,41 @@ export function rabbitMq(nodes: number): SystemPlan {
   return { name, nodes, start: async () => startRabbitMq(name, nodes) };
 }
 
-async function startRabbitMq(name: string, count: number): Promise<System> {
+const webStompName = 'RabbitMQ 4.2, Web STOMP';
+
+/** Debian's ActiveMQ has no connector for WebSocket, so this is the only peer for browsers. */
+export const rabbitMqForBrowsers: SystemPlan = {
+  name: webStompName,
+  nodes: 1,
+  start: async () => startRabbitMq(webStompName, 1, true),
+};
+
+/** Writes a certificate, and returns the configuration of the listeners. */
+async function prepareWebStomp(directory: string): Promise<WebSockets & { readonly settings: string }> {
+  const authority = await Authority.create('authority');
+  const { cert, key, ca } = await authority.certify(directory, 'bench');
+  const [port = 0, tlsPort = 0] = await freePorts(2);
+  const settings = `web_stomp.tcp.ip = 127.0.0.1
+web_stomp.tcp.port = ${port}
+web_stomp.ssl.ip = 127.0.0.1
+web_stomp.ssl.port = ${tlsPort}
+web_stomp.ssl.certfile = ${cert}
+web_stomp.ssl.keyfile = ${key}
+web_stomp.ssl.cacertfile = ${ca}
+`;
+  return { port, tlsPort, ca: authority.cert, settings };
+}
+
+async function startRabbitMq(name: string, count: number, hasWebStomp: boolean = false): Promise<System> {
   const directory = await mkdtemp(join(tmpdir(), 'bench-rabbitmq-'));
+  const webSockets = hasWebStomp ? await prepareWebStomp(directory) : undefined;
   const [mapper = 0, ...ports] = await freePorts(1 + count * 2);
   const names = Array.from({ length: count }, (_, i) => `bench${i}-${mapper}@localhost`);
-  const members = names.map((node, i) => `cluster_formation.classic_config.nodes.${i + 1} = ${node}\n`).join('');
-  const cluster = `cluster_formation.peer_discovery_backend = classic_config\n${members}`;
+  // The first node is told of no others, because it would wait for them.
+  const joining = (node: string): string => `cluster_formation.peer_discovery_backend = classic_config
+cluster_formation.classic_config.nodes.1 = ${names[0]}
+cluster_formation.classic_config.nodes.2 = ${node}
+`;
   const plans = names.map((node, i) => ({
     node,
     directory: join(directory, String(i)),
@@ -56,13 +85,14 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
     version,
     port: ports[i * 2]!,
     distribution: ports[i * 2 + 1]!,
-    settings: count === 1 ? '' : cluster,
+    settings: i === 0 ? (webSockets?.settings ?? '') : joining(node),
+    plugins: hasWebStomp ? ['rabbitmq_web_stomp'] : [],
   }));
   const portMapper = await spawnPortMapper(mapper, directory);
   const running: Awaited<ReturnType<typeof spawnRabbitMq>>[] = [];
   const stop = async (): Promise<void> => {
-    await Promise.all(running.map(stopChild));
-    await stopChild(portMapper);
+    await Promise.all(running.map(killChild));
+    await killChild(portMapper);
     await rm(directory, { recursive: true, force: true });
   };
   try {
@@ -73,9 +103,9 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
       await untilConnects(broker, plan.port, `host:/\n${guest}`, plan.directory);
     }
     const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
-    await promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), ['-t', '60', 'await_online_nodes', `${count}`], {
-      env,
-    });
+    const awaiting = ['-t', '60', 'await_online_nodes', `${count}`];
+    if (count > 1) await promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), awaiting, { env });
+    if (webSockets !== undefined) await untilListens(webSockets.tlsPort);
   } catch (error) {
     await stop();
     throw error;
@@ -83,7 +113,18 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
   const nodes = plans.map(({ port }, i) => ({ stompPort: port, process: running[i]! }));
   const queue = count === 1 ? lasting : `x-queue-type:quorum\n${lasting}`;
   const connect = `host:/\n${guest}`;
-  return { name, nodes, stop, dialect: { connect, queue, prefetch: 'prefetch-count:100\n', makesQueuesFirst: true } };
+  // RabbitMQ reads `persistent:false` as `durable:false`, and refuses the SEND to a durable queue.
+  const dialect = { connect, queue, volatile: '', prefetch: 'prefetch-count:100\n', makesQueuesFirst: true };
+  return { name, nodes, stop, dialect, webSockets };
+}
+
+/** Plugins start one after the other. */
+async function untilListens(port: number): Promise<void> {
+  const tryPort = async (): Promise<boolean> => {
+    (await RawClient.open(port)).drop();
+    return true;
+  };
+  await until('Web STOMP', async () => tryPort().catch(() => false));
 }
 
 /** With its default store, which syncs before it confirms, and its default heap. */
@@ -103,7 +144,7 @@ async function startActiveMq(): Promise<System> {
   const attributes = 'advisorySupport="false"';
   const child = await spawnActiveMq({ name: 'bench', directory, attributes, elements, heapMebibytes: 1024 });
   const stop = async (): Promise<void> => {
-    await stopChild(child);
+    await killChild(child);
     await rm(directory, { recursive: true, force: true });
   };
   try {

@@ -1,6 +1,13 @@
 import type { Measured, MeasuredNode } from '../processes.ts';
 import type { Dialect } from '../scenario.ts';
 
+export interface WebSockets {
+  readonly port: number;
+  readonly tlsPort: number;
+  /** The authority that clients trust, as PEM. */
+  readonly ca: string;
+}
+
 /** A running broker of any product, on loopback. */
 export interface System extends Measured {
   readonly name: string;
@@ -9,6 +16,8 @@ export interface System extends Measured {
   readonly slave?: () => Promise<MeasuredNode | undefined>;
   /** Finds the master, likewise. */
   readonly master?: () => Promise<MeasuredNode>;
+  /** The listeners for browsers at its first node, if it has any. */
+  readonly webSockets?: WebSockets | undefined;
   /** Stops the broker and removes its data. */
   readonly stop: () => Promise<void>;
 }

@@ -40,6 +40,8 @@ export interface RabbitMqOptions {
   readonly mapper: number;
   /** Further lines for its configuration. */
   readonly settings?: string;
+  /** Further plugins. */
+  readonly plugins?: readonly string[];
   /** Default: 3. */
   readonly version?: RabbitMqVersion;
 }
@@ -77,13 +79,13 @@ export async function spawnPortMapper(port: number, directory: string): Promise<
  * port mapper must run.
  */
 export async function spawnRabbitMq(options: RabbitMqOptions): Promise<ChildProcess> {
-  const { directory, port, amqpPort, distribution, settings = '' } = options;
+  const { directory, port, amqpPort, distribution, settings = '', plugins = [] } = options;
   const command = rabbitMqProgram('rabbitmq-server', options.version);
   await mkdir(join(directory, 'log'), { recursive: true });
   const amqp = amqpPort === undefined ? 'listeners.tcp = none' : `listeners.tcp.1 = 127.0.0.1:${amqpPort}`;
   const lines = `${amqp}\nstomp.listeners.tcp.1 = 127.0.0.1:${port}\nlog.file.level = warning\n${settings}`;
   await writeFile(join(directory, 'rabbitmq.conf'), lines);
-  await writeFile(join(directory, 'enabled_plugins'), '[rabbitmq_stomp].\n');
+  await writeFile(join(directory, 'enabled_plugins'), `[${['rabbitmq_stomp', ...plugins].join(',')}].\n`);
   const env = {
     ...rabbitMqEnvironment(options),
     // The script then becomes the broker, instead of waiting for it.
