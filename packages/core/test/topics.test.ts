@@ -1,5 +1,7 @@
 import t from 'tap';
+import { defaultBrokerOptions } from '../src/index.ts';
 import type { BrokerEffect, MessageFilter, Request } from '../src/index.ts';
+import { confirmIntervalMs } from '../src/master/topic-distribution.ts';
 import {
   Bench,
   bodyOf,
@@ -50,6 +52,15 @@ t.test('sent topic messages free their window at once, unless a message waits fo
   t.same(deliveries(bench.ask(settle('a', 1, 'ack', tags(second)))), ['a/1 3']);
   t.notOk(edge.releaseCopies(session('a'), 2, [1]), 'a queue needs the log');
   t.notOk(edge.releaseCopies(session('unknown'), 1, [1]));
+});
+
+t.test('a topic message starts no timer on a single node', async (t) => {
+  const bench = new Bench({ servingNodes: () => [defaultBrokerOptions.node] });
+  bench.do(subscribe('a', 1, '/topic/t'));
+  const { nextTimerMs } = bench.broker;
+  t.ok(nextTimerMs > confirmIntervalMs);
+  t.same(replies(bench.ask(send('p', '/topic/t', '1'))), ['p']);
+  t.equal(bench.broker.nextTimerMs, nextTimerMs);
 });
 
 t.test('a topic message and its reply wait for the producer’s earlier messages', async (t) => {

@@ -137,9 +137,15 @@ export class TopicDistribution {
     if (this.#isRequestDue(nowMs)) this.#requestConfirmation();
     for (const confirmed = this.#confirmed(); this.#completed < confirmed; this.#completed++) this.#entries.shift();
     this.#logged = Math.max(this.#logged, this.#completed);
-    if (this.#entries.size === 0 || this.#hasTimer) return;
+    if (this.#entries.size === 0 || this.#hasTimer || this.#awaitsOnlyOwnNode()) return;
     this.#hasTimer = true;
     timers.after(confirmIntervalMs, () => (this.#hasTimer = false));
+  }
+
+  /** A single node confirms its messages without the network, so a timer would only wake the process once more. */
+  #awaitsOnlyOwnNode(): boolean {
+    const { connections, options } = this.#ports;
+    return this.#requested === this.last && connections.size === 1 && options.servingNodes().length === 1;
   }
 
   #isNodeAbsentOrLate(): boolean {
