@@ -56,7 +56,8 @@ async function startRabbitMq(name: string, count: number): Promise<System> {
     version,
     port: ports[i * 2]!,
     distribution: ports[i * 2 + 1]!,
-    settings: count === 1 ? '' : cluster,
+    // With a list of members, the first node would search for them for almost two minutes.
+    settings: i === 0 ? '' : cluster,
   }));
   const portMapper = await spawnPortMapper(mapper, directory);
   const running: Awaited<ReturnType<typeof spawnRabbitMq>>[] = [];
