@@ -1,13 +1,23 @@
 import t from 'tap';
 import type { Effect, MessageFilter } from '../src/index.ts';
-import { Bench, bodyOf, deliveries, end, replies, send, settle, subscribe, tags } from './support/test-bench.ts';
+import {
+  Bench,
+  bodyOf,
+  deliveries,
+  end,
+  replies,
+  send,
+  settle,
+  subscribe,
+  tags,
+  withOptions,
+} from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 function browse(of: string, subscription: number, destination: string, prefetch = 1000, selector = ''): UnsentRequest {
   const attributes = selector === '' ? null : { selector };
   const request = subscribe(of, subscription, destination, prefetch, 1 << 24, attributes);
-  const options = { browser: true, noLocal: false, retroactive: false, durableName: null };
-  return { ...request, options } as UnsentRequest;
+  return withOptions(request, { browser: true });
 }
 
 /** The messages that a browser gets, then `end` if it has seen them all. */

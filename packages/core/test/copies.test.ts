@@ -3,15 +3,14 @@ import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 import { Broker } from '../src/index.ts';
 import type { BrokerOptions } from '../src/index.ts';
-import { Bench, deliveries, end, RecordSet, send, settle, subscribe, tags } from './support/test-bench.ts';
+import { Bench, deliveries, end, RecordSet, send, settle, subscribe, tags, withOptions } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const dead = '/queue/ActiveMQ.DLQ';
 const names = ['a', 'b', 'c'];
 
 function durable(name: string): UnsentRequest {
-  const options = { browser: false, noLocal: false, retroactive: false, durableName: name };
-  return { ...subscribe(name, 1, '/topic/t'), options } as UnsentRequest;
+  return withOptions(subscribe(name, 1, '/topic/t'), { durableName: name });
 }
 
 /** Three durable subscriptions reject one message. The log has applied only their settlement. */

@@ -3,12 +3,11 @@ import { Replica } from '../src/index.ts';
 import type { Collector, SubscriptionOptions } from '../src/index.ts';
 import { linkCommand } from '../src/model/commands/links.ts';
 import { hashChunks } from '../src/snapshot/digest.ts';
-import { Bench, end, send, session, subscribe } from './support/test-bench.ts';
+import { Bench, end, send, session, subscribe, withOptions } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 function subscribeWith(of: string, destination: string, options: Partial<SubscriptionOptions>): UnsentRequest {
-  const request = subscribe(of, 1, destination) as Extract<UnsentRequest, { type: 'subscribe' }>;
-  return { ...request, options: { browser: false, noLocal: false, retroactive: false, durableName: null, ...options } };
+  return withOptions(subscribe(of, 1, destination), options);
 }
 
 function declare(of: string, isExclusive: boolean, isAutoDelete: boolean): UnsentRequest[] {

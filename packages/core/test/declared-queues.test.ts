@@ -13,15 +13,14 @@ import {
   tags,
   turn,
   unsubscribe,
+  withOptions,
 } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
 const own = (of: string): UnsentRequest => ({ type: 'registerOwner', session: session(of), owner: `owner-${of}` });
 
 function declare(of: string, subscription: number, queue: string, declares: QueueDeclaration): UnsentRequest {
-  const request = subscribe(of, subscription, queue) as Extract<UnsentRequest, { type: 'subscribe' }>;
-  const options = { browser: false, noLocal: false, retroactive: false, durableName: null, declares };
-  return { ...request, options };
+  return withOptions(subscribe(of, subscription, queue), { declares });
 }
 
 const exclusive = { isExclusive: true, isAutoDelete: false };
@@ -112,10 +111,7 @@ t.test('patterns, composites and browsers of other connections cannot read an ex
   t.same(deliveries(bench.do(send('p', '/queue/n', '1'), send('p', '/queue/m', '2'))), ['wide/1 2']);
   t.same(deliveries(bench.pass(1000)), []);
   t.same(replies(bench.do(subscribe('b', 1, '/queue/n,/queue/m'))), ['b bad-destination']);
-  const browse = (of: string, queue: string): UnsentRequest => {
-    const request = subscribe(of, 1, queue) as Extract<UnsentRequest, { type: 'subscribe' }>;
-    return { ...request, options: { browser: true, noLocal: false, retroactive: false, durableName: null } };
-  };
+  const browse = (of: string, queue: string): UnsentRequest => withOptions(subscribe(of, 1, queue), { browser: true });
   t.same(replies(bench.do(browse('c', '/queue/n'))), ['c bad-destination']);
   t.same(deliveries(bench.do(browse('d', '/queue/>'))), ['d/1 2']);
 });

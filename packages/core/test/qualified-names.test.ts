@@ -9,14 +9,12 @@ import {
   subscribe,
   tags,
   unsubscribe,
+  withOptions,
 } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
-const options = { browser: false, noLocal: false, retroactive: false, durableName: null };
-
 function subscribeWith(of: string, destination: string, more: object): UnsentRequest {
-  const request = subscribe(of, 1, destination) as Extract<UnsentRequest, { type: 'subscribe' }>;
-  return { ...request, options: { ...options, ...more } };
+  return withOptions(subscribe(of, 1, destination), more);
 }
 
 t.test('a queue A::Q receives the topic A only if a subscriber binds it', async (t) => {

@@ -20,6 +20,7 @@ import type {
   CommandLog,
   RecordPort,
   Request,
+  SubscriptionOptions,
 } from '../../src/index.ts';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import { LentRequest } from './lent-request.ts';
@@ -273,6 +274,14 @@ export function subscribe(
     attributes: attributes === null ? null : { ...noConsumerAttributes, ...attributes },
     options: null,
   };
+}
+
+/** The options of a SUBSCRIBE without special headers. */
+const plainOptions: SubscriptionOptions = { browser: false, noLocal: false, retroactive: false, durableName: null };
+
+/** Gives these options to a result of `subscribe`. */
+export function withOptions(request: UnsentRequest, options: Partial<SubscriptionOptions>): UnsentRequest {
+  return { ...request, options: { ...plainOptions, ...options } } as UnsentRequest;
 }
 
 export function unsubscribe(of: string, subscription: number): UnsentRequest {
