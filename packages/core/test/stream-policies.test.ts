@@ -2,17 +2,12 @@ import t from 'tap';
 
 import { defaultPolicy } from '../src/index.ts';
 import type { DestinationPolicy, Effect } from '../src/index.ts';
-import { Bench, bodyOf, newMessage, send, session, settle, subscribe, tags } from './support/test-bench.ts';
+import { depthOf, got, hour, read, restart, sendAll, write } from './support/stream-readers.ts';
+import { Bench, newMessage, send, session, settle, subscribe, tags } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
 
-const plain = { browser: false, noLocal: false, retroactive: false, durableName: null };
-
 function readAll(name: string, destination: string): UnsentRequest {
-  return { ...subscribe(name, 1, destination, 99), options: { ...plain, start: 'first' } } as UnsentRequest;
-}
-
-function got(effects: readonly Effect[]): string {
-  return effects.flatMap((one) => (one.type === 'deliver' ? [bodyOf(one.message)] : [])).join(' ');
+  return read(destination, 'first', 99, name);
 }
 
 /** A broker with one policy for all queues. */
@@ -62,6 +57,55 @@ t.test('a reader that resumes learns of a gap if its stream was a queue meanwhil
   const taken = bench.do(subscribe('c', 1, '/queue/s'), send('p', '/queue/s', '1'));
   bench.do(settle('c', 1, 'ack', tags(taken)));
   change({ isStream: true });
-  const resume = { ...subscribe('r2', 1, '/queue/s'), options: { ...plain, start: { offset: start!.offset } } };
-  t.match(bench.do(resume as UnsentRequest), [{ type: 'reply', refusal: null, start: { isGap: true } }]);
+  const resume = read('/queue/s', { offset: start!.offset });
+  t.match(bench.do(resume), [{ type: 'reply', refusal: null, start: { isGap: true } }]);
+});
+
+t.test('a delayed message that is moved to a stream enters it when it is due, also under another master', async (t) => {
+  const bench = new Bench();
+  const schedule = { delayMs: 5000, periodMs: 0, repeat: 0, cron: '' };
+  bench.do(write('1'), send('p', '/queue/q', 'later', { schedule }), send('p', '/queue/q', 'now'));
+  bench.pass(2000);
+  const admin = bench.broker.master!.queueAdmin!;
+  const positions = admin.browse('/queue/q', 0, 9).map(({ position }) => position);
+  admin.move('/queue/q', positions, '/queue/s');
+  bench.rest();
+  restart(bench);
+  t.equal(got([...bench.do(read('/queue/s', 'first')), ...bench.pass(2900)]), '1 now');
+  t.equal(got(bench.pass(200)), 'later');
+  t.same([depthOf(bench, '/queue/s'), depthOf(bench, '/queue/q'), bench.records.positions.size], [3, 0, 3]);
+});
+
+t.test('the delayed messages of a queue that becomes a stream enter it when they are due', async (t) => {
+  const [bench, change] = withPolicy({});
+  const schedule = { delayMs: 5000, periodMs: 0, repeat: 0, cron: '' };
+  bench.do(send('p', '/queue/s', '1'), send('p', '/queue/s', 'later', { schedule }), send('p', '/queue/s', '2'));
+  change({ isStream: true });
+  t.equal(got(bench.do(readAll('r', '/queue/s'))), '1 2');
+  t.equal(got(bench.pass(4000)), 'later');
+  t.equal(bench.records.positions.size, 3);
+});
+
+t.test('a topic loses its messages with its policy, but not because a master starts without one', async (t) => {
+  const [bench, change] = withPolicy({ retainedMs: hour });
+  bench.do(...sendAll('/topic/t', '1 2 3'));
+  change({ retained: 2 });
+  t.equal(depthOf(bench, '/retained/t'), 2);
+  change({});
+  t.equal(bench.records.positions.size, 0);
+  change({ retained: 2 });
+  bench.do(send('p', '/topic/t', '4'));
+  t.equal(got(bench.do(read('/topic/t', { offset: 1 }))), '!4');
+  bench.changeMaster();
+  change({});
+  t.equal(depthOf(bench, '/retained/t'), 1);
+});
+
+t.test('trimming keeps up with a producer, however many messages it adds in a round trip', async (t) => {
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retained: 10 }), checksInvariants: false });
+  bench.do(write('0'));
+  bench.ask(...Array.from({ length: 20_000 }, () => send('p', '/queue/s', 'x')));
+  bench.apply();
+  bench.apply();
+  t.equal(depthOf(bench, '/queue/s'), 10);
 });

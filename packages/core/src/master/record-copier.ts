@@ -1,8 +1,9 @@
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ByteWriter } from '../model/commands/byte-writer.ts';
-import { writeEnableCopies, writeRecordCopy } from '../model/commands/queue-admin.ts';
+import { writeDelayedCopy, writeEnableCopies, writeRecordCopy } from '../model/commands/queue-admin.ts';
 import { writeStreamTime } from '../model/commands/streams.ts';
+import { readMessage } from '../model/read-message.ts';
 import { MasterRecordReader } from './master-record-reader.ts';
 import type { MasterPorts } from './master-ports.ts';
 import { hasFeature } from '../model/features.ts';
@@ -63,7 +64,7 @@ export class RecordCopier {
     const add = (): ByteWriter => commands[commands.push(new ByteWriter(0)) - 1]!;
     let [count, bytes] = [0, 0];
     let stream: 'none' | 'copying' | 'waiting' = 'none';
-    for (const { destination, position, size } of copies.all()) {
+    for (const { destination, position, size, place } of copies.all()) {
       if (this.#unreadable.has(position)) continue;
       const isStream = messages.streams.isEnabled && messages.streams.isStream(destination);
       // A full store grows only for an empty queue: waiting messages can't be consumed, and so would keep it full.
@@ -84,7 +85,10 @@ export class RecordCopier {
           stream = 'copying';
           writeStreamTime(add(), this.#ports.now());
         }
-        writeRecordCopy(add(), position, record);
+        const dueMs = messages.streams.isDeclared(destination) ? (place.traits?.notBeforeMs ?? 0) : 0;
+        if (dueMs <= this.#ports.now()) writeRecordCopy(add(), position, record);
+        else
+          writeDelayedCopy(add(), readMessage(record, { position, destination, deadLetter: null }), destination, dueMs);
       }
     }
     this.#reader.request([...records.keys()].filter((position) => records.get(position) === null));

@@ -3,6 +3,7 @@ import { isRetainedQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { writeTrim } from '../model/commands/streams.ts';
 import { streamKey } from '../model/declaration-encoding.ts';
+import { retainsMessages } from '../model/destination-policy.ts';
 import { isStreamByPolicy, policyStream } from '../model/stream-rules.ts';
 import type { Queue } from '../state/queue.ts';
 import type { MasterContext } from './master-context.ts';
@@ -12,13 +13,13 @@ const passIntervalMs = 1000;
 const pauseMs = 2;
 /** Queues that a pass examines before it pauses. */
 const examinedPerRun = 1000;
-/** Messages in one command, and messages and queues in one proposal. */
+/** Messages in one command, and in one proposal beyond those that have entered since the last one. */
 const removedAtOnceMax = 4000;
 const proposedAtOnceMax = 16_000;
 
 /**
  * Keeps streams within their limits, wherever their messages came from. It examines a stream when it has grown, and all
- * of them in a pass each second. The pass also deletes the empty streams of topics, and makes the declarations of
+ * of them in a pass each second. The pass also deletes the streams of topics that are empty or have lost their policy, and makes the declarations of
  * streams follow the policies.
  */
 export class StreamTrimmer {
@@ -26,13 +27,23 @@ export class StreamTrimmer {
   readonly #due = new Set<Queue>();
   /** Position of the last proposed command. */
   #through = 0;
+  /** Messages that have entered streams since then. */
+  #added = 0;
   #isTimerSet = false;
   /** Topics' streams that the last pass has found empty. */
   #empty = new Set<string>();
+  /**
+   * Topics' streams that have had a retaining policy in this mastership. The others are not deleted: the policy may be
+   * yet to come, after a start or an import.
+   */
+  readonly #hadPolicy = new WeakSet<Queue>();
 
   constructor(context: MasterContext) {
     this.#context = context;
-    context.state.messages.streams.onAdded = (queue) => this.#examineSoon(queue);
+    context.state.messages.streams.onAdded = (queue) => {
+      this.#added++;
+      this.#examineSoon(queue);
+    };
   }
 
   close(): void {
@@ -75,6 +86,7 @@ export class StreamTrimmer {
     const { streams } = state.messages;
     for (const queue of streams.filled) {
       if (this.#findExcess(queue, 1) !== null) this.#examineSoon(queue);
+      else if (this.#hadPolicy.has(queue)) this.#endWithoutPolicy(queue);
       yield;
     }
     if (!streams.isEnabled) return;
@@ -97,23 +109,34 @@ export class StreamTrimmer {
     }
   }
 
+  #endWithoutPolicy(queue: Queue): void {
+    const { state, options, changes } = this.#context;
+    if (retainsMessages(options.policyOf(queue.name)) || changes.isInFlight(queue.name)) return;
+    const binding = state.declarations.bindingOf(queue.name);
+    if (binding === undefined || changes.remove(binding)) this.#hadPolicy.delete(queue);
+  }
+
   #trimDue(): void {
     const { state, names, proposer, settlements } = this.#context;
     const commands: Uint8Array[] = [];
+    // Producers can add any number of messages in one round trip.
+    const costMax = proposedAtOnceMax + this.#added;
+    this.#added = 0;
     let cost = 0;
     for (const queue of [...this.#takeDue()]) {
-      const excess = cost < proposedAtOnceMax ? this.#findExcess(queue, removedAtOnceMax) : undefined;
+      const excess = cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
       if (excess !== null) this.#due.add(queue);
       if (!excess) continue;
       const { positions, reason } = excess;
       cost += positions.length;
-      if (!state.messages.streams.isEnabled) {
-        if (settlements.propose(queue.name, positions, reason)) this.#through = proposer.position;
-        continue;
+      for (let from = 0; from < positions.length; from += removedAtOnceMax) {
+        const part = positions.slice(from, from + removedAtOnceMax);
+        if (state.messages.streams.isEnabled) {
+          const out = new ByteWriter(0);
+          writeTrim(out, names.bytesOf(queue.name), part.at(-1)!, reason);
+          commands.push(out.view(0, out.length));
+        } else if (settlements.propose(queue.name, part, reason)) this.#through = proposer.position;
       }
-      const out = new ByteWriter(0);
-      writeTrim(out, names.bytesOf(queue.name), positions.at(-1)!, reason);
-      commands.push(out.view(0, out.length));
     }
     // A small change shares the disk write of the next message.
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
@@ -135,7 +158,9 @@ export class StreamTrimmer {
   #findExcess(queue: Queue, max: number): { positions: number[]; reason: 'expired' | 'displaced' } | null {
     const { name, list } = queue;
     if (!queue.isStream || !list.findFrom(0)) return null;
-    const { retained, retainedMs, retainedBytes } = this.#context.options.policyOf(name);
+    const policy = this.#context.options.policyOf(name);
+    if (isRetainedQueue(name) && retainsMessages(policy)) this.#hadPolicy.add(queue);
+    const { retained, retainedMs, retainedBytes } = policy;
     const newer = retainedMs === 0 ? 0 : this.#firstNewer(name, list.position, retainedMs);
     const isOld = list.position < newer;
     let [messages, bytes] = [list.length, queue.bytes];

@@ -1,10 +1,12 @@
 import { hostOf, isTopic, isTopicBacklog, isWholeHostName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import { readAttributes } from '../model/commands/attributes.ts';
 import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType } from '../model/commands/format.ts';
 import { readRuns } from '../model/commands/settlements-reader.ts';
+import { addJob } from '../schedule/job.ts';
 import { lostConnectionUnit, sharedFlag, withDeliveries } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { Queue } from './queue.ts';
@@ -39,8 +41,7 @@ export function applyQueueCommand(
       countLost(state, input.number(), names.read(input));
       return true;
     case commandType.copy:
-      input.number();
-      takeCopy(state, position, input.number());
+      applyCopy(state, names, position, input);
       return true;
     case commandType.pause: {
       const on = input.byte() === 1;
@@ -89,6 +90,23 @@ function moveFound(state: ReplicatedState, from: Queue, target: Queue): void {
   state.accounts.enter(target.name);
   const place = { priority, counts, traits: withoutDeadLetter(traits) };
   state.copies.enqueue({ destination: target.name, position, size, place });
+}
+
+/** A copy that is a delayed message for its stream becomes a job, like such a SEND. */
+function applyCopy(state: ReplicatedState, names: DestinationNames, position: LogPosition, input: ByteReader): void {
+  const { copies, messages, accounts } = state;
+  input.number();
+  const original = input.number();
+  // The inner type and the envelope.
+  input.skip(2);
+  const [timestampMs, attributes] = [input.number(), readAttributes(input)];
+  const stream = attributes?.schedule ? names.read(input) : '';
+  const copy = messages.streams.isDeclared(stream) ? copies.remove(original, stream) : null;
+  if (copy === null) return takeCopy(state, position, original);
+  // It enters the account again when it is due.
+  accounts.leave(stream, 'moved');
+  addJob(messages, stream, position, copy.size, timestampMs, attributes!);
+  messages.retain(position);
 }
 
 /** Gives the record at `position` to a message that waits for a copy of the one at `original`. */

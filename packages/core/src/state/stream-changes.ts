@@ -1,4 +1,6 @@
 import type { LeaveReason } from '../model/queue-account.ts';
+import type { PendingCopy } from './pending-copies.ts';
+import type { Queue } from './queue.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 /** Has no effect the second time. */
@@ -20,10 +22,32 @@ export function addStream(state: ReplicatedState, name: string, timeMs: number):
   streams.watcher?.onChanged(name);
   const queue = state.queues.get(name);
   if (queue === undefined || queue.isStream) return;
+  const delayed = takeDelayed(state, queue, timeMs);
   queue.isStream = true;
+  for (const copy of delayed) state.copies.enqueue(copy);
   if (queue.list.length === 0) return;
   streams.count(queue, queue.list.length, queue.bytes);
   streams.adopted.set(name, { through: (streams.end = state.applied), timeMs });
+}
+
+/** Removes the messages that are not due. They stay in the queue's account, and keep their records. */
+function takeDelayed({ messages }: ReplicatedState, queue: Queue, timeMs: number): readonly PendingCopy[] {
+  const { name: destination, list } = queue;
+  const positions: number[] = [];
+  for (const priority of list.priorities) {
+    const ofPriority = list.list(priority)!;
+    for (let from = 0; ofPriority.length > 0 && from !== Infinity;)
+      from = ofPriority.findDelayed(timeMs, from, positions);
+  }
+  return positions
+    .toSorted((one, other) => one - other)
+    .flatMap((wanted) => {
+      if (!list.find(wanted)) return [];
+      const { position, size, priority } = list;
+      const place = { priority, counts: queue.foundCounts, traits: list.found.traits };
+      messages.removeFound(queue, null);
+      return [{ destination, position, size, place }];
+    });
 }
 
 /** Makes the stream an ordinary queue, which keeps its messages. */

@@ -1,7 +1,9 @@
 import { ByteReader } from './byte-reader.ts';
 import { encodeText } from '@lockstep/kernel';
+import type { Message } from '../effects.ts';
+import { persistentAttributes } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
-import { writeRuns } from './encoder.ts';
+import { writeRuns, writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 import { innerType, jobOf } from './streamed.ts';
 
@@ -70,4 +72,16 @@ export function writeRecordCopy(out: ByteWriter, position: number, record: Uint8
   out.number(position);
   out.byte(commandType.enqueue);
   out.raw(record.subarray(input.at));
+}
+
+/** Like `writeRecordCopy`, with a record that says that the message was sent to `queue` with a delay until `dueMs`. */
+export function writeDelayedCopy(out: ByteWriter, message: Message, queue: string, dueMs: number): void {
+  const schedule = { delayMs: Math.max(0, dueMs - message.timestampMs), periodMs: 0, repeat: 0, cron: '' };
+  const attributes = { ...(message.attributes ?? persistentAttributes), schedule };
+  out.byte(commandVersion);
+  out.byte(commandType.copy);
+  out.number(0);
+  out.number(message.position);
+  out.byte(commandType.enqueue);
+  writeStoredMessage(out, encodeText(queue), message.timestampMs, message, attributes);
 }
