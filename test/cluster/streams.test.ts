@@ -61,3 +61,42 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
   t.equal((await raw.receipt('r')).headers['x-stream-offset'], headers['message-id']);
   raw.drop();
 });
+
+t.test(
+  'subscribers whose sockets stall in a replay of more than 16 MiB stay connected, and miss nothing',
+  async (t) => {
+    const cluster = await ProcessCluster.start({ nodes: 1, config });
+    t.teardown(async () => cluster.stop());
+    const { stompPort } = await cluster.settled();
+    const producer = await RawClient.connected(stompPort);
+    const filler = 'x'.repeat(64 * 1024);
+    const sent: string[] = [];
+    const send = async (count: number): Promise<void> => {
+      for (let i = 0; i < count; i++) {
+        const id = String(sent.length);
+        sent.push(id);
+        await producer.pour(`SEND\ndestination:/topic/room.a\nn:${id}\nreceipt:${id}\n\n${filler}\0`);
+      }
+      await producer.receipt(sent.at(-1)!);
+    };
+    await send(400);
+    const readers = await Promise.all(
+      ['x-stream-offset:first', 'activemq.retroactive:true'].map(async (header) => {
+        const reader = await RawClient.connected(stompPort);
+        reader.socket.once('data', () => reader.socket.pause());
+        reader.say(`SUBSCRIBE\nid:0\ndestination:/topic/room.*\n${header}\n\n\0`);
+        await until('the replay to begin', () => reader.socket.isPaused());
+        return reader;
+      }),
+    );
+    await send(400);
+    for (const reader of readers) {
+      reader.socket.resume();
+      await reader.frameWhere('the last message', ({ headers }) => headers['n'] === sent.at(-1));
+      const received = reader.frames.slice(1).map(({ headers }) => (headers['gap'] ?? '') + headers['n']);
+      t.same(received, sent);
+      reader.drop();
+    }
+    producer.drop();
+  },
+);

@@ -198,7 +198,7 @@ export class Broker {
 
   /** Milliseconds until the next necessary `flush`; Infinity: none is necessary. */
   get nextTimerMs(): number {
-    return this.#masterOptions.timers.nextInMs;
+    return Math.min(this.#masterOptions.timers.nextInMs, this.edge.nextTimerMs);
   }
 
   /**

@@ -1,22 +1,11 @@
 import t from 'tap';
 
-import { assert } from '@lockstep/kernel';
-
-import { Broker, defaultPolicy, indexBytesOf, lostCommand } from '../src/index.ts';
-import type {
-  BrokerEffect,
-  BrokerOptions,
-  DestinationPolicy,
-  Effect,
-  Request,
-  StreamLimits,
-  StreamStart,
-} from '../src/index.ts';
+import { defaultPolicy, indexBytesOf, lostCommand } from '../src/index.ts';
+import type { BrokerEffect, Effect, Request } from '../src/index.ts';
 import { enqueueCommand } from '../src/model/commands/encoder.ts';
 import { StreamTimes } from '../src/state/stream-times.ts';
 import {
   Bench,
-  bodyOf,
   everywhere,
   newMessage,
   readStoredDeliveries,
@@ -27,65 +16,23 @@ import {
   subscribe,
   tags,
   turn,
+  withOptions,
 } from './support/test-bench.ts';
 import type { UnsentRequest } from './support/test-bench.ts';
-
-const unlimited: StreamLimits = { ageMs: 0, bytesMax: 0 };
-const plain = { browser: false, noLocal: false, retroactive: false, durableName: null };
-const hour = 3_600_000;
-let readers = 0;
-
-function read(destination: string, start: StreamStart, prefetch = 1000, name = `r${++readers}`): UnsentRequest {
-  return { ...subscribe(name, 1, destination, prefetch), options: { ...plain, start } } as UnsentRequest;
-}
-
-function write(body: string, limits = unlimited, from = 'p'): UnsentRequest {
-  return { ...send(from, '/queue/s', body), stream: limits } as UnsentRequest;
-}
-
-function sendAll(destination: string, bodies: string): UnsentRequest[] {
-  return bodies.split(' ').map((body) => send('p', destination, body));
-}
-
-/** The bodies, with `!` before those that follow a gap. */
-function got(effects: readonly Effect[]): string {
-  return effects
-    .flatMap((one) => (one.type === 'deliver' ? [(one.isGap ? '!' : '') + bodyOf(one.message)] : []))
-    .join(' ');
-}
-
-function offsets(effects: readonly Effect[]): number[] {
-  return effects.flatMap((one) => (one.type === 'deliver' ? [one.message.position] : []));
-}
-
-function startOf(effects: readonly Effect[]): { offset: number; isGap: boolean } {
-  return effects.flatMap((one) => (one.type === 'reply' && one.start ? [one.start] : []))[0]!;
-}
-
-function refusalOf(effects: readonly Effect[]): string | undefined {
-  return effects.flatMap((one) => (one.type === 'reply' && one.refusal ? [one.refusal.message] : []))[0];
-}
-
-function topics(policy: Partial<DestinationPolicy>): Partial<BrokerOptions> {
-  const whole = { ...defaultPolicy, ...policy };
-  return {
-    policyOf: (name) => (name.startsWith('/topic/') ? whole : defaultPolicy),
-    retainedTopics: () => ['/topic/>'],
-  };
-}
-
-function depthOf(bench: Bench, queue: string): number {
-  return bench.broker.status.describeQueue(queue).depth;
-}
-
-function restart(bench: Bench): void {
-  const broker = new Broker({ ...bench.options, run: `run${++readers}` });
-  const restore = broker.restore(() => {});
-  for (const chunk of bench.broker.replica.snapshot()) restore.write(chunk);
-  restore.finish([]);
-  assert(broker.replica.digest() === bench.broker.replica.digest(), 'a snapshot has the whole state');
-  bench.replaceBroker(broker);
-}
+import {
+  depthOf,
+  got,
+  hour,
+  offsets,
+  read,
+  refusalOf,
+  restart,
+  sendAll,
+  startOf,
+  topics,
+  unlimited,
+  write,
+} from './support/stream-readers.ts';
 
 t.test('each reader gets all messages from its start, in the order of the log, and removes none', async (t) => {
   const bench = new Bench();
@@ -127,8 +74,8 @@ t.test('a reader that has no message yet resumes at the offset of its RECEIPT, u
 t.test('one offset serves a pattern, and retroactive subscribers get the same order', async (t) => {
   const bench = new Bench(topics({ retained: 5 }));
   for (const body of ['b0', 'a1', 'b2', 'a3']) bench.do(send('p', `/topic/room.${body[0]}`, body));
-  const retroactive = { ...subscribe('x', 1, '/topic/room.*'), options: { ...plain, retroactive: true } };
-  t.equal(got(bench.do(retroactive as UnsentRequest)), 'b0 a1 b2 a3');
+  const retroactive = withOptions(subscribe('x', 1, '/topic/room.*'), { retroactive: true });
+  t.equal(got(bench.do(retroactive)), 'b0 a1 b2 a3');
   const all = bench.do(read('/topic/room.*', 'first'));
   t.equal(got(all), 'b0 a1 b2 a3');
   t.equal(got(bench.do(read('/topic/room.*', { offset: offsets(all)[1]! + 1 }))), 'b2 a3');
@@ -246,7 +193,8 @@ t.test('moved messages get new offsets in their order, and a purge of one topic 
   const first = bench.do(read('/topic/x.*', 'first', 1, 'c'));
   admin.drop('/retained/x.a', positionsOf('/retained/x.a'), false);
   bench.rest();
-  t.equal(got(bench.do(settle('c', 1, 'ack', tags(first)))), '!b2');
+  const second = bench.do(settle('c', 1, 'ack', tags(first)));
+  t.equal(got([...second, ...bench.do(settle('c', 1, 'ack', tags(second)))]), 'b2 !b4');
 });
 
 t.test('a transaction whose parts readers have passed enters behind them, before later messages', async (t) => {
@@ -377,10 +325,7 @@ t.test('a retroactive subscriber that stalls in its replay stays connected, and 
   const bench = new Bench({ ...everywhere({ retained: 1000 }), topicBacklogBytesMax: 5000 });
   const bodies = Array.from({ length: 60 }, (_, i) => String(i));
   bench.do(...sendAll('/topic/t', bodies.slice(0, 5).join(' ')));
-  let effects = bench.do({
-    ...subscribe('c', 1, '/topic/t', 2),
-    options: { ...plain, retroactive: true },
-  } as UnsentRequest);
+  let effects = bench.do(withOptions(subscribe('c', 1, '/topic/t', 2), { retroactive: true }));
   const all = [...effects];
   for (const body of bodies.slice(5)) all.push(...bench.do(send('p', '/topic/t', body)));
   while (tags(effects).length > 0) all.push(...(effects = bench.do(settle('c', 1, 'ack', tags(effects)))));

@@ -49,6 +49,7 @@ export class Edge {
       this.#parts.bare,
       multiQueue,
       this.#parts.readers,
+      this.#parts.readers.pace,
       this.#sessions.gate,
       localCopies,
       topics,
@@ -218,6 +219,11 @@ export class Edge {
   /** See `Broker.needsTurn`. */
   get needsTurn(): boolean {
     return this.#parts.turnBudget.isLow || this.#parts.multiQueue.turnBudget.isLow;
+  }
+
+  /** See `Broker.nextTimerMs`. */
+  get nextTimerMs(): number {
+    return this.#parts.readers.pace.nextInMs;
   }
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */

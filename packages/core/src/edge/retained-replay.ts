@@ -28,7 +28,7 @@ export class RetainedReplay implements CopySource {
 
   constructor(context: EdgeContext, topics: string) {
     this.#context = context;
-    this.cursor = new StreamCursor(context, splitComposite(topics));
+    this.cursor = new StreamCursor(context, splitComposite(topics), null);
   }
 
   next(): CopiedMessage | number | 'wait' | null {

@@ -8,6 +8,8 @@ import { QueueMerge } from '../state/queue-merge.ts';
 import type { Queue } from '../state/queue.ts';
 import type { EdgeContext } from './edge-context.ts';
 import type { CopiedMessage, CopyOutcome, CopySource } from './local-copy-subscription.ts';
+import { freeMessages } from './replay-pace.ts';
+import type { Replay, ReplayPace } from './replay-pace.ts';
 
 /** A reader this far behind replays old messages, mostly from the disk. */
 const replayDistance = 20_000;
@@ -18,7 +20,7 @@ const replayCost = 80;
  * The place of a reader in one stream, or in the streams of several topics, which it merges by position. It reads the
  * node's own state, and waits at the end.
  */
-export class StreamCursor implements CopySource {
+export class StreamCursor implements CopySource, Replay {
   readonly #context: EdgeContext;
   /** One queue, or names and patterns of topics. */
   readonly sources: readonly string[];
@@ -28,12 +30,25 @@ export class StreamCursor implements CopySource {
   #from = 0;
   /** The client has got, or does not want, all messages below this position. */
   #offset = 0;
-  #isGap = false;
+  /**
+   * The client misses messages somewhere in this range, and the first message behind each of its ends has the gap. The
+   * ends differ only if other messages lie between the missing ones. Infinity and -1: it misses none.
+   */
+  #gapFrom = Infinity;
+  #gapThrough = -1;
+  /** The position of the message that `seek` has found; Infinity: it has found none. */
+  #first = Infinity;
   #isCostDue = false;
   /** False while it looks for its streams. */
   isReady = false;
+  readonly #pace: ReplayPace | null;
+  allowance: number = freeMessages;
+  addedBefore: number | null = null;
+  onAllowed: () => void = () => {};
 
-  constructor(context: EdgeContext, sources: readonly string[]) {
+  /** `pace` null: it reads old messages at full speed. */
+  constructor(context: EdgeContext, sources: readonly string[], pace: ReplayPace | null) {
+    this.#pace = pace;
     this.#context = context;
     this.sources = sources;
     this.#patterns = sources.filter(isPattern).flatMap((source) => DestinationPattern.parse(source) ?? []);
@@ -43,9 +58,9 @@ export class StreamCursor implements CopySource {
     return this.#offset;
   }
 
-  /** True if the next message follows a gap. */
+  /** True if the first message after `seek` follows a gap. */
   get isGap(): boolean {
-    return this.#isGap;
+    return (this.#gapThrough !== -1 && this.#gapFrom <= this.#first) || this.#hasHoleBefore(this.#first);
   }
 
   /** Counts the stored messages that the client has not got. */
@@ -60,24 +75,30 @@ export class StreamCursor implements CopySource {
   *seek(start: StreamStart, isGap: boolean): Steps {
     const { streams } = this.#context.state.messages;
     this.#from = this.#offset = streams.end + 1;
-    this.#isGap = false;
+    [this.#gapFrom, this.#gapThrough] = [Infinity, -1];
     if (typeof start === 'object') {
       const queue = isTopic(this.sources[0]!) ? null : this.sources[0]!;
       this.#from = this.#offset = 'offset' in start ? start.offset : streams.offsetAt(queue, start.timestamp);
       return yield* this.resume();
     }
     let [first, last] = [this.#from, 0];
+    let [holesFrom, holesThrough] = [Infinity, -1];
     const end = streams.end;
     for (const queue of start === 'next' ? [] : this.#filledStreams()) {
       yield 2;
       if (queue === null || !queue.list.findFrom(0)) continue;
-      if (start === 'first') first = Math.min(first, queue.list.position);
+      const [oldest, removed] = [queue.list.position, streams.removed.get(queue.name) ?? 0];
+      if (start === 'first') first = Math.min(first, oldest);
       else last = Math.max(last, queue.list.lastPosition);
-      this.#merge.add(queue.name, 0);
+      // These are holes whose places the state has not kept.
+      if (removed > oldest)
+        [holesFrom, holesThrough] = [Math.min(holesFrom, oldest + 1), Math.max(holesThrough, removed)];
+      this.#merge.add(queue.name, oldest);
     }
     // A message that has arrived during the search is new, and must not hide the ones before it.
-    this.#from = this.#offset = Math.min(last || first, end + 1);
-    this.#isGap ||= isGap;
+    this.#from = this.#offset = this.#first = Math.min(last || first, end + 1);
+    this.#noteRemoved(holesFrom, holesThrough);
+    if (isGap) this.#noteGap(0, 0);
     this.isReady = true;
   }
 
@@ -85,7 +106,7 @@ export class StreamCursor implements CopySource {
   *resume(): Steps {
     const { streams } = this.#context.state.messages;
     this.isReady = false;
-    let removed = streams.lostThrough;
+    let removed = 0;
     for (const source of this.sources)
       removed = Math.max(
         removed,
@@ -99,9 +120,13 @@ export class StreamCursor implements CopySource {
     }
     // An entry may have moved from the second list to this one during the search.
     if (this.#patterns.length > 0) removed = Math.max(removed, streams.forgottenThrough);
-    this.#isGap ||= removed > 0 && removed >= this.#offset;
+    this.#noteRemoved(0, removed);
+    this.#first = Infinity;
     for (const queue of this.#filledStreams()) {
-      if (queue?.list.findFrom(this.#from) === true) this.#merge.add(queue.name, queue.list.position);
+      if (queue?.list.findFrom(this.#from) === true) {
+        this.#merge.add(queue.name, queue.list.position);
+        this.#first = Math.min(this.#first, queue.list.position);
+      }
       yield 2;
     }
     this.isReady = true;
@@ -114,7 +139,12 @@ export class StreamCursor implements CopySource {
 
   /** One of its streams has removed messages. */
   handleShrunk(queue: string): void {
-    this.#isGap ||= this.#context.state.messages.streams.removedThrough(queue) >= this.#offset;
+    this.#noteRemoved(this.#merge.positionOf(queue), this.#context.state.messages.streams.removedThrough(queue));
+  }
+
+  /** True if it reads that stream. */
+  reads(queue: string): boolean {
+    return this.sources.some((source) => queueOf(source) === queue) || this.#matches(queue);
   }
 
   readonly #fromOf = (): number => this.#from;
@@ -130,9 +160,12 @@ export class StreamCursor implements CopySource {
     if (queue === 'again') return 1;
     if (queue === null || queue.paused) return 'wait';
     const { position, size, priority, deadLetter, expiresAtMs } = queue.list;
+    const isOld = position < state.applied - replayDistance;
+    if (isOld && this.allowance <= 0 && this.#pace?.request(this) === false) return 'wait';
+    if (isOld) this.allowance--;
     this.#from = position + 1;
     if (expiresAtMs !== 0 && expiresAtMs <= options.wallMs()) return 2;
-    this.#isCostDue = position < state.applied - replayDistance;
+    this.#isCostDue = isOld;
     const destination = queue.name;
     return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered: false, deliveryCount: 1 };
   }
@@ -140,17 +173,36 @@ export class StreamCursor implements CopySource {
   has({ destination, position, expiresAtMs }: CopiedMessage): boolean {
     if (expiresAtMs !== 0 && expiresAtMs <= this.#context.options.wallMs()) return false;
     if (this.#context.state.queues.get(destination)?.list.find(position) === true) return true;
-    this.#isGap = true;
+    this.#noteGap(position, position);
     return false;
   }
 
   pass(delivery: StoredDelivery, outcome: CopyOutcome): void {
-    this.#offset = delivery.position + 1;
-    const hasExpired = delivery.expiresAtMs !== 0 && delivery.expiresAtMs <= this.#context.options.wallMs();
-    if (outcome === 'unreadable' && !hasExpired) this.#isGap = true;
+    const { position, expiresAtMs } = delivery;
+    if (this.#hasHoleBefore(position)) this.#noteGap(position, position);
+    this.#offset = position + 1;
+    const hasExpired = expiresAtMs !== 0 && expiresAtMs <= this.#context.options.wallMs();
+    if (outcome === 'unreadable' && !hasExpired) this.#noteGap(position, position);
     if (outcome !== 'delivered') return;
-    delivery.isGap = this.#isGap;
-    this.#isGap = false;
+    delivery.isGap = this.#gapFrom <= position;
+    if (!delivery.isGap) return;
+    if (this.#gapThrough <= position) this.#gapThrough = -1;
+    this.#gapFrom = this.#gapThrough === -1 ? Infinity : this.#gapThrough;
+  }
+
+  #hasHoleBefore(position: number): boolean {
+    const { holes, lostThrough } = this.#context.state.messages.streams;
+    return (lostThrough > 0 && this.#offset <= lostThrough) || holes.hasBetween(this.#offset, position, this);
+  }
+
+  /** Messages were removed between these positions. `through` 0: none was. */
+  #noteRemoved(from: number, through: number): void {
+    if (through > 0 && through >= this.#offset) this.#noteGap(Math.min(from, through), through);
+  }
+
+  #noteGap(from: number, through: number): void {
+    this.#gapFrom = Math.min(this.#gapFrom, from);
+    this.#gapThrough = Math.max(this.#gapThrough, through);
   }
 
   #matches(queue: string): boolean {

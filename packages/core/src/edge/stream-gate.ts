@@ -102,6 +102,13 @@ export class StreamGate {
     const { state, options } = this.#parts;
     if (request.type === 'commit' || request.stream === undefined) return this.#findByPolicy(request);
     const { destination, stream } = request;
+    // RabbitMQ's clients repeat the declaration with each SEND.
+    if (
+      request.type === 'send' &&
+      stream.ageMs + stream.bytesMax === 0 &&
+      state.messages.streams.isDeclared(destination)
+    )
+      return null;
     const name = request.type === 'subscribe' ? request.options?.durableName : null;
     const durable = name ? durableQueueOf(destination, name) : null;
     const topic = durable === null ? '' : destination;

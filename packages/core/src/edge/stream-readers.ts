@@ -26,6 +26,7 @@ import type { LocalCopySubscription } from './local-copy-subscription.ts';
 import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { ProposalStream } from './proposal-stream.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
+import { ReplayPace } from './replay-pace.ts';
 import { StreamCursor } from './stream-cursor.ts';
 
 /** A cursor that follows the changes of its streams, and the subscription that it feeds. */
@@ -51,6 +52,7 @@ const deliveryCost = 20;
 export class StreamReaders implements StreamWatcher {
   /** Ends a session with an ERROR. */
   onBroken: (session: SessionId, message: string, effects: BrokerEffect[]) => void = () => {};
+  readonly pace: ReplayPace;
   readonly #ports: StreamReaderPorts;
   readonly #readers = new Map<LocalCopySubscription, Reader>();
   readonly #ofTopics = new DestinationIndex<Reader>();
@@ -65,6 +67,7 @@ export class StreamReaders implements StreamWatcher {
 
   constructor(ports: StreamReaderPorts) {
     this.#ports = ports;
+    this.pace = new ReplayPace(ports);
     ports.state.messages.streams.watcher = this;
   }
 
@@ -85,8 +88,9 @@ export class StreamReaders implements StreamWatcher {
   /** Adds a reader. Its request is answered when the node has caught up and has found the first offset. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): LocalCopySubscription {
     const { localCopies } = this.#ports;
-    const cursor = new StreamCursor(this.#ports, sources);
+    const cursor = new StreamCursor(this.#ports, sources, this.pace);
     const subscription = localCopies.add(session, null, request, cursor, () => {});
+    cursor.onAllowed = () => localCopies.wake(subscription);
     const reader = { cursor, subscription, request, isStarted: false };
     localCopies.whenSynced(() => {
       if (subscription.isGone) return;
@@ -115,6 +119,7 @@ export class StreamReaders implements StreamWatcher {
   }
 
   onGrown(queue: string): void {
+    this.pace.added++;
     if (this.#readers.size > 0) this.#note(this.#grown, queue);
   }
 

@@ -6,7 +6,7 @@ import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { StreamStore } from '../state/stream-store.ts';
 
 /** The first number of an item. These numbers are stored in snapshots. */
-const itemType = { head: 0, time: 1, removed: 2, ended: 3, adopted: 4, ordered: 5 } as const;
+const itemType = { head: 0, time: 1, removed: 2, ended: 3, adopted: 4, ordered: 5, hole: 6 } as const;
 
 /** Its type, the name of a stream or an empty text, and numbers. */
 export type StreamItem = readonly [type: number, queue: string, ...numbers: number[]];
@@ -17,7 +17,7 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
   const { end, forgottenThrough, lostThrough, isEndLost } = streams;
   const [positions, seconds] = streams.times.capture();
   const [removed, ended, adopted] = [[...streams.removed], [...streams.ended], [...streams.adopted]];
-  const ordered = [...streams.ordered];
+  const [ordered, holes] = [[...streams.ordered], [...streams.holes.all]];
   return (function* (): Generator<StreamItem, void> {
     yield [itemType.head, '', end, forgottenThrough, lostThrough, isEndLost ? 1 : 0];
     for (const [i, position] of positions.entries()) yield [itemType.time, '', position, seconds[i]!];
@@ -25,6 +25,7 @@ export function captureStreams(streams: StreamStore): Iterable<StreamItem> {
     for (const [queue, position] of ended) yield [itemType.ended, queue, position];
     for (const [queue, { through, timeMs }] of adopted) yield [itemType.adopted, queue, through, timeMs];
     for (const position of ordered) yield [itemType.ordered, '', position];
+    for (const { queue, position } of holes) yield [itemType.hole, queue, position];
   })();
 }
 
@@ -47,5 +48,6 @@ export function readStreamItem(input: ByteReader, names: DestinationNames, strea
   else if (type === itemType.ended) streams.ended.set(queue, position);
   else if (type === itemType.adopted) streams.adopted.set(queue, { through: position, timeMs: input.number() });
   else if (type === itemType.ordered) streams.ordered.add(position);
+  else if (type === itemType.hole) streams.holes.add(queue, position);
   else assert(false, `the snapshot has the unknown item ${type} about streams`);
 }

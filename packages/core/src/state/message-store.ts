@@ -195,7 +195,10 @@ export class MessageStore {
     queue.removeFound(reason);
     this.streams.count(queue, -1, -size);
     // Readers skip a message whose own time to live has ended.
-    if (reason !== 'expired') this.streams.noteRemoved(queue.name, position);
+    if (reason === 'expired') return;
+    const hasOlder = reason !== 'displaced' && queue.list.findFrom(0) && queue.list.position < position;
+    if (hasOlder) this.streams.noteHole(queue.name, position);
+    else this.streams.noteRemoved(queue.name, position);
   }
 
   /** Removes the message that the queue's list has just found, and its record unless another queue holds it. */

@@ -4,14 +4,14 @@ import type { Queue } from './queue.ts';
 export class QueueMerge {
   /** A binary heap, lowest position first. */
   readonly #heap: { readonly queue: string; position: number }[] = [];
-  readonly #members = new Set<string>();
+  readonly #members = new Map<string, { readonly position: number }>();
 
   /** Has no effect if the queue is there. `position` must not be above that of its next message. */
   add(queue: string, position: number): void {
     if (this.#members.has(queue)) return;
-    this.#members.add(queue);
     const heap = this.#heap;
     const added = { queue, position };
+    this.#members.set(queue, added);
     let at = heap.length;
     for (let parent = (at - 1) >> 1; at > 0 && heap[parent]!.position > position; parent = (at - 1) >> 1) {
       heap[at] = heap[parent]!;
@@ -20,8 +20,13 @@ export class QueueMerge {
     heap[at] = added;
   }
 
-  get queues(): ReadonlySet<string> {
-    return this.#members;
+  get queues(): Iterable<string> {
+    return this.#members.keys();
+  }
+
+  /** The queue had no message below this position when it was last searched; 0: it is not known. */
+  positionOf(queue: string): number {
+    return this.#members.get(queue)?.position ?? 0;
   }
 
   /**

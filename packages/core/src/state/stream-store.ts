@@ -2,6 +2,8 @@ import { isRetainedQueue } from '@lockstep/kernel';
 
 import { indexBytesOf, recordOverheadBytes } from './costs.ts';
 import type { Queue } from './queue.ts';
+import { anyStream, StreamHoles } from './stream-holes.ts';
+import type { StreamHole } from './stream-holes.ts';
 import { StreamTimes } from './stream-times.ts';
 
 /** Deleted streams whose removed position is kept by name. Part of the format: all replicas must agree. */
@@ -34,12 +36,13 @@ export class StreamStore {
   end = 0;
   /** The highest removed position of the deleted streams that are no longer in `ended`. */
   forgottenThrough = 0;
-  /** A repair or a recovery may have lost messages of any stream up to this position. */
+  /** The highest position of the losses for which `holes` has no room. */
   lostThrough = 0;
   /** The log has lost its end, and continues with the next mastership. */
   isEndLost = false;
   readonly times: StreamTimes = new StreamTimes();
-  /** The highest removed position of each stream that has removed a message. */
+  readonly holes: StreamHoles = new StreamHoles();
+  /** The highest removed position of each stream that has removed a message, apart from `holes`. */
   readonly removed: Map<string, number> = new Map();
   /** The same for deleted streams, oldest first. */
   readonly ended: Map<string, number> = new Map();
@@ -106,7 +109,21 @@ export class StreamStore {
     this.watcher?.onShrunk(queue);
   }
 
-  /** Returns the highest position at which the stream, or an earlier one of its name, may have removed a message. */
+  /** The stream has removed a message, and keeps an older one. */
+  noteHole(queue: string, position: number): void {
+    if (this.isEnabled) this.#keepRoughly(this.holes.add(queue, position));
+  }
+
+  #keepRoughly(hole: StreamHole | null): void {
+    if (hole === null) return;
+    if (hole.queue === anyStream) this.lostThrough = hole.position;
+    else this.noteRemoved(hole.queue, Math.max(hole.position, this.removedThrough(hole.queue)));
+  }
+
+  /**
+   * Returns the highest position at which the stream, or an earlier one of its name, may have removed a message, apart
+   * from `holes`.
+   */
   removedThrough(queue: string): number {
     return this.removed.get(queue) ?? this.ended.get(queue) ?? this.forgottenThrough;
   }
@@ -118,15 +135,18 @@ export class StreamStore {
     return Math.min(this.times.positionAt(second), this.end + 1);
   }
 
-  /** Any stream may have lost messages up to that position. */
+  /** Any stream may have lost messages between `end` and that position. */
   lose(position: number): void {
     if (!this.isEnabled) return;
-    this.lostThrough = this.end = position;
+    this.#keepRoughly(this.holes.addLoss(position, this.end));
+    this.end = position;
     this.isEndLost = false;
   }
 
   /** The stream is deleted, or has become an ordinary queue. */
   forget(queue: string): void {
+    const lastHole = this.holes.take(queue);
+    if (lastHole > 0) this.#keepRoughly({ queue, position: lastHole });
     const through = this.removed.get(queue);
     this.adopted.delete(queue);
     if (through === undefined) return;

@@ -143,7 +143,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['receipt-id', '`receipt` of the frame.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
-      ['gap', '`true` if the stream has removed messages from that offset on.'],
+      ['gap', '`true` if the stream has removed messages between that offset and the first message.'],
       [
         'throttled',
         'Destination and reason, if the producer is blocked: see [flow control](../clients/flow-control.md).',

@@ -1,0 +1,79 @@
+import t from 'tap';
+
+import { lostCommand } from '../src/index.ts';
+import { got, offsets, read, restart, sendAll, startOf, topics, write } from './support/stream-readers.ts';
+import { Bench, send, settle, tags } from './support/test-bench.ts';
+
+/** Removes the messages with these indexes. */
+function purge(bench: Bench, queue: string, isRemoved: (index: number) => boolean): void {
+  const admin = bench.broker.master!.queueAdmin!;
+  const positions = admin.browse(queue, 0, Infinity).flatMap(({ position }, i) => (isRemoved(i) ? [position] : []));
+  admin.drop(queue, positions, false);
+  bench.rest();
+}
+
+t.test('the first message behind each loss has the gap, for every reader that crosses it', async (t) => {
+  const bench = new Bench();
+  bench.do(write('1'), write('2'));
+  bench.do(read('/queue/s', 'next'));
+  bench.log.propose([lostCommand, lostCommand]);
+  t.equal(got(bench.do(write('3'), write('4'))), '!3 4');
+  bench.broker.replica.loseEnd();
+  restart(bench);
+  bench.do(write('5'), write('6'));
+  const all = bench.do(read('/queue/s', 'first'));
+  t.same([got(all), startOf(all).isGap], ['1 2 !3 4 !5 6', false]);
+  const resumed = offsets(all).map((offset) => bench.do(read('/queue/s', { offset: offset + 1 })));
+  t.same(resumed.map(got), ['2 !3 4 !5 6', '!3 4 !5 6', '4 !5 6', '!5 6', '6', '']);
+  t.same(
+    resumed.map((effects) => startOf(effects).isGap),
+    [false, true, false, true, false, false],
+  );
+  t.equal(got(bench.do(read('/queue/s', 'last'))), '6');
+});
+
+t.test('the RECEIPT reports a lost end that no message follows', async (t) => {
+  const bench = new Bench();
+  bench.do(write('1'));
+  const offset = bench.broker.replica.applied + 1;
+  bench.broker.replica.loseEnd();
+  restart(bench);
+  t.equal(startOf(bench.do(read('/queue/s', { offset }))).isGap, true);
+  t.equal(startOf(bench.do(read('/queue/s', 'next'))).isGap, false);
+});
+
+t.test('messages that are removed between others are a gap at their place, and only in their stream', async (t) => {
+  const bench = new Bench(topics({ retained: 9 }));
+  for (const body of ['a1', 'b2', 'a3', 'b4', 'a5', 'a6']) bench.do(send('p', `/topic/x.${body[0]}`, body));
+  const waiting = bench.do(read('/topic/x.a', 'first', 1, 'c'));
+  purge(bench, '/retained/x.a', (i) => i === 2);
+  const second = bench.do(settle('c', 1, 'ack', tags(waiting)));
+  t.equal(got([...second, ...bench.do(settle('c', 1, 'ack', tags(second)))]), 'a3 !a6');
+  restart(bench);
+  t.equal(got(bench.do(read('/topic/x.*', 'first'))), 'a1 b2 a3 b4 !a6');
+  t.equal(got(bench.do(read('/topic/x.a', { offset: 1 }))), 'a1 a3 !a6');
+  t.equal(got(bench.do(read('/topic/x.b', { offset: 1 }))), 'b2 b4');
+  purge(bench, '/retained/x.a', (i) => i === 2);
+  purge(bench, '/retained/x.a', () => true);
+  bench.pass(3000);
+  t.match(got(bench.do(read('/topic/x.a', { offset: offsets(second)[0]! + 1 }), send('p', '/topic/x.a', 'a7'))), '!a7');
+});
+
+t.test('if a topic of a pattern is trimmed, the gap comes before and behind what the reader may miss', async (t) => {
+  const bench = new Bench(topics({ retained: 3 }));
+  for (const body of ['a1', 'b2', 'a3', 'b4', 'a5', 'a6', 'a7']) bench.do(send('p', `/topic/x.${body[0]}`, body));
+  t.equal(got(bench.do(read('/topic/x.*', { offset: 1 }))), '!b2 !b4 a5 a6 a7');
+});
+
+t.test('no hole is forgotten if there are too many to keep their places', async (t) => {
+  const bench = new Bench({ checksInvariants: false });
+  bench.do(write('first'), ...sendAll('/queue/s', 'x '.repeat(2400).trim()));
+  purge(bench, '/queue/s', (i) => i % 2 === 1);
+  restart(bench);
+  t.equal(bench.broker.replica.state.messages.streams.holes.all.length, 1000);
+  const effects = bench.do(read('/queue/s', 'first', 5000));
+  for (let turn = 0; turn < 5; turn++) effects.push(...bench.do());
+  const bodies = got(effects).split(' ');
+  t.same(bodies.slice(0, 2), ['first', '!x']);
+  t.same(new Set(bodies.slice(200)), new Set(['!x']));
+});
