@@ -61,8 +61,18 @@ export interface StreamResult {
   readonly bytesEach: number;
   /** Of another queue, before and during the replay. */
   readonly receiptP99Ms: readonly [quiet: number, replay: number];
-  /** CPU time of the master for a message, without readers and with 100 at the slaves; null: there is one node. */
-  readonly masterMicros: readonly [alone: number, followed: number] | null;
+  /** The rate of the replay beside that queue. */
+  readonly besidePerSecond: number;
+  /** Without readers and with 100 at the slaves; null: there is one node. */
+  readonly masterWork: readonly [alone: MasterWork, followed: MasterWork] | null;
+}
+
+/** For each message. Busy cores make the same work take longer, so only the counts tell whether there is more of it. */
+export interface MasterWork {
+  readonly micros: number;
+  /** Calls of `read` and `write` and their variants, and the bytes that they have moved. */
+  readonly calls: number;
+  readonly bytes: number;
 }
 
 /** The speed of the disk alone, measured between runs with large bodies. */

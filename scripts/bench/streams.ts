@@ -1,163 +1,153 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { Socket } from 'node:net';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 
-import { cpuOfNodes, memory } from './processes.ts';
+import { cpuSecondsOf } from '../shared/cpu-time.ts';
+import { FrameCounter, streamHeaders, window } from './frame-counter.ts';
+import { memory } from './processes.ts';
 import type { MeasuredNode } from './processes.ts';
-import type { StreamResult } from './results.ts';
+import type { ReplayPlan } from './replay-worker.ts';
+import type { MasterWork, StreamResult } from './results.ts';
 import type { System } from './systems/system.ts';
 
-const stream = 'x-queue-type:stream\ndurable:true\nauto-delete:false\n';
 const body = 'x'.repeat(256);
-/** Open receipts of a producer, and unacknowledged messages of a reader. */
-const window = 1000;
 const followers = 100;
 /** The messages a second while readers follow, and of the queue beside a replay. */
 const steadyRate = 500;
+/** Times without and with a replay take turns, so that what else the machine does hits them alike. */
+const rounds = 3;
 
-/** A connection that only counts frames, so that one process can be the load. */
-class Counter {
-  readonly #socket: Socket;
-  /** Frames after CONNECTED. No body has a NUL. */
-  frames = -1;
-  onFrames: (chunk: Buffer) => void = () => {};
-  #failure: Error | null = null;
-  #wake: () => void = () => {};
-
-  private constructor(port: number) {
-    this.#socket = connect({ port, host: '127.0.0.1', noDelay: true });
-    this.#socket.on('data', (chunk: Buffer) => {
-      for (let at = chunk.indexOf(0); at !== -1; at = chunk.indexOf(0, at + 1)) this.frames++;
-      if (chunk.length < 2000 && chunk.includes('ERROR\n')) this.#failure = new Error(chunk.toString());
-      this.onFrames(chunk);
-      this.#wake();
-    });
-    this.#socket.on('error', () => {});
-    this.#socket.on('close', () => {
-      this.#failure ??= new Error('the broker has closed the connection');
-      this.#wake();
-    });
-  }
-
-  static async open({ dialect }: System, { stompPort }: MeasuredNode): Promise<Counter> {
-    const counter = new Counter(stompPort);
-    await once(counter.#socket, 'connect');
-    counter.say(`CONNECT\naccept-version:1.2\n${dialect.connect}\n\0`);
-    await counter.reach(0);
-    return counter;
-  }
-
-  say(frames: string): void {
-    this.#socket.write(frames);
-  }
-
-  async reach(frames: number): Promise<void> {
-    while (this.frames < frames && this.#failure === null) await new Promise<void>((resolve) => (this.#wake = resolve));
-    if (this.#failure !== null) throw this.#failure;
-  }
-
-  close(): void {
-    this.#socket.destroy();
-  }
-}
+type Open = (node: MeasuredNode) => Promise<FrameCounter>;
 
 function sendFrame(destination: string, headers: string): string {
   return `SEND\ndestination:${destination}\n${headers}persistent:true\nreceipt:r\n\n${body}\0`;
 }
 
 /** Writes until there are that many messages, or the time is over. Returns their number and the rate. */
-async function write(producer: Counter, frame: string, count: number, seconds: number): Promise<[number, number]> {
+async function write(producer: FrameCounter, frame: string, count: number, seconds: number): Promise<[number, number]> {
   const [before, startMs, batch] = [producer.frames, performance.now(), frame.repeat(100)];
   let sent = 0;
   for (; sent < count && performance.now() - startMs < seconds * 1000; sent += 100) {
-    await producer.reach(before + sent + 100 - window);
+    await producer.reach(before + sent + 100 - window, 'the receipts of a stream');
     producer.say(batch);
   }
-  await producer.reach(before + sent);
+  await producer.reach(before + sent, 'the receipts of a stream');
   return [sent, (sent * 1000) / (performance.now() - startMs)];
 }
 
-async function read(system: System, node: MeasuredNode, destination: string, start: string): Promise<Counter> {
-  const reader = await Counter.open(system, node);
-  let acknowledged = 0;
-  reader.onFrames = (chunk) => {
-    const at =
-      reader.frames - acknowledged < window / 4 ? -1 : chunk.lastIndexOf('\nack:', Math.max(0, chunk.lastIndexOf(0)));
-    const end = at === -1 ? -1 : chunk.indexOf('\n', at + 1);
-    if (end === -1 || end > chunk.lastIndexOf(0)) return;
-    reader.say(`ACK\nid:${chunk.toString('latin1', at + 5, end)}\n\n\0`);
-    acknowledged = reader.frames;
-  };
-  const terms = `ack:client\nprefetch-count:${window}\nx-stream-offset:${start}\nreceipt:r`;
-  reader.say(`SUBSCRIBE\nid:0\ndestination:${destination}\n${stream}${terms}\n\n\0`);
-  await reader.reach(1);
-  return reader;
-}
-
-/** Sends one message at a time at the steady rate, and returns the 99th percentile of the receipts, milliseconds. */
-async function sendSteadily(producer: Counter, frame: string, isOver: (sent: number) => boolean): Promise<number> {
-  const [times, startMs] = [[] as number[], performance.now()];
+/** Sends one message at a time, at most at the steady rate. Returns the times of the receipts, milliseconds. */
+async function sendSteadily(producer: FrameCounter, frame: string, until: Promise<unknown>): Promise<number[]> {
+  const times: number[] = [];
+  const over = new AbortController();
+  until.finally(() => over.abort()).catch(() => {});
   do {
     const sentMs = performance.now();
     producer.say(frame);
-    await producer.reach(producer.frames + 1);
+    await producer.reach(producer.frames + 1, 'a single receipt');
     times.push(performance.now() - sentMs);
-    const waitMs = startMs + (times.length * 1000) / steadyRate - performance.now();
-    if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
-  } while (!isOver(times.length));
-  return times.sort((one, other) => one - other)[Math.floor(times.length * 0.99)]!;
+    const waitMs = 1000 / steadyRate - times.at(-1)!;
+    if (waitMs > 0) await pause(waitMs);
+  } while (!over.signal.aborted);
+  return times;
 }
 
-/** Returns the CPU time of the master for a message, in microseconds, without readers and with readers at the slaves. */
-async function measureFollowers(system: System, master: MeasuredNode, count: number): Promise<[number, number]> {
-  const [destination, slaves] = ['/queue/bench-followed', system.nodes.filter((node) => node !== master)];
-  const producer = await Counter.open(system, master);
-  const cost = async (): Promise<number> => {
-    const at = system.nodes.indexOf(master);
-    const before = (await cpuOfNodes(system))[at]!;
-    await sendSteadily(producer, sendFrame(destination, stream), (sent) => sent >= count);
-    return (((await cpuOfNodes(system))[at]! - before) * 1e6) / count;
+function p99(times: readonly number[]): number {
+  return times.toSorted((one, other) => one - other)[Math.floor(times.length * 0.99)]!;
+}
+
+/** Resolves when the replay has begun. */
+async function startReplay(plan: ReplayPlan): Promise<{ readonly rate: Promise<number> }> {
+  const worker = new Worker(new URL('./replay-worker.js', import.meta.url), { workerData: plan });
+  const posted: number[] = [];
+  worker.on('message', (value: number) => posted.push(value));
+  const rate = once(worker, 'exit').then(() => posted[1]!);
+  await Promise.race([once(worker, 'message'), rate]);
+  return { rate };
+}
+
+async function workOf({ process: child }: MeasuredNode): Promise<MasterWork> {
+  const text = await readFile(`/proc/${child?.pid}/io`, 'latin1');
+  const of = (field: string): number => Number(new RegExp(`${field}: (\\d+)`).exec(text)?.[1]);
+  const micros = (await cpuSecondsOf(child?.pid)) * 1e6;
+  return { micros, calls: of('syscr') + of('syscw'), bytes: of('rchar') + of('wchar') };
+}
+
+/** Returns the master's work for a message, without readers and with readers at the slaves. */
+async function measureFollowers(
+  { nodes }: System,
+  master: MeasuredNode,
+  open: Open,
+  seconds: number,
+): Promise<[MasterWork, MasterWork]> {
+  const [destination, slaves] = ['/queue/bench-followed', nodes.filter((node) => node !== master)];
+  const producer = await open(master);
+  const measure = async (): Promise<MasterWork> => {
+    const before = await workOf(master);
+    const { length } = await sendSteadily(producer, sendFrame(destination, streamHeaders), pause(seconds * 1000));
+    const after = await workOf(master);
+    const each = (key: keyof MasterWork): number => (after[key] - before[key]) / length;
+    return { micros: each('micros'), calls: each('calls'), bytes: each('bytes') };
   };
-  await cost();
-  const alone = await cost();
-  const readers: Counter[] = [];
-  for (let i = 0; i < followers; i++) readers.push(await read(system, slaves[i % slaves.length]!, destination, 'next'));
-  const followed = await cost();
-  for (const reader of readers) await reader.reach(count + 1);
-  for (const one of [producer, ...readers]) one.close();
+  await measure();
+  const alone = await measure();
+  const readers: FrameCounter[] = [];
+  for (let i = 0; i < followers; i++) readers.push(await open(slaves[i % slaves.length]!));
+  for (const reader of readers) await reader.read(destination, 'next');
+  const earlier = producer.frames;
+  const followed = await measure();
+  for (const reader of readers) await reader.reach(1 + producer.frames - earlier, 'the messages of a follower');
   return [alone, followed];
 }
 
-/** Fills a stream with up to `messages`, for at most ten times `seconds`, and replays it. */
-export async function measureStreams(system: System, messages: number, seconds: number): Promise<StreamResult> {
+/** Times the receipts of another queue without a replay and beside one. */
+async function measureBeside(
+  producer: FrameCounter,
+  frame: string,
+  plan: ReplayPlan,
+): Promise<Pick<StreamResult, 'receiptP99Ms' | 'besidePerSecond'>> {
+  const [quiet, beside]: [number[][], number[][]] = [[], []];
+  let besidePerSecond = 0;
+  await sendSteadily(producer, frame, pause(1000));
+  for (let round = 0; round < rounds; round++) {
+    quiet.push(await sendSteadily(producer, frame, pause(plan.seconds * 1000)));
+    const { rate } = await startReplay(plan);
+    beside.push(await sendSteadily(producer, frame, rate));
+    besidePerSecond += (await rate) / rounds;
+  }
+  return { receiptP99Ms: [p99(quiet.flat()), p99(beside.flat())], besidePerSecond };
+}
+
+async function measureWith(system: System, open: Open, messages: number, seconds: number): Promise<StreamResult> {
   const master = (await system.master?.()) ?? system.nodes[0]!;
   const { name, nodes, dialect } = system;
   const destination = '/queue/bench-stream';
-  const producer = await Counter.open(system, master);
+  const frame = sendFrame(destination, streamHeaders);
+  const producer = await open(master);
   const largest = async (): Promise<number> => Math.max(...(await memory(system)).now);
   // The first part fills the caches, which do not grow with the stream.
-  const [early] = await write(producer, sendFrame(destination, stream), messages / 5, seconds * 2);
+  const [early] = await write(producer, frame, messages / 5, seconds * 2);
   const beforeMB = await largest();
-  const [late, writePerSecond] = await write(producer, sendFrame(destination, stream), messages - early, seconds * 8);
+  const [late, writePerSecond] = await write(producer, frame, messages - early, seconds * 8);
   const bytesEach = (((await largest()) - beforeMB) * 1e6) / late;
-  const kept = early + late;
+  const plan = { port: master.stompPort, login: dialect.connect, destination, messages: early + late, seconds };
+  const readPerSecond = await (await startReplay({ ...plan, seconds: seconds * 3 })).rate;
+  const beside = await measureBeside(producer, sendFrame('/queue/bench-beside', dialect.queue), plan);
+  const masterWork = nodes.length > 1 ? await measureFollowers(system, master, open, seconds / 2) : null;
+  const figures = { messages: plan.messages, writePerSecond, readPerSecond, bytesEach, masterWork };
+  return { kind: 'stream', system: name, nodes: nodes.length, ...figures, ...beside };
+}
 
-  const beside = sendFrame('/queue/bench-beside', dialect.queue);
-  await sendSteadily(producer, beside, (sent) => sent >= steadyRate);
-  const quietMs = await sendSteadily(producer, beside, (sent) => sent >= steadyRate * seconds);
-  const startMs = performance.now();
-  const reader = await read(system, master, destination, 'first');
-  const isOver = (): boolean => reader.frames > kept || performance.now() - startMs > seconds * 10_000;
-  const replayMs = await sendSteadily(producer, beside, isOver);
-  const readPerSecond = ((reader.frames - 1) * 1000) / (performance.now() - startMs);
-  for (const one of [producer, reader]) one.close();
-  const masterMicros = nodes.length > 1 ? await measureFollowers(system, master, steadyRate * seconds) : null;
-  const figures = {
-    writePerSecond,
-    readPerSecond,
-    bytesEach,
-    receiptP99Ms: [quietMs, replayMs] as const,
-    masterMicros,
+/** Fills a stream with up to `messages`, for at most ten times `seconds`, and reads it for about as long. */
+export async function measureStreams(system: System, messages: number, seconds: number): Promise<StreamResult> {
+  const opened: FrameCounter[] = [];
+  const open: Open = async ({ stompPort: port }) => {
+    opened.push(await FrameCounter.open({ port, login: system.dialect.connect }));
+    return opened.at(-1)!;
   };
-  return { kind: 'stream', system: name, nodes: nodes.length, messages: kept, ...figures };
+  try {
+    return await measureWith(system, open, messages, seconds);
+  } finally {
+    for (const counter of opened) counter.close();
+  }
 }

@@ -46,7 +46,10 @@ const streamColumns = new Table(
     ['replayed msg/s', 0],
     ['bytes each', 0],
     ['other queue p99 ms, quiet / replay', 0],
-    ['master CPU µs/msg, 0 / 100 readers', 0],
+    ['replayed beside it', 0],
+    ['master µs/msg, 0 / 100 readers', 0],
+    ['its reads and writes', 0],
+    ['their bytes', 0],
   ],
   2,
 );
@@ -115,7 +118,7 @@ function backlogCells(result: BacklogResult): readonly string[] {
 }
 
 function streamCells(result: Extract<Result, { kind: 'stream' }>): readonly string[] {
-  const { system, messages, writePerSecond, readPerSecond, bytesEach, receiptP99Ms, masterMicros } = result;
+  const { system, messages, writePerSecond, readPerSecond, bytesEach, receiptP99Ms, masterWork } = result;
   const whole = [messages, writePerSecond, readPerSecond, bytesEach].map((each) =>
     Math.round(each).toLocaleString('en'),
   );
@@ -123,7 +126,10 @@ function streamCells(result: Extract<Result, { kind: 'stream' }>): readonly stri
     system,
     ...whole,
     receiptP99Ms.map((ms) => ms.toFixed(2)).join(' / '),
-    masterMicros?.map(Math.round).join(' / ') ?? '',
+    Math.round(result.besidePerSecond).toLocaleString('en'),
+    masterWork?.map(({ micros }) => micros.toFixed(0)).join(' / ') ?? '',
+    masterWork?.map(({ calls }) => calls.toFixed(1)).join(' / ') ?? '',
+    masterWork?.map(({ bytes }) => bytes.toFixed(0)).join(' / ') ?? '',
   ];
 }
 
