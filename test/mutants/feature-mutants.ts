@@ -20,7 +20,7 @@ function broken(
 /** Bugs in features for clients. This module must not load the edited code. */
 export const featureMutants: readonly (Mutant & { readonly edits: readonly SourceEdit[] })[] = [
   broken('a reader that resumes is not told of removed messages', 'streams', [
-    { file: 'core/build/src/edge/stream-cursor.js', from: 'removed > 0 && removed >= this.#offset', to: 'false' },
+    { file: 'core/build/src/edge/stream-cursor.js', from: 'through > 0 && through >= this.#offset', to: 'false' },
   ]),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
