@@ -58,8 +58,11 @@ export class RetroactiveSubscribers implements Feature {
 
   get errors(): readonly string[] {
     const received = this.#subscribers.map((one) => one.received.join(' '));
-    const sorted = this.#subscribers.map((one) => one.received.toSorted((a, b) => a - b).join(' '));
-    const differ = new Set([...received, ...sorted]).size > 1;
+    // A node that was cut off may still store a SEND that got no receipt. Who has subscribed before gets one more.
+    const all = [...new Set(this.#subscribers.flatMap((one) => one.received))].toSorted((a, b) => a - b);
+    const differ = this.#subscribers.some(
+      (one, at) => received[at] !== all.slice(all.length - one.received.length).join(' '),
+    );
     return [
       ...this.#producer.errors,
       ...(differ ? [`late subscribers got different messages: ${received.join(', or ')}`] : []),
