@@ -55,7 +55,7 @@ t.test('the end of a turn includes the promises that it resolves, and nothing la
   const clock = new NodeClock();
   const events: string[] = [];
   await new Promise<void>((resolve) => {
-    clock.atTurnEnd(async () => {
+    const write = async (): Promise<void> => {
       setImmediate(() => {
         events.push('next turn');
         clock.atTurnEnd(() => resolve(void events.push('its end')));
@@ -63,7 +63,8 @@ t.test('the end of a turn includes the promises that it resolves, and nothing la
       });
       for (let i = 0; i < 20; i++) await Promise.resolve();
       clock.atTurnEnd(() => events.push('answer'));
-    });
+    };
+    clock.atTurnEnd(() => void write());
   });
   t.same(events, ['answer', 'next turn', 'its promise', 'its end']);
 });
