@@ -12,6 +12,8 @@ const run = promisify(execFile);
 
 /** Each load is counted this often. The lower quartile leaves out the counts in which V8 collects the whole heap. */
 const counts = 5;
+/** A load makes V8 discard code that it has optimised for the loads before, so these must warm up again. */
+const warmUpPasses = 3;
 
 const nodeOptions = [
   // Compiles and collects at the same points in each run.
@@ -52,7 +54,8 @@ export async function countInstructions(build?: string): Promise<readonly number
 async function countLoads(node: ProcessNode): Promise<readonly number[]> {
   const opened = [];
   for (const load of loads) opened.push({ load, runRounds: await openLoad(node.stompPort, load) });
-  for (const { load, runRounds } of opened) await runRounds(load.warmUpRounds);
+  for (let pass = 0; pass < warmUpPasses; pass++)
+    for (const { load, runRounds } of opened) await runRounds(load.warmUpRounds);
   // See steady-node.ts.
   node.process!.stdin!.write('\n');
   await tellValgrind(node, 'instrumentation', 'on');

@@ -16,7 +16,7 @@ export interface Load {
   readonly bodyBytes: number;
   /** The SENDs of one round, which leave in one write. */
   readonly messages: number;
-  /** Rounds until V8 has optimised the code of this load. */
+  /** Rounds of one pass of the warm-up. */
   readonly warmUpRounds: number;
   /** Rounds of one count. */
   readonly rounds: number;
