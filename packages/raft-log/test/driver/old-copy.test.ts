@@ -65,9 +65,11 @@ for (const absence of absences) {
         const { cluster, keeper, others, firstLost } = await loseEntries(absence, elections, later);
         const journal = (): unknown => {
           const { device } = cluster.world.host(keeper);
+          // A start removes the zeros after the last write.
           return device.files
             .filter(({ path }) => /journal|snapshot/.test(path))
-            .map(({ path }) => crc32(device.contentOf(path)));
+            .map(({ path }) => device.contentOf(path))
+            .map((bytes) => crc32(bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1)));
         };
         await cluster.pass(200);
         t.equal(cluster.member(others[0]!).log!.raft!.termAt(firstLost) === null, later > 0);

@@ -1,5 +1,5 @@
 import type { Buffer } from 'node:buffer';
-import { assert } from '@lockstep/kernel';
+import { assert, isOutOfSpace } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import type { Entry } from '../../node/index.ts';
 import type { LivePositions } from '../live-set.ts';
@@ -21,6 +21,12 @@ import type { SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
 
+/** For longer writes, zeros ahead cost about as much time as they save, and double the bytes that the disk takes. */
+const smallWriteBytesMax = 16 * 1024;
+/** So many small writes in a row indicate that more will follow. */
+const smallWritesMin = 16;
+const zerosAhead = new Uint8Array(256 * 1024);
+
 /**
  * The segment files; writes go to the last one. Calls that change the journal must not overlap; `read` may be called at
  * any time. After a rejection the journal must not be used again.
@@ -34,6 +40,11 @@ export class Journal {
   /** Called with the number of each new segment, before anything is written to it. */
   onNewSegment: (sequence: number) => Promise<void> = () => Promise.resolve();
   #closed = false;
+  /** The small, synced writes since the last other one, and their total length. */
+  #smallWrites = 0;
+  #smallWriteBytes = 0;
+  /** The file of the active segment may contain zeros from its end up to this offset. */
+  #zerosEnd = 0;
 
   constructor(disk: Disk, segmentBytes: number, index: LogIndex) {
     this.#disk = disk;
@@ -61,8 +72,33 @@ export class Journal {
         if (segment.end + paddedWriteBytes(withNext) > this.#segmentBytes) break;
         byteCount = withNext;
       }
+      const zeroBytes = isSynced ? this.#planZeros(segment, paddedWriteBytes(byteCount)) : 0;
+      if (zeroBytes > 0) await this.#writeZeros(segment, zeroBytes);
       await this.#writeInto(segment, entries, from, to, byteCount, isSynced);
       from = to;
+    }
+  }
+
+  /**
+   * Counts the next write, and returns how many zeros should be written at its place first. A sync is faster if the
+   * file's length and blocks stay the same (ADR 0002). The zeros are never more than the small writes so far, so that
+   * little is wasted when large ones follow.
+   */
+  #planZeros({ end }: Segment, writeBytes: number): number {
+    const isSmall = writeBytes <= smallWriteBytesMax;
+    this.#smallWrites = isSmall ? this.#smallWrites + 1 : 0;
+    this.#smallWriteBytes = isSmall ? this.#smallWriteBytes + writeBytes : 0;
+    if (this.#smallWrites < smallWritesMin || end + writeBytes <= this.#zerosEnd) return 0;
+    return Math.min(this.#smallWriteBytes, zerosAhead.length, this.#segmentBytes - end);
+  }
+
+  async #writeZeros({ file, end }: Segment, byteCount: number): Promise<void> {
+    this.#zerosEnd = end + byteCount;
+    try {
+      await file.write([zerosAhead.subarray(0, byteCount)], end);
+    } catch (error) {
+      // The records may fit all the same.
+      if (!isOutOfSpace(error)) throw error;
     }
   }
 
@@ -98,9 +134,20 @@ export class Journal {
     segment.syncedTo = end;
   }
 
+  /** Like `sync`, and the active segment's file then ends with its last write. */
+  async trimAndSync(): Promise<void> {
+    const { file, end } = this.index.active;
+    const hasZeros = this.#zerosEnd > end;
+    this.#zerosEnd = 0;
+    await this.sync();
+    if (!hasZeros) return;
+    await file.truncate(end);
+    await file.sync();
+  }
+
   async #beginSegment(previousIndex: number): Promise<Segment> {
     // Recovery relies on every segment but the last being on disk.
-    await this.sync();
+    await this.trimAndSync();
     const previousTerm = this.index.termAt(previousIndex) ?? 0;
     const { sequence, end } = this.index.active;
     const header = { sequence: sequence + 1, reset: false, previousIndex, previousTerm, previousBytes: end };
@@ -112,6 +159,7 @@ export class Journal {
 
   /** Empties the journal, which continues after this entry. A crash leaves the old journal or the new one. */
   async resetAt(previousIndex: number, previousTerm: number): Promise<void> {
+    assert(this.#zerosEnd === 0, 'the journal is trimmed before a reset');
     const header = {
       sequence: this.index.active.sequence + 1,
       reset: true,
@@ -203,7 +251,7 @@ export class Journal {
   async close(): Promise<void> {
     this.#closed = true;
     const segment = this.index.active;
-    await this.sync();
+    await this.trimAndSync();
     if (segment.end > segmentHeaderBytes) {
       await this.#writeInto(segment, [], 0, 0, 0);
       await this.sync();

@@ -132,16 +132,14 @@ function findVoidReason(index: LogIndex, snapshot: LogBase): string | null {
 }
 
 /**
- * Truncates a torn write at the end of the journal, then makes the rest durable, because recovery is about to report it
- * as being on disk. A killed process may have left it only in the page cache. If a sync had failed before, the system
+ * Truncates a torn write or zeros at the end of the journal, then makes the rest durable, because recovery is about to
+ * report it as being on disk. A killed process may have left it only in the page cache. If a sync had failed before, the system
  * marks the lost pages as clean, and another sync would not write them. So everything that is not known to have been
  * synced is written again.
  */
-async function makeTailDurable(log: Logger, { path, file, size, end, unsynced }: JournalTail): Promise<void> {
-  if (size > end) {
-    log.warn('truncating a write that a crash interrupted', { path, offset: end, bytes: size - end });
-    await file.truncate(end);
-  }
+async function makeTailDurable(log: Logger, { path, file, size, end, isTorn, unsynced }: JournalTail): Promise<void> {
+  if (isTorn) log.warn('truncating a write that a crash interrupted', { path, offset: end, bytes: size - end });
+  if (size > end) await file.truncate(end);
   if (unsynced.length > 0) await file.write([unsynced], end - unsynced.length);
   await file.sync();
 }

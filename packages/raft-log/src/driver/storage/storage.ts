@@ -346,6 +346,8 @@ export class Storage {
       await segmentMove;
       if (hardState !== null) await this.#hardState.write(hardState);
       await this.#keepRecords(kept);
+      // In a journal that ends before the snapshot, recovery takes any bytes after the last write for lost entries.
+      await this.#journal.trimAndSync();
       // Once this rename is durable the snapshot is valid: recovery voids a journal that does not match it.
       await this.snapshots.adopt(receiver.toReadySnapshot());
       await this.#journal.resetAt(index, term);

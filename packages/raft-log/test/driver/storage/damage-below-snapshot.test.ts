@@ -102,6 +102,8 @@ t.test('a flipped bit in the log costs the vote only if it is above the snapshot
       const below = index <= snapshotAt;
       const whole = recovered.lastIndex === 30 && recovered.hardState.standing === 'voter';
       const less = recovered.lastIndex < 30 && recovered.hardState.standing === 'abstaining';
+      // The zeros after the last write hold no entry.
+      if (index > 30 && recovered.lastIndex === 30) continue;
       if (below ? whole : less) {
         counts[below ? 'kept' : 'lost']++;
         continue;

@@ -20,7 +20,8 @@ export async function damageAndOpen(seed: number): Promise<Complaint | null> {
   const options = { segmentBytes: random.pick([600, 3000, 100_000]), retainBytes: 1_000_000 };
   const storage = await open(disk, { ...options, cacheBytes: 0 });
   const texts: string[] = [];
-  for (let left = 1 + random.below(12); left > 0; left--) {
+  // After many writes, zeros follow the last one.
+  for (let left = 1 + random.below(random.pick([12, 40])); left > 0; left--) {
     const added = Array.from({ length: random.pick([1, 1, 3]) }, (_, i) =>
       entry(texts.length + 1 + i, 1, new Uint8Array(random.pick([1, 40, 600])).fill(97 + random.below(26))),
     );

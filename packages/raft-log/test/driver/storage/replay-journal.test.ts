@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+
 import type { DiskFile } from '@lockstep/kernel';
 import type { SimDisk } from '@lockstep/testkit';
 import { contents, entries, entry, newDisk, open, textOf, written } from './harness.ts';
@@ -50,8 +52,9 @@ t.test('a start reads a journal once when a crash has torn its last write', asyn
   const storage = await open(disk, { segmentBytes: 1000 });
   for (let index = 1; index <= 40; index += 2) await written(storage, { entries: entries(index, index + 1, 1) });
   const clone = disk.crashClone(1);
-  const file = await clone.open(`journal/${(await clone.list('journal')).toSorted().at(-1)}`, 'update');
-  await file.truncate((await file.size()) - 40);
+  const path = `journal/${(await clone.list('journal')).toSorted().at(-1)}`;
+  const file = await clone.open(path, 'update');
+  await file.truncate(Buffer.from(clone.device.contentOf(path)).lastIndexOf('payload of 40'));
   await file.close();
   const size = journalBytes(clone);
   const bytesRead = countReads(clone);
