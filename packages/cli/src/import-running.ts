@@ -1,15 +1,16 @@
 import { defaultHost, plainName } from '@lockstep/kernel';
 import { randomUUID } from 'node:crypto';
 
+import type { ChangeResult, SettingsDocument } from '@lockstep/config';
 import { ExportRewriter } from '@lockstep/node';
 import { jsonText, printText } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags, AdminUrl } from './admin-client.ts';
-import { printChange, requestChange } from './admin/settings.ts';
+import { printChange, readSettings, requestChange } from './admin/settings.ts';
 import { checkExport, readExportedSettings } from './offline/check-export.ts';
 import type { CheckExportFlags } from './offline/check-export.ts';
-import { eachExportLine, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
+import { eachExportLine, needsPolicy, readItemFilter, readTargetQueue } from './offline/export-lines.ts';
 import type { ExportedItem } from './offline/export-lines.ts';
 import { ProgressBar } from './offline/progress-bar.ts';
 import { formatCount } from './offline/texts.ts';
@@ -45,7 +46,9 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
   const isWhole = queue === null && flags.only === undefined && flags.host === undefined && damages.length === 0;
   const rewritten = isWhole ? null : new ExportRewriter(queue);
   let text = rewritten?.begin((flags.host ?? defaultHost) !== defaultHost) ?? '';
+  let streamItems = 0;
   const take = (line: string, one: ExportedItem): Promise<unknown> | null => {
+    if (queue === null && needsPolicy(one) && isWanted(one)) streamItems++;
     text += rewritten?.rewrite(isWanted(one) ? one : null) ?? `${line}\n`;
     if (text.length < blockCharacters) return null;
     const block = text;
@@ -53,13 +56,30 @@ export async function importIntoRunning(file: string, flags: ImportRunningFlags)
     return blocks.send(block, false);
   };
   await eachExportLine(file, importing, take, damages.length === 0 ? null : () => {}, queue !== null);
-  const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   importing.end();
+  // Without its policy, the next SEND to a topic would delete the retained messages that the last block makes visible.
+  const policies = settings === null || streamItems === 0 ? undefined : await applyPolicies(settings.document, flags);
+  if (!quiet && policies?.changed === true) printChange(policies, flags);
+  const messages = await blocks.send(text + (rewritten?.end() ?? ''), true);
   if (!quiet)
     printText(`${formatCount(messages, 'message')} imported into ${queue === null ? 'the broker' : plainName(queue)}`);
   const change = settings === null ? undefined : await requestChange('/api/v1/settings', settings, flags);
-  if (quiet) printText(jsonText({ file, messages, damages, settings: change }));
+  if (quiet) printText(jsonText({ file, messages, damages, policies, settings: change }));
   else if (change !== undefined) printChange(change, flags);
+}
+
+/** Applies the policies of `document` and adds the virtual hosts that they can name. Logins and permissions stay. */
+async function applyPolicies(document: SettingsDocument, flags: ImportRunningFlags): Promise<ChangeResult | undefined> {
+  const { destinations, hosts } = document;
+  if (destinations === undefined) return undefined;
+  const { document: current, revision } = await readSettings(flags);
+  const virtualHostsOf = (one: SettingsDocument) => (one['virtualHosts'] ?? []) as readonly { readonly name: string }[];
+  const known = virtualHostsOf(current);
+  const added = virtualHostsOf(document).filter(({ name }) => !known.some((host) => host.name === name));
+  // `hosts` keeps the default host open to its clients when the first virtual host appears.
+  const hostKeys = added.length === 0 ? {} : { hosts: hosts ?? current['hosts'], virtualHosts: [...known, ...added] };
+  const next = { ...current, ...hostKeys, destinations };
+  return requestChange('/api/v1/settings', { document: next }, flags, { baseRevision: revision });
 }
 
 class BlockSender {

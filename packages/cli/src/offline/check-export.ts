@@ -6,7 +6,7 @@ import { readLines } from '@lockstep/node';
 import type { ExportFileError } from '@lockstep/node';
 import { CommandError, exitCodes, printError, printText } from '@lockstep/platform/program';
 
-import { eachExportLine, readItemFilter } from './export-lines.ts';
+import { eachExportLine, needsPolicy, readItemFilter } from './export-lines.ts';
 import type { ExportedItem } from './export-lines.ts';
 import { ProgressBar } from './progress-bar.ts';
 import { formatCount } from './texts.ts';
@@ -47,11 +47,13 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
   const damages: ExportFileError[] = [];
   let count = 0;
   let items = 0;
+  let streamItems = 0;
   const addDamage = (damage: ExportFileError): void => {
     if (++count <= listedMax) damages.push(damage);
   };
   const countItem = (_line: string, one: ExportedItem): null => {
     if (one !== null && isWanted(one)) items++;
+    if (needsPolicy(one) && isWanted(one)) streamItems++;
     return null;
   };
   await eachExportLine(file, bar, countItem, flags.partial === true ? addDamage : null, flags.queue !== undefined);
@@ -74,6 +76,10 @@ export async function checkExport(file: string, flags: CheckExportFlags): Promis
   const takesAll = flags.only === undefined && flags.queue === undefined && flags.host === undefined && count === 0;
   if (takesAll && flags.settings !== true && (await findSettings(file)) !== null)
     printError(`${file} also has users, policies or other settings; only --settings imports them`);
+  if (streamItems > 0 && flags.settings !== true && flags.queue === undefined)
+    printError(
+      `${file} has streams that need a policy: if the broker lacks it, they become ordinary queues, and a topic loses its retained messages at its next SEND`,
+    );
   return damages.map(({ line, detail }) => ({ line, detail }));
 }
 

@@ -1,4 +1,4 @@
-import { defaultHost, hostOf, inHost } from '@lockstep/kernel';
+import { defaultHost, hostOf, inHost, isRetainedQueue } from '@lockstep/kernel';
 import { createReadStream, statSync } from 'node:fs';
 
 import { parseQueueName, parseTargetQueue } from '@lockstep/admin';
@@ -28,6 +28,11 @@ export function readTargetQueue({ queue, host = defaultHost }: ItemFlags): strin
 
 /** An item of an export; null: the line has none. */
 export type ExportedItem = ImportedMessage | ExportedBinding | ExportedStream | null;
+
+/** True for the streams that exist only while a policy says so, and for the retained messages of topics. */
+export function needsPolicy(item: ExportedItem): boolean {
+  return item !== null && ('isByPolicy' in item ? item.isByPolicy : isRetainedQueue(item.queue));
+}
 
 /** Returns a filter for the queue that `--only` names, and for the virtual host of `--host`. `--only` and `--queue` imply the default host. Without these options, all items pass. @throws CommandError */
 export function readItemFilter(flags: ItemFlags): (item: ExportedItem) => boolean {

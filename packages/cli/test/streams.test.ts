@@ -1,0 +1,58 @@
+import { once } from 'node:events';
+import { createServer, request as httpRequest } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+
+import t from 'tap';
+
+import { lockstep } from './lockstep.ts';
+import { started } from './program.ts';
+
+const directory = t.testdir();
+
+async function startNode(name: string): Promise<{ uri: string; admin: string }> {
+  const node = started(['start', '--data', join(directory, name), '--stomp', '127.0.0.1:0', '--admin', '127.0.0.1:0']);
+  t.teardown(async () => {
+    node.child.kill('SIGKILL');
+    await node.ended;
+  });
+  const ready = await node.line('ready');
+  return { uri: `tcp://${String(ready['stomp'])}`, admin: String(ready['admin']) };
+}
+
+const [old, fresh] = await Promise.all([startNode('old'), startNode('new')]);
+
+t.test('a restored stream survives a SEND that follows the import at once', async (t) => {
+  const run = (node: typeof old, ...args: string[]) => lockstep([...args, '--admin', node.admin]);
+  await run(old, 'policies', 'set', '/topic/room.>', 'retainFor=1h');
+  await run(old, 'hosts', 'add', 'shop', 'groups=shop');
+  await run(old, 'policies', 'set', '/queue/orders', 'maxDeliveries=3', '--host', 'shop');
+  await lockstep(['send', old.uri, '/topic/room.a', 'one', 'two', '--host', '/']);
+  await lockstep(['send', old.uri, '/queue/full', 'one', 'two', '--host', '/']);
+  await run(old, 'policies', 'set', '/queue/full', 'maxMessages=1');
+  const file = join(directory, 'backup.jsonl');
+  t.match(await run(old, 'backup', file), { code: 0 });
+  t.match(await lockstep(['import', join(directory, 'plain'), file]), { stderr: 'has streams that need a policy' });
+
+  // Sends to the topic before each request of the command.
+  const proxy = createServer((request, response) => {
+    const { method, headers, url } = request;
+    void lockstep(['send', fresh.uri, '/topic/room.a', 'new', '--host', '/']).then(() =>
+      request.pipe(
+        httpRequest(`http://${fresh.admin}${url}`, { method, headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode!, answer.headers)),
+        ),
+      ),
+    );
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => proxy.close());
+  const admin = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+  t.match(await lockstep(['import', file, '--settings', '--admin', admin]), { code: 0 });
+  const page = await fetch(`http://${fresh.admin}/api/v1/queues/${encodeURIComponent('/retained/room.a')}/messages`);
+  t.match(await page.text(), /"one".*"two"/s);
+  t.match(await lockstep(['browse', fresh.uri, '/queue/full', '--host', '/']), { stdout: 'one\ntwo\n' });
+  const document = async (node: typeof old): Promise<unknown> =>
+    (JSON.parse((await run(node, 'settings', 'show', '--json')).stdout) as { document: unknown }).document;
+  t.same(await document(fresh), await document(old));
+});
