@@ -38,7 +38,7 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
     (await lockstep('explain', '/queue/audit', '--admin', admin)).stdout.includes('a stream with 2 messages'),
   );
   const late = await lockstep('receive', cluster.uriOf(slave), '/queue/audit', '--from', '0', '--count', '2');
-  t.match(late, { stdout: '2\n3\n', stderr: 'gap: the stream has removed messages' });
+  t.match(late, { stdout: '2\n3\n', stderr: 'gap: messages may be missing' });
   const page = await fetch(`http://${admin}/api/v1/queues/log/messages?since=4000000000`);
   t.match(await page.json(), { messages: { length: 0 } });
 

@@ -175,6 +175,7 @@ function addClientCommands(program: Command): void {
       '--from <start>',
       'read a stream from first, last, next, an offset, an age such as 10m, or a time such as 2026-12-24T18:00Z',
     )
+    .option('--offsets', 'with --from: print the offset and a tab before each body')
     .option(
       '--ack <mode>',
       'auto, client or client-individual; each message is acknowledged after it is printed',

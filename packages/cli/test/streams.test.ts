@@ -22,6 +22,16 @@ async function startNode(name: string): Promise<{ uri: string; admin: string }> 
 
 const [old, fresh] = await Promise.all([startNode('old'), startNode('new')]);
 
+t.test('receive --offsets prints the offsets at which a reader can resume', async (t) => {
+  await lockstep(['send', old.uri, '/queue/log', 'one', 'two', '--header', 'x-queue-type:stream']);
+  const read = (...flags: string[]) => lockstep(['receive', old.uri, '/queue/log', '--offsets', ...flags]);
+  const { stdout } = await read('--from', 'first');
+  t.match(stdout, /^\d+\tone\n$/);
+  t.match(await read('--from', String(Number.parseInt(stdout) + 1)), { stdout: /^\d+\ttwo\n$/, stderr: /^$/ });
+  t.match(await read('--from', '999999'), { stdout, stderr: /^gap: messages may be missing before offset \d+\n$/ });
+  t.match(await read(), { code: 2, stderr: '--offsets needs --from' });
+});
+
 t.test('a restored stream survives a SEND that follows the import at once', async (t) => {
   const run = (node: typeof old, ...args: string[]) => lockstep([...args, '--admin', node.admin]);
   await run(old, 'policies', 'set', '/topic/room.>', 'retainFor=1h');

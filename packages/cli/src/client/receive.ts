@@ -12,6 +12,7 @@ export interface ReceiveFlags extends LoginFlags {
   readonly count?: string;
   readonly follow?: boolean;
   readonly from?: string;
+  readonly offsets?: boolean;
   readonly ack: string;
 }
 
@@ -42,15 +43,17 @@ function parseStart(text: string): NonNullable<SubscribeOptions['from']> {
 class Reception {
   readonly #countMax: number;
   readonly #mode: Mode;
+  readonly #printsOffsets: boolean;
   readonly #onDone: (error: unknown) => void;
   #receivedCount = 0;
   /** Messages not yet printed and acknowledged. Acknowledgements overlap; the prefetch limits their number. */
   #pending = 0;
   readonly #output = new Lock();
 
-  constructor(countMax: number, mode: Mode, onDone: (error: unknown) => void) {
+  constructor(countMax: number, mode: Mode, printsOffsets: boolean, onDone: (error: unknown) => void) {
     this.#countMax = countMax;
     this.#mode = mode;
+    this.#printsOffsets = printsOffsets;
     this.#onDone = onDone;
   }
 
@@ -60,9 +63,10 @@ class Reception {
     this.#receivedCount += 1;
     this.#pending += 1;
     if (isOfStream(message) && message.headers.get('gap') === 'true')
-      process.stderr.write(`gap: the stream has removed messages before offset ${message.id}\n`);
+      process.stderr.write(`gap: messages may be missing before offset ${message.id}\n`);
+    const line = this.#printsOffsets ? Buffer.concat([Buffer.from(`${message.id}\t`), message.body]) : message.body;
     this.#output
-      .withLock(() => printLine(message.body))
+      .withLock(() => printLine(line))
       .then(() => this.#acknowledge(message))
       .then(() => {
         this.#pending -= 1;
@@ -87,6 +91,9 @@ export async function receive(uri: string, destination: string, flags: ReceiveFl
   const follow = flags.follow === true;
   const countMax = parseCount(flags.count, follow ? Infinity : 1);
   const mode = parseMode(flags.ack);
+  const printsOffsets = flags.offsets === true;
+  if (printsOffsets && flags.from === undefined)
+    throw new CommandError(exitCodes.usage, '--offsets needs --from: only the messages of a stream have offsets');
   // Requests no more messages than needed, so that the others stay available to other consumers.
   const limitsPrefetch = Number.isFinite(countMax) && !flags.header.some((text) => text.startsWith('prefetch-count:'));
   const headers = parseHeaders(
@@ -95,7 +102,7 @@ export async function receive(uri: string, destination: string, flags: ReceiveFl
   const options = { ack: mode, headers, ...(flags.from !== undefined && { from: parseStart(flags.from) }) };
   await consume({ uri, login: flags, patient: follow }, destination, options, (finish) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => finish(null));
-    const reception = new Reception(countMax, mode, finish);
+    const reception = new Reception(countMax, mode, printsOffsets, finish);
     return (message) => reception.take(message);
   });
 }

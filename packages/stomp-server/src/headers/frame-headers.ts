@@ -123,7 +123,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'Messages with a `duplicate-id` only: lets a client send the message again with the same headers.',
       ],
       ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
-      ['gap', '`true` if the stream has removed messages that this reader has not got.'],
+      ['gap', '`true` if this reader may have missed messages before this one.'],
       ['browser', '`end`: there are no more messages to browse.'],
     ],
   ],
@@ -143,7 +143,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['receipt-id', '`receipt` of the frame.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
-      ['gap', '`true` if the stream has removed messages between that offset and the first message.'],
+      ['gap', '`true` if messages may be missing between that offset and the first message.'],
       [
         'throttled',
         'Destination and reason, if the producer is blocked: see [flow control](../clients/flow-control.md).',
