@@ -20,6 +20,11 @@ function rethrow(error: unknown): void {
   });
 }
 
+/** A tick that a microtask requests runs when no microtask is left. */
+function afterMicrotasks(callback: () => void): void {
+  void resolved.then(() => process.nextTick(callback));
+}
+
 class NodeTimer implements Timer {
   readonly #dueMs: number;
   readonly #callback: () => void;
@@ -54,6 +59,7 @@ class NodeTimer implements Timer {
 export class NodeClock implements Clock {
   /** Length of the chain of turn-end callbacks so far. A turn's end lasts until its microtasks have run. */
   #step = NOT_AT_TURN_END;
+  #isInCallback = false;
 
   wallMs(): number {
     return Date.now();
@@ -71,12 +77,13 @@ export class NodeClock implements Clock {
    * Runs the callback after the poll phase, when all readable sockets have been read. A callback that is requested at
    * the end of a turn still runs at that end, up to a limit; otherwise a receipt would wait for the loop to poll once
    * more (bench `latency`). It runs as a microtask, so that work started before it, such as a disk write, is already in
-   * progress. A write that the event loop does itself is thus answered in the turn that has caused it.
+   * progress. One that a promise requests then, as after a write on the event loop, runs when all promises have settled.
    */
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;
     if (step === 0 || step > CHAINED_STEPS_MAX) setImmediate(() => this.#run(0, callback));
-    else void resolved.then(() => this.#run(step, callback)).catch(rethrow);
+    else if (this.#isInCallback) void resolved.then(() => this.#run(step, callback)).catch(rethrow);
+    else afterMicrotasks(() => this.#run(step, callback));
   }
 
   /** At the end of a turn, `setImmediate` callbacks run only after the loop has polled for input again. */
@@ -86,13 +93,15 @@ export class NodeClock implements Clock {
   }
 
   #run(step: number, callback: () => void): void {
-    if (this.#step === NOT_AT_TURN_END) void resolved.then(this.#endAfterMicrotasks);
+    if (this.#step === NOT_AT_TURN_END) afterMicrotasks(this.#endTurn);
     this.#step = Math.max(this.#step, step);
-    callback();
+    this.#isInCallback = true;
+    try {
+      callback();
+    } finally {
+      this.#isInCallback = false;
+    }
   }
-
-  /** A tick that a microtask requests runs when no microtask is left. */
-  readonly #endAfterMicrotasks = (): void => process.nextTick(this.#endTurn);
 
   readonly #endTurn = (): void => {
     this.#step = NOT_AT_TURN_END;
