@@ -48,7 +48,8 @@ export function duplicateKeyOf(
   return isCopy ? `${id}${SEPARATOR}${copyOf}-${checksum(frame.body)}` : id;
 }
 
-function shownDuplicateId(message: Message, version: StompVersion): string {
+/** The `duplicate-id` that a MESSAGE shows; empty: none. `version`: that of the message's header block. */
+export function shownDuplicateId(message: Message, version: StompVersion): string {
   const key = message.attributes?.duplicateId ?? '';
   const end = key.indexOf(SEPARATOR);
   if (key !== '') return end === -1 ? key : key.slice(0, end);

@@ -1,5 +1,6 @@
 import { FrameWriter } from '../codec/index.ts';
-import { writeMessageFrame } from './message-frame.ts';
+import { shownDuplicateId } from './duplicate-id.ts';
+import { versionOf, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { StompVersion } from '../codec/index.ts';
 
@@ -39,8 +40,7 @@ export function writeSharedFrame(
     last.destination === destination &&
     last.version === version;
   if (!isRepeated) {
-    const isShort = delivery.message.body.length <= BODY_BYTES_MAX;
-    last = isShort ? { delivery, subscriptionId, ackId, destination, version, frame: null } : null;
+    last = isShareable(delivery) ? { delivery, subscriptionId, ackId, destination, version, frame: null } : null;
     return writeMessageFrame(writer, delivery, messageId, subscriptionId, ackId, destination);
   }
   if (last!.frame === null) {
@@ -50,6 +50,11 @@ export function writeSharedFrame(
     last!.frame = Buffer.concat(own.take());
   }
   writer.encodedFrame(last!.frame);
+}
+
+/** With a `duplicate-id`, each subscriber gets its own `lockstep-copy-of`. */
+function isShareable({ message }: Delivery): boolean {
+  return message.body.length <= BODY_BYTES_MAX && shownDuplicateId(message, versionOf(message.envelope)) === '';
 }
 
 function isSameDelivery(one: Delivery, other: Delivery): boolean {

@@ -61,6 +61,17 @@ t.test('a subscriber that differs from the ones before gets its own frame', asyn
   }
 });
 
+t.test('each subscriber of a message with a duplicate-id gets its own lockstep-copy-of', async (t) => {
+  for (const settings of [{ attributes: { duplicateId: 'k' } }, { job: 7, headerBlock: 'duplicate-id:k\n' }]) {
+    const first = delivery('s' as SessionId, { volatileId: 'v1-1', destination: '/topic/t', ...settings }) as Delivery;
+    const copies = ['a', 'b', 'c', 'd'].map((session) => {
+      const subscriber = { ...usual, delivery: { ...first, session: session as SessionId } };
+      return /\nlockstep-copy-of:v1-1-(\w)-/.exec(textOf(written(writeSharedFrame, subscriber))[1]!)?.[1];
+    });
+    t.same(copies, ['a', 'b', 'c', 'd']);
+  }
+});
+
 t.test('WebSocket subscribers that need the same frame share its bytes', async (t) => {
   const [, second, third] = [1, 2, 3].map(() => written(writeSharedFrame, usual)[1]![0]);
   t.equal(second, third);
