@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { allocateLargeBuffer } from '../large-memory.ts';
 
 /** A frame on a peer connection consists of the body's length (4 bytes, big-endian) and the body. */
@@ -21,7 +22,7 @@ export function encodePeerFrame(body: Uint8Array): Uint8Array {
 
 /**
  * Splits a byte stream into frames: `push` a chunk, then call `next` until it returns null. A frame that lies within
- * one chunk is a view into it; one that spans chunks is copied once, into memory that `releaseLargeBuffer` accepts.
+ * one chunk is a view into it; one that spans chunks is copied once.
  */
 export class FrameReader {
   #chunk: Uint8Array = new Uint8Array(0);
@@ -32,9 +33,15 @@ export class FrameReader {
   #body: Uint8Array | null = null;
   #bodyReceived = 0;
   readonly #bodyBytesMax: number;
+  readonly #isReleased: (start: Uint8Array) => boolean;
 
-  constructor(bodyBytesMax: number) {
+  /**
+   * `isReleased` tells from the first bytes of a body whether its user will call `releaseLargeBuffer`. Any other body gets
+   * memory of its exact size, because those who keep it count only its length.
+   */
+  constructor(bodyBytesMax: number, isReleased: (start: Uint8Array) => boolean = () => false) {
     this.#bodyBytesMax = bodyBytesMax;
+    this.#isReleased = isReleased;
   }
 
   /** Allowed only after `next` has returned null for the previous chunk. */
@@ -61,7 +68,9 @@ export class FrameReader {
         this.#at += length;
         return frame;
       }
-      this.#body = allocateLargeBuffer(length);
+      this.#body = this.#isReleased(this.#chunk.subarray(this.#at))
+        ? allocateLargeBuffer(length)
+        : Buffer.allocUnsafeSlow(length);
       this.#bodyReceived = 0;
     }
     const take = Math.min(this.#body.length - this.#bodyReceived, this.#chunk.length - this.#at);

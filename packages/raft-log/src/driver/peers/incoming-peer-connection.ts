@@ -1,7 +1,7 @@
 import type { Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
 import type { PeerHello, MemberState } from './peer-hello.ts';
-import { decodeMessage } from './message-codec.ts';
+import { decodeMessage, isRecordsMessage } from './message-codec.ts';
 import { isMemberMessage } from './messages.ts';
 import type { PeerMessage } from './messages.ts';
 import type { PeerPorts } from './handshake-run.ts';
@@ -43,7 +43,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
     this.#node = ports.local().node;
     this.#ports = ports;
     this.#events = events;
-    this.#reader = new FrameReader(ports.frameBytesMax);
+    this.#reader = new FrameReader(ports.frameBytesMax, isRecordsMessage);
     this.#state = hello.state;
     this.#clusterId = hello.clusterId;
   }

@@ -271,6 +271,12 @@ export function decodeMessage(
   return input.raw.length === 0 ? message : null;
 }
 
+/** Whether a body that begins with these bytes is a `records` message. False if they are too few to tell. */
+export function isRecordsMessage(start: Uint8Array): boolean {
+  // The tag follows the envelope's length and the one byte with which MessagePack begins a short array.
+  return start[3] === layouts.records[0];
+}
+
 /** Empty when the bytes are not an array. */
 function unpack(bytes: Uint8Array): readonly unknown[] {
   try {
