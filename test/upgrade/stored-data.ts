@@ -137,7 +137,11 @@ export async function check(t: Test, node: ProcessNode): Promise<void> {
   t.same(await bodies('transactions', 1), ['committed']);
   const [repeated] = await take(node, 1, { destination: '/topic/repeated', ack: 'auto' });
   t.equal(repeated!.body.toString(), 'repeated');
-  const queues = await queuesOf(node);
+  // The master looks for expired messages once a second.
+  const queues = await until('the expired message to be removed', async () => {
+    const all = await queuesOf(node);
+    return all.every(({ name, depth }) => name !== '/queue/expiring' || depth < 2) && all;
+  });
   const depths = new Map(queues.map(({ name, depth }) => [name, depth]));
   const expected = { plain: 50, expiring: 1, once: 1, transactions: 1, poison: 0 };
   for (const [queue, depth] of Object.entries(expected))
