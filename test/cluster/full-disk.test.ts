@@ -13,6 +13,8 @@ import type { RawFrame } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
 const mebibyte = 1024 * 1024;
+/** The line about a full disk has the first part of this one, too. */
+const recovered = /disk space is available again: SENDs are accepted/;
 
 /** Fills the node's file system. The node is suspended meanwhile, or this could also take the reserve that it releases. */
 function fill(node: ProcessNode): void {
@@ -91,7 +93,7 @@ if (mayMount()) {
       const alarms = await AlarmWatch.at({ ...master, log: () => logOf(master) });
       const told = {
         raised: /SENDs are refused until disk space is available again/,
-        resolved: /disk space is available again/,
+        resolved: recovered,
       };
       fill(master);
       const { receipts, error } = await sendUntilRefused(master, 0);
@@ -117,7 +119,7 @@ if (mayMount()) {
       consumer.say(`ACK\nid:${got.at(-1)?.headers['ack'] ?? ''}\nreceipt:acked\n\n\0`);
       t.ok(await consumer.receipt('acked'), 'the messages are settled');
       rmSync(join(master.data, 'somebody-elses'));
-      await until('SENDs to be accepted again', () => logOf(master).includes('disk space is available again'));
+      await cluster.logged(master, recovered);
       const producer = await RawClient.connected(master.stompPort);
       producer.say('SEND\ndestination:/queue/kept\nreceipt:after\n\nafter\0');
       t.ok(await producer.receipt('after'));
@@ -205,7 +207,7 @@ if (mayMount()) {
       t.ok(await consumer.receipt('acked'), 'the messages are settled');
 
       rmSync(join(node.data, 'somebody-elses'));
-      await until('SENDs to be accepted again', () => logOf(node).includes('disk space is available again'));
+      await cluster.logged(node, recovered);
       const next = await RawClient.connected(node.stompPort);
       next.say('SEND\ndestination:/queue/kept\nreceipt:after\n\nafter\0');
       t.ok(await next.receipt('after'));
