@@ -41,7 +41,8 @@ const { admin, stomp } = JSON.parse(await node.line(/"msg":"ready"/)) as {
   readonly admin: string;
   readonly stomp: string;
 };
-await node.line(/"role":"master"/);
+// A topic retains no messages before the feature level has risen, which follows the election.
+await node.line(/all members support feature level/);
 const clients: RawClient[] = [];
 t.teardown(async () => {
   for (const client of clients) client.drop();
