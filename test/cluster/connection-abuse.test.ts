@@ -46,6 +46,8 @@ limits: { connectMs: 5s, bodyBytes: 1MiB, halfSentBytes: 8MiB }
   );
   const node = new ProgramRun(['start', '--config', config]);
   const ready = JSON.parse(await node.line(/"msg":"ready"/)) as Readonly<Record<string, string>>;
+  // Before its election, the node lets a CONNECT wait only briefly.
+  await node.line(/"role":"master"/);
   const portsOf = (kind: string): number[] => ready[kind]!.split(',').map((address) => Number(address.split(':')[1]));
   const [free = 0, stomp = 0] = portsOf('stomp');
   return { node, ports: { free, stomp, stomps: portsOf('stomps')[0]!, ws: portsOf('ws')[0]! } };

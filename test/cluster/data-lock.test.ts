@@ -26,8 +26,9 @@ class Container {
     t.teardown(() => void child.kill('SIGKILL'));
   }
 
-  /** Resolves with the STOMP port. */
+  /** Resolves with the STOMP port when the node is the master. Before that, it lets a CONNECT wait only briefly. */
   async ready(): Promise<number> {
+    await until('the node to be the master', () => this.output.includes('"role":"master"'));
     return Number(await until('the node to be ready', () => /"stomp":"[^"]*:(\d+)"/.exec(this.output)?.[1] ?? null));
   }
 
