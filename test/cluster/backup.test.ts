@@ -110,11 +110,17 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
       `127.0.0.1:${a.adminPort}`,
     );
     t.equal(added.code, 0, added.stderr);
+    // The role shows at the first step of the change. Until the last one is committed, a majority needs the master.
+    await until(`the vote of node ${id} to be committed`, async () => {
+      const status = await cluster.status(a);
+      const isVoter = status?.members.some((member) => member.id === id && member.role === 'slave') === true;
+      return (
+        isVoter &&
+        status.members.every(({ matchIndex }) => matchIndex === status.lastIndex) &&
+        status.commitIndex === status.lastIndex
+      );
+    });
   }
-  await until('all nodes to vote', async () => {
-    const members = (await cluster.status(a))?.members ?? [];
-    return members.length === 3 && members.every(({ role }) => role === 'master' || role === 'slave');
-  });
   const seen = (await cluster.status(others[0]!))?.members.find(({ id }) => id === 'a');
   t.equal(seen?.address, `127.0.0.1:${a.peerPort}`, 'the member has its current address');
 
