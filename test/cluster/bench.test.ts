@@ -24,7 +24,8 @@ async function bench(...args: readonly string[]): Promise<readonly Flow[]> {
 }
 
 t.test('`pnpm measure bench` measures a node and the bare relay', async (t) => {
-  const short = ['--seconds', '1', '--runs', '1', '--nodes', '1'];
+  // Only what arrives in this time counts, so it must outlast a stall of a busy machine.
+  const short = ['--seconds', '4', '--runs', '1', '--nodes', '1'];
   const results = await bench(...short, '--only', 'one-to-one-volatile,work-queue');
   t.same(
     results.map(({ kind, system, scenario }) => `${kind}: ${system}, ${scenario}`),
