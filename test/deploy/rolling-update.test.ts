@@ -10,6 +10,8 @@ import t from 'tap';
 import { underLoad } from '../chaos/testing.ts';
 import { ControlClients } from '../harness/control-clients.ts';
 import type { ProcessCluster, ProcessNode } from '../harness/process-cluster.ts';
+import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
 import { readPodSettings } from './manifests.ts';
 
 // The suite's runner limits the time of this file.
@@ -68,6 +70,9 @@ t.test('a rolling update loses no receipted message, and clients of the other no
         });
         cluster.revive(node);
         t.ok(await becomeReady(node), `${node.id} was ready before its liveness probe failed`);
+        // A ready node may still be catching up, and the next control clients try to connect only once.
+        const client = await until('an accepted client', () => RawClient.connected(node.stompPort).catch(() => null));
+        client.drop();
         await controlClients.progress(100);
         await controlClients.stop();
         t.same(controlClients.problems, []);
