@@ -2,6 +2,7 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
+import { untilLevelRaised } from '../harness/feature-level.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
@@ -65,6 +66,7 @@ t.test('queues can be administered through any node, and stay paused after a fai
 t.test('dead letters of two durable subscriptions return to both, after a crash and from a backup', async (t) => {
   const cluster = await ProcessCluster.start({});
   t.teardown(async () => cluster.stop());
+  await untilLevelRaised(cluster);
   const master = await cluster.settled();
   const slave = cluster.nodes.find((node) => node !== master)!;
   const run = async (...args: string[]) => lockstep(...args, '--admin', `127.0.0.1:${slave.adminPort}`);
