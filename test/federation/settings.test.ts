@@ -90,6 +90,8 @@ t.test('changed settings of links apply while the broker runs', async (t) => {
   t.equal(await network.depth('branch', '/queue/orders'), 1);
   await controlLink('resume');
   await until('the message to pass after the pause', () => atHub.length === 2);
+  // A removed link stays in the list while a message is bound to it.
+  await until('the receipt of the hub', async () => (await network.links('branch'))[0]?.bound === 0);
 
   await network.relink('branch', []);
   await until('the link to be gone', async () => (await network.links('branch')).length === 0);
