@@ -2,7 +2,9 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
+import { program } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
+import { until } from '../harness/until.ts';
 
 const run = promisify(execFile);
 
@@ -80,11 +82,21 @@ async function addCommands(lines: Set<string>, build: string): Promise<void> {
   for (const option of withValue.split('|')) lines.add(`command option with a value: ${option}`);
 }
 
+/** Resolves when the metrics show an alarm, which a refused configuration raises. */
+async function raiseAlarm(cluster: ProcessCluster): Promise<void> {
+  const node = cluster.nodes[0]!;
+  await cluster.configure('{ "unknownSetting": true }');
+  await cluster.reload(node);
+  await until('an alarm', async () => (await (await cluster.ask(node, '/metrics')).text()).includes('reload-refused'));
+}
+
 /** Adds the API and the metrics of a node whose consumer holds a message. */
 async function addAdminPort(lines: Set<string>, build: string): Promise<void> {
-  const cluster = await ProcessCluster.start({ nodes: 1, launch: { build } });
+  const cluster = await ProcessCluster.start({ nodes: 1, launch: { build }, config: '{}' });
   try {
     const [node] = cluster.nodes;
+    // The metric of alarms has labels only during one, and a released version raises one on a busy machine.
+    if (build === program) await raiseAlarm(cluster);
     const client = await RawClient.connected(node!.stompPort);
     client.say('SUBSCRIBE\nid:1\ndestination:/queue/a\nack:client\n\n\0SEND\ndestination:/queue/a\n\na\0');
     await client.frame('MESSAGE');
