@@ -36,8 +36,12 @@ t.test('a forwarded message can be traced to its id at the remote broker, also a
 
   const there = await waitForTrace('after the transfer', true);
   t.match(await ask('hub', there), { trace: { destination: '/queue/archive', path: ['branch'] } });
-  const { stdout } = await lockstep('explain', id, '--admin', `127.0.0.1:${branch.nodes[0]!.adminPort}`);
-  t.match(stdout, `it was forwarded to broker hub through link hub; its id there is ${there}`);
+  // The master leaves the id out unless the hub tells it within a second.
+  const explained = await until('`lockstep explain` to name an id at the hub', async () => {
+    const { stdout } = await lockstep('explain', id, '--admin', `127.0.0.1:${branch.nodes[0]!.adminPort}`);
+    return stdout.includes('its id there is') && stdout;
+  });
+  t.match(explained, `it was forwarded to broker hub through link hub; its id there is ${there}`);
 
   const killed = await branch.settled();
   await branch.kill(killed);
