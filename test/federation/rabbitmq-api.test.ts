@@ -35,9 +35,12 @@ t.test('rabbitmqadmin shows the queues, counters and nodes of the whole broker',
     { name: 'idle', consumers: 0, messages_ready: 1 },
     { name: 'orders', consumers: 1, messages_ready: 0 },
   ]);
-  t.match(await rabbitmqadmin('secret', 'show', 'overview', 'message_stats'), [
-    { message_stats: { publish: 2, deliver_get: 1 } },
-  ]);
+  // The totals leave out a node that does not answer within a second.
+  const overview = await until("the counters of the client's node", async () => {
+    const rows = await rabbitmqadmin('secret', 'show', 'overview', 'message_stats');
+    return (rows as [{ message_stats: { publish: number } }])[0].message_stats.publish > 0 && rows;
+  });
+  t.match(overview, [{ message_stats: { publish: 2, deliver_get: 1 } }]);
   const nodes = (await rabbitmqadmin('secret', 'list', 'nodes', 'name', 'mem_used', 'mem_alarm')) as object[];
   t.match(nodes[cluster.nodes.indexOf(slave!)], { name: `rabbit@${slave!.id}`, mem_used: Number, mem_alarm: false });
   await t.rejects(rabbitmqadmin('wrong', 'list', 'queues'), /Access refused/);
