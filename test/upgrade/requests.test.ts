@@ -33,7 +33,13 @@ async function operate(t: Test, cluster: ProcessCluster, slave: ProcessNode, mas
   t.match(await call('topics?limit=5'), { items: [{ name: '/topic/t', consumers: 1 }] });
   t.match(await call('members'), { confirmed: true });
   t.same(await call('links'), []);
-  await call('alarms');
+  // A node that does not tell its alarms within a second counts as missing.
+  await until('the alarms of all nodes', async () => {
+    const response = await cluster.ask(slave, '/api/v1/alarms');
+    await response.json();
+    t.equal(response.status, 200, 'GET alarms');
+    return (response.headers.get('lockstep-missing') ?? '') === '';
+  });
   t.match(await call(`queues/${queue}/move`, 'POST', { to: 'moved', selector: 'n = 1' }), { messages: 1 });
   t.match(await call(`queues/${queue}/messages`, 'DELETE'), { messages: 1 });
   await call(`connections/${session}`, 'DELETE');
