@@ -252,6 +252,8 @@ t.test('the admin port with TLS serves only HTTPS and sets a secure cookie', asy
     const admin = `${scheme}://ann:secret@localhost:${bench.port('admin')}`;
     return lockstep(['status', '--admin', admin, '--ca', bench.file(ca)]);
   };
+  // A node logs `ready` before its election. A receipt shows that it is the master.
+  t.match(await lockstep(['send', bench.uri('stomp'), '/queue/a', 'x', ...bench.login('ann')]), { code: 0 });
   t.match(await status('https', 'ca.crt'), { code: 0, stdout: /is the master/ });
   t.match(await status('https', 'other.crt'), {
     code: 1,
