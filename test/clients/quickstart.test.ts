@@ -38,6 +38,10 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   const producer = guide.next('producer.js');
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets the messages');
+  // The consumer prints a message before it acknowledges it. Without the ACK, the next master delivers it again.
+  await until('all messages to be acknowledged', async () =>
+    (await third.run('node packages/broker/bin/lockstep.js queues --json')).includes('"/queue/orders","depth":0,'),
+  );
   // On a busy machine, the master may just have stepped down.
   await until('the master to be killed', async () => {
     first.type('k');
