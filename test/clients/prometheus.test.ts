@@ -71,18 +71,17 @@ t.test('nodes measure the times for receipts, end-to-end delivery, replication a
   t.equal(valueOf(ofSlave, 'lockstep_receipt_seconds_count'), 50);
   t.equal(valueOf(ofSlave, 'lockstep_end_to_end_seconds_count'), 50);
   t.ok(valueOf(ofSlave, 'lockstep_receipt_seconds_sum') > 0);
-  // The receipts need only one of the slaves.
-  const ofMaster = await until('the replication times of both slaves', async () => {
+  // The receipts need only one of the slaves, and a timer takes the samples of the event loop.
+  const ofMaster = await until('the replication times of both slaves, and a delay of the event loop', async () => {
     const metrics = await metricsOf(master);
+    if (valueOf(metrics, 'lockstep_event_loop_delay_seconds_count') === 0) return null;
     return metrics.match(/^lockstep_replication_seconds_count\{.*\} [1-9]/gm)?.length === 2 && metrics;
   });
   for (const { id } of cluster.nodes) {
     const count = valueOf(ofMaster, `lockstep_replication_seconds_count{member="${id}"}`);
     t.equal(count > 0, id !== master.id, `${id} has replication times unless it is the master`);
   }
-  for (const name of ['fsync', 'event_loop_delay']) {
-    t.ok(valueOf(ofMaster, `lockstep_${name}_seconds_count`) > 0, name);
-  }
+  t.ok(valueOf(ofMaster, 'lockstep_fsync_seconds_count') > 0, 'fsync');
   // Some metrics that prom-client adds break the naming rules.
   const own = ofMaster.split('\n').filter((line) => line.includes('lockstep_'));
   t.equal(promtool(['check', 'metrics'], `${own.join('\n')}\n`), '', 'promtool reports no problem');
