@@ -44,7 +44,11 @@ t.test('the overview lists the fastest growing queue first, and can reverse the 
     return /^grows\s+[\d,]+\s+\+[\d,.]+\s+none$/.test((await rows.first().innerText()).trim());
   });
   await page.getByRole('button', { name: 'Growth/s' }).click();
-  await until('the growing queue to come last', async () => (await rows.last().innerText()).startsWith('grows'));
+  await until('the growing queue to come last', async () => {
+    // Rates cover the last five seconds, so the queue must go on growing.
+    client.say(send('/queue/grows', 'x').repeat(20));
+    return (await rows.last().innerText()).startsWith('grows');
+  });
 });
 
 t.test('the console shows rates and unacknowledged messages on a phone', async (t) => {
