@@ -82,9 +82,18 @@ t.test('`close` ends open connections and loads nothing', async (t) => {
     loaded++;
     return { answer, close: async () => {} };
   };
-  const port = await open({ load });
+  let accepted: Promise<unknown> = Promise.resolve();
+  const port = await open({
+    load,
+    createServer: (listener) => {
+      const server = createServer(listener);
+      accepted = once(server, 'connection');
+      return server;
+    },
+  });
   const idle = connect(port.port, '127.0.0.1');
-  await once(idle, 'connect');
+  // The system resets a connection that the port has not accepted yet.
+  await Promise.all([once(idle, 'connect'), accepted]);
   const ended = once(idle.resume(), 'close');
   await port.close();
   await ended;
