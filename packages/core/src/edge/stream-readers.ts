@@ -76,8 +76,8 @@ export class StreamReaders implements StreamWatcher {
     if (options?.browser === true) return null;
     const queue = options?.durableName ? durableQueueOf(destination, options.durableName) : destination;
     const isAsked = options?.start !== undefined || stream !== undefined;
-    const isOne = !isComposite(queue) && (!hasWildcard(queue) || isVirtualTopicQueue(queue));
-    return isAsked || (isOne && this.isStream(queue)) ? splitComposite(queue) : null;
+    const isSingleQueue = !isComposite(queue) && (!hasWildcard(queue) || isVirtualTopicQueue(queue));
+    return isAsked || (isSingleQueue && this.isStream(queue)) ? splitComposite(queue) : null;
   }
 
   /** True if the queue is a stream, or becomes one because of its policy. */
