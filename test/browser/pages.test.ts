@@ -81,6 +81,7 @@ t.test('browsers can log in over ws and wss, and a wrong passcode is refused', a
     await rm(directory, { recursive: true, force: true });
   });
   const ready = JSON.parse(await node.line(/"msg":"ready"/)) as { readonly ws: string; readonly wss: string };
+  await node.line(/"role":"master"/);
   for (const url of [`ws://${ready.ws}/`, `wss://${ready.wss}/`]) {
     t.equal(await page.run('login', url, 'ann', 'secret'), 'connected', url);
     t.equal(await page.run('login', url, 'ann', 'wrong'), 'CONNECT: no user ann with this passcode');

@@ -31,7 +31,7 @@ t.test('commands that write a file to standard output write nothing else to it',
     node.child.kill('SIGKILL');
     await node.ended;
   });
-  const { stomp, admin } = await node.line('ready');
+  const { stomp, admin } = await node.serving();
   t.match(await lockstep(['send', `tcp://${String(stomp)}`, '/queue/orders', 'one', 'two']), { code: 0 });
 
   const backup = await lockstepProgram(['backup', '-', '--admin', String(admin)]);
@@ -58,7 +58,7 @@ t.test('a running broker imports messages into one queue, and those of a damaged
     node.child.kill('SIGKILL');
     await node.ended;
   });
-  const ready = await node.line('ready');
+  const ready = await node.serving();
   const uri = `tcp://${String(ready['stomp'])}`;
   const admin = ['--admin', String(ready['admin'])];
   const file = join(directory, 'backup.jsonl');

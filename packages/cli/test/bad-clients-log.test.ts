@@ -11,7 +11,7 @@ const CLIENTS = 300;
 t.test('log lines about bad clients are folded with a complete count', async (t) => {
   const program = started(['start', '--data', t.testdir({}), '--stomp', '0', '--ws', '0']);
   t.teardown(() => program.child.kill('SIGKILL'));
-  const ready = await program.line('ready');
+  const ready = await program.serving();
   for (const [listener, bytes] of [
     ['stomp', 'NONSENSE\n\n\0'],
     ['ws', 'NONSENSE\n\n\0'],

@@ -63,7 +63,7 @@ t.test('policies set the delivery limit and the dead letter queue, and SIGHUP re
   const program = started(['start', '--config', file]);
   t.teardown(() => program.child.kill('SIGKILL'));
   const port = Number(
-    String((await program.line('ready'))['stomp'])
+    String((await program.serving())['stomp'])
       .split(':')
       .at(-1),
   );
@@ -110,7 +110,7 @@ t.test('a subscription can set the delivery limit of messages that it returns', 
   const program = started(['start', '--config', join(directory, 'lockstep.yaml')]);
   t.teardown(() => program.child.kill('SIGKILL'));
   const port = Number(
-    String((await program.line('ready'))['stomp'])
+    String((await program.serving())['stomp'])
       .split(':')
       .at(-1),
   );
@@ -128,7 +128,7 @@ t.test('a repeated SEND gets a receipt but adds no message, even after the node 
     const program = started(['start', '--config', join(directory, 'lockstep.yaml')]);
     t.teardown(() => program.child.kill('SIGKILL'));
     const port = Number(
-      String((await program.line('ready'))['stomp'])
+      String((await program.serving())['stomp'])
         .split(':')
         .at(-1),
     );

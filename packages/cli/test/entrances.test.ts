@@ -77,7 +77,7 @@ class Bench {
     });
     const program = started(['start', '--config', join(directory, 'lockstep.yaml')]);
     t.teardown(() => program.child.kill('SIGKILL'));
-    const ready = await program.line('ready');
+    const ready = await program.serving();
     return new Bench(directory, program, ready);
   }
 
@@ -252,8 +252,6 @@ t.test('the admin port with TLS serves only HTTPS and sets a secure cookie', asy
     const admin = `${scheme}://ann:secret@localhost:${bench.port('admin')}`;
     return lockstep(['status', '--admin', admin, '--ca', bench.file(ca)]);
   };
-  // A node logs `ready` before its election. A receipt shows that it is the master.
-  t.match(await lockstep(['send', bench.uri('stomp'), '/queue/a', 'x', ...bench.login('ann')]), { code: 0 });
   t.match(await status('https', 'ca.crt'), { code: 0, stdout: /is the master/ });
   t.match(await status('https', 'other.crt'), {
     code: 1,

@@ -60,7 +60,7 @@ links:
     node.child.kill('SIGKILL');
     await node.ended;
   });
-  const { admin } = await node.line('ready');
+  const { admin } = await node.serving();
   const file = join(directory, 'night.tar.gz');
   const login = ['--login', 'ann', '--passcode-file', join(directory, 'passcode')];
   const { code, stderr } = await lockstep(['collect', file, '--seconds', '1', '--admin', String(admin), ...login]);
@@ -96,7 +96,7 @@ t.test('bench reports the number of messages and their latencies', async (t) => 
     node.child.kill('SIGKILL');
     await node.ended;
   });
-  const { stomp } = await node.line('ready');
+  const { stomp } = await node.serving();
   const load = ['--duration', '1', '--warm-up', '0', '--producers', '2', '--consumers', '2', '--destinations', '3'];
   const { code, stdout, stderr } = await lockstep(['bench', `tcp://${String(stomp)}`, '--json', ...load]);
   t.equal(code, 0, stderr);

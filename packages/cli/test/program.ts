@@ -53,8 +53,14 @@ export class Program {
     });
   }
 
+  /** Resolves to the line `ready` when the node is also the master. Needs the log level `info`. */
+  async serving(): Promise<Line> {
+    await this.line('role master');
+    return this.line('ready');
+  }
+
   #take(line: Line): void {
-    const message = String(line['msg']);
+    const message = line['msg'] === 'role' ? `role ${String(line['role'])}` : String(line['msg']);
     if (!this.#seen.has(message)) this.#seen.set(message, line);
     this.#waiting.get(message)?.(line);
   }

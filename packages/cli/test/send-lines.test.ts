@@ -5,7 +5,7 @@ import { started } from './program.ts';
 
 const node = started(['start', '--data', t.testdir(), '--stomp', '127.0.0.1:0']);
 t.teardown(() => node.child.kill('SIGKILL'));
-const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+const uri = `tcp://${String((await node.serving())['stomp'])}`;
 
 t.test('send --lines sends each line when it arrives', async (t) => {
   const { child, ended } = started(['send', '--lines', uri, '/queue/lines']);

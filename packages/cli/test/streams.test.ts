@@ -16,7 +16,7 @@ async function startNode(name: string): Promise<{ uri: string; admin: string }> 
     node.child.kill('SIGKILL');
     await node.ended;
   });
-  const ready = await node.line('ready');
+  const ready = await node.serving();
   return { uri: `tcp://${String(ready['stomp'])}`, admin: String(ready['admin']) };
 }
 

@@ -45,6 +45,7 @@ async function startWithUsers(t: Test): Promise<{ browser: Browser; adminPort: n
     await rm(directory, { recursive: true, force: true });
   });
   const { admin } = JSON.parse(await node.line(/"msg":"ready"/)) as { readonly admin: string };
+  await node.line(/"role":"master"/);
   return { browser, stompPort, adminPort: Number(admin.split(':')[1]) };
 }
 
