@@ -1,15 +1,16 @@
 import { isNamedQueue, virtualTopicOf } from '@lockstep/kernel';
 
 import type { Declaration, StreamLimits } from './declarations.ts';
-import { hasFeature } from './features.ts';
 import type { BrokerOptions } from './options.ts';
 import { streamRefusal } from './refusals.ts';
 import type { Refusal } from './requests.ts';
 
-/** True if the policy makes this queue a stream. */
+/**
+ * True if the policy makes this queue a stream. Also below the feature level of streams: its messages then wait, because a
+ * consumer would remove them.
+ */
 export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean {
-  if (!options.hasStreamPolicies() || !isNamedQueue(queue)) return false;
-  return options.policyOf(queue).isStream && hasFeature(options, 'streams');
+  return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).isStream;
 }
 
 /** The declaration of a stream that only its policy asks for. */
