@@ -51,6 +51,12 @@ class SyslogNg {
     );
   }
 
+  /** Keeps it from connecting meanwhile. Version 3.38 aborts if a node without a master closes its connection during CONNECT. */
+  async suspendDuring(work: () => Promise<unknown>): Promise<void> {
+    this.#child.kill('SIGSTOP');
+    await work().finally(() => this.#child.kill('SIGCONT'));
+  }
+
   async stop(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const gone = new Promise((resolve) => this.#child.once('exit', resolve));
@@ -91,9 +97,14 @@ t.test('syslog-ng loses no message after SIGKILL of its node, and cannot send wi
   await message('two');
 
   await cluster.kill(master);
+  const { length } = syslog.output;
   await line('three');
-  await cluster.master(master);
-  cluster.revive(master);
+  await until('syslog-ng to miss its node', () => syslog.output.includes('Stomp connection failed', length));
+  await syslog.suspendDuring(async () => {
+    await cluster.master(master);
+    cluster.revive(master);
+    await cluster.settled();
+  });
   await message('three');
   await line('four');
   await message('four');
