@@ -122,7 +122,9 @@ t.test('each client library passes all protocol steps, and reconnects after SIGK
   await sendWakeMessages((await cluster.master(master)).stompPort, tours);
   for (const tour of tours) {
     const code = await tour.ended;
-    t.equal(code, 0, `${tour.library.name} exits with code 0`);
+    // In the name, because excerpts of the output keep little else.
+    const lastWords = code === 0 ? '' : `: ${tour.lines.slice(-3).join(' | ')}`;
+    t.equal(code, 0, `${tour.library.name} exits with code 0${lastWords}`);
     t.same(tour.steps, [...steps, 'reconnect'], `${tour.library.name} continues at another node`);
     if (code !== 0) t.comment(tour.lines.join('\n'));
   }

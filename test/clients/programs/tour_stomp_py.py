@@ -5,7 +5,6 @@ usage: tour_stomp_py.py NAME PORT... (the first one is the master's)
 import queue
 import sys
 import threading
-import time
 
 import stomp
 
@@ -36,13 +35,8 @@ class Session(stomp.ConnectionListener):
             [("127.0.0.1", port) for port in ports], heartbeats=heartbeats, auto_decode=False,
             reconnect_attempts_max=200, reconnect_sleep_initial=0.1, reconnect_sleep_increase=0)
         self.connection.set_listener("", self)
-        self.headers = headers or {}
         self.passcode = passcode
-        self.connect()
-
-    def connect(self):
-        self.lost.clear()
-        self.connection.connect("test", self.passcode, wait=True, headers=self.headers)
+        self.connection.connect("test", passcode, wait=True, headers=headers or {})
 
     def on_message(self, frame):
         self.messages.put(frame)
@@ -54,7 +48,6 @@ class Session(stomp.ConnectionListener):
         check(self.passcode == "wrong", "no ERROR: " + str(frame.headers.get("message")))
 
     def on_disconnected(self):
-        self.notifier = threading.current_thread()
         self.lost.set()
 
     def send(self, destination, body, **more):
@@ -182,15 +175,13 @@ main.leave()
 last = Session(PORTS)
 last.send(queue_of("kept"), "before")
 print("ready", flush=True)
+check(last.lost.wait(PATIENCE), "the client notices the end of the master")
 while True:
-    check(last.lost.wait(PATIENCE), "the client notices the end of the master")
-    # Waits for the library's thread, which still closes the old socket.
-    last.notifier.join()
     try:
-        last.connect()
+        last = Session(PORTS)
         break
-    except stomp.exception.ConnectFailedException:
-        # The port of a killed process may accept one more connection.
+    except (stomp.exception.StompException, OSError):
+        # The port of a killed process may accept one more connection, and reset it before or after CONNECT.
         continue
 last.subscribe(queue_of("kept"), "client-individual")
 last.send(queue_of("kept"), "after")
