@@ -7,7 +7,6 @@ const seeds = Number(process.env['CHAOS_SEEDS'] ?? (isShortRun ? 6 : 60));
 
 t.test(
   'crashes, pauses, network cuts and disk damage lose no acknowledged command, and all members agree',
-  { timeout: 300_000 },
   async (t) => {
     let acknowledged = 0;
     let crashes = 0;

@@ -12,7 +12,7 @@ async function allAgree(cluster: Cluster): Promise<boolean> {
   return cluster.until(() => cluster.names.every((name) => texts(name) === texts('a') && texts(name) !== '[]'), 60_000);
 }
 
-t.test('a cluster can be founded despite a crash of any member at any moment', { timeout: 120_000 }, async (t) => {
+t.test('a cluster can be founded despite a crash of any member at any moment', async (t) => {
   for (let seed = 0; seed < 45; seed += stride) {
     const cluster = new Cluster(`founding ${seed}`).startAll();
     const victim = cluster.names[seed % 3] ?? 'a';
@@ -28,7 +28,7 @@ t.test('a cluster can be founded despite a crash of any member at any moment', {
   }
 });
 
-t.test('a cluster can be founded despite the loss of any one disk at any moment', { timeout: 120_000 }, async (t) => {
+t.test('a cluster can be founded despite the loss of any one disk at any moment', async (t) => {
   let abstained = 0;
   for (let seed = 0; seed < 60; seed += stride) {
     const cluster = new Cluster(`disk ${seed}`).startAll();

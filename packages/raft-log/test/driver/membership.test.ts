@@ -300,7 +300,7 @@ t.test('a witness sends a follower the entries that only the witness and the dea
   t.ok(cluster.texts(slave).includes('on the master and the witness'));
 });
 
-t.test('a witness keeps only the log entries that another member lacks', { timeout: 120_000 }, async (t) => {
+t.test('a witness keeps only the log entries that another member lacks', async (t) => {
   const settings = { segmentBytes: 64 * 1024, snapshotBytes: 256 * 1024 };
   const cluster = new Cluster('witness lets go', { settings, changes: (name) => ({ witness: name === 'c' }) });
   cluster.startAll();
@@ -369,34 +369,30 @@ t.test('an added witness votes, and has no state', async (t) => {
   t.type(await cluster.commit('one of two is dead'), 'number');
 });
 
-t.test(
-  'a removed witness can be added again with its disk, and is still a witness',
-  { timeout: 120_000 },
-  async (t) => {
-    const settings = { segmentBytes: 64 * 1024, snapshotBytes: 256 * 1024 };
-    const cluster = new Cluster('witness leaves', { settings, changes: (name) => ({ witness: name === 'c' }) });
-    cluster.startAll();
-    await cluster.untilLed();
-    t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
-    const body = 'x'.repeat(25_000);
-    for (let i = 0; i < 90; i += 1) await cluster.commit(`${i} ${body}`);
-    t.ok(
-      await cluster.until(() => (cluster.member('c').log?.raft?.snapshotIndex ?? 0) > 30),
-      'the witness has a shape on its disk',
-    );
-    t.same(await change(cluster, cluster.leader!, { remove: [nodeId('c')] }), { done: true });
-    t.ok(await cluster.until(() => cluster.member('c').log?.status.removed === true, 30_000), cluster.logText());
-    await cluster.pass(10_000);
-    cluster.kill('c');
-    cluster.start('c');
-    t.ok(await cluster.until(() => cluster.member('c').log?.status.removed === true), cluster.logText());
-    t.equal(cluster.member('c').machine.restores, 0, 'there is no state on its disk');
-    t.same(await change(cluster, cluster.leader!, add('c', { witness: true })), { done: true });
-    t.ok(await waitForMembers(cluster, cluster.names), cluster.logText());
-    t.equal(partOf(cluster, 'c', 'c'), 'witness');
-    t.same(cluster.texts('c'), []);
-  },
-);
+t.test('a removed witness can be added again with its disk, and is still a witness', async (t) => {
+  const settings = { segmentBytes: 64 * 1024, snapshotBytes: 256 * 1024 };
+  const cluster = new Cluster('witness leaves', { settings, changes: (name) => ({ witness: name === 'c' }) });
+  cluster.startAll();
+  await cluster.untilLed();
+  t.ok(await untilLevel(cluster, supportedLevels.max, cluster.names));
+  const body = 'x'.repeat(25_000);
+  for (let i = 0; i < 90; i += 1) await cluster.commit(`${i} ${body}`);
+  t.ok(
+    await cluster.until(() => (cluster.member('c').log?.raft?.snapshotIndex ?? 0) > 30),
+    'the witness has a shape on its disk',
+  );
+  t.same(await change(cluster, cluster.leader!, { remove: [nodeId('c')] }), { done: true });
+  t.ok(await cluster.until(() => cluster.member('c').log?.status.removed === true, 30_000), cluster.logText());
+  await cluster.pass(10_000);
+  cluster.kill('c');
+  cluster.start('c');
+  t.ok(await cluster.until(() => cluster.member('c').log?.status.removed === true), cluster.logText());
+  t.equal(cluster.member('c').machine.restores, 0, 'there is no state on its disk');
+  t.same(await change(cluster, cluster.leader!, add('c', { witness: true })), { done: true });
+  t.ok(await waitForMembers(cluster, cluster.names), cluster.logText());
+  t.equal(partOf(cluster, 'c', 'c'), 'witness');
+  t.same(cluster.texts('c'), []);
+});
 
 t.test('a single member can be extended to a cluster of three', async (t) => {
   const cluster = new Cluster('grow', { names: ['a', 'b', 'c'], changes: () => ({ members: membersAt('a'), listen }) });

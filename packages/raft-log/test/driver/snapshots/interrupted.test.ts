@@ -60,26 +60,22 @@ async function endAtOperation(
 }
 
 for (const kind of ['wiped', 'stale'] as const) {
-  t.test(
-    `a ${kind} member recovers from a kill or crash at any disk operation of a snapshot transfer`,
-    { timeout: 300_000 },
-    async (t) => {
-      const names = Object.keys(endings) as (keyof typeof endings)[];
-      let steps = 0;
-      for (let step = 1; ; step += stride) {
-        const name = names[step % names.length]!;
-        const one = await prepareCluster(kind);
-        const { bench, victim } = one;
-        if (!(await endAtOperation(one, step, endings[name]))) break;
-        steps = step;
-        bench.cluster.start(victim);
-        const what = `step ${step}, ${name}`;
-        if (!(await bench.caughtUp(victim)))
-          t.fail(`${what}: the member does not catch up`, { logText: bench.cluster.logText() });
-        const [found, truth] = [await bench.readBack(victim), bench.truth()];
-        if (JSON.stringify([...found]) !== JSON.stringify([...truth])) t.same(found, truth, what);
-      }
-      t.ok(steps > 40, `${steps} steps`);
-    },
-  );
+  t.test(`a ${kind} member recovers from a kill or crash at any disk operation of a snapshot transfer`, async (t) => {
+    const names = Object.keys(endings) as (keyof typeof endings)[];
+    let steps = 0;
+    for (let step = 1; ; step += stride) {
+      const name = names[step % names.length]!;
+      const one = await prepareCluster(kind);
+      const { bench, victim } = one;
+      if (!(await endAtOperation(one, step, endings[name]))) break;
+      steps = step;
+      bench.cluster.start(victim);
+      const what = `step ${step}, ${name}`;
+      if (!(await bench.caughtUp(victim)))
+        t.fail(`${what}: the member does not catch up`, { logText: bench.cluster.logText() });
+      const [found, truth] = [await bench.readBack(victim), bench.truth()];
+      if (JSON.stringify([...found]) !== JSON.stringify([...truth])) t.same(found, truth, what);
+    }
+    t.ok(steps > 40, `${steps} steps`);
+  });
 }
