@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import type { Test } from 'tap';
 
+import { patientSettings } from '../harness/patient-settings.ts';
 import { program } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { VanishingHost } from '../harness/vanishing-host.ts';
@@ -62,15 +63,12 @@ async function startBroker(t: Test, keepAlive: string): Promise<VanishingSetup> 
         listeners,
         log,
         keepAlive,
-        cluster: { members },
+        cluster: { members, electionMs: patientSettings.cluster['electionMs'] },
       }),
     );
     return add(host.spawn(process.execPath, program, 'start', '--config', config));
   });
-  for (const log of logs) await log.line(/"msg":"ready"/);
-  await until('a master', () =>
-    logs.some(({ lines }) => lines.some((line) => /"role":"master".*"msg":"role"/.test(line))),
-  );
+  for (const log of logs) await log.line(/"role":"(master|slave)","master":"\w"/);
   return {
     host,
     logs,
