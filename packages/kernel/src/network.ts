@@ -30,7 +30,8 @@ export interface Network {
   /**
    * Resolves when connected. The caller must call `Connection.start` in the turn in which the promise resolves. Rejects
    * with NetworkError. With `tls` the peer may still refuse this side's certificate afterwards: the connection then
-   * closes with `untrusted`. The lookup of a host name has a limit of `timeoutMs` of its own.
+   * closes with `untrusted`. The lookup of a host name has a limit of `timeoutMs` of its own, and the TLS handshake
+   * has a fixed one.
    */
   connect(address: Address, timeoutMs: number, tls?: MutualTls): Promise<Connection>;
 }

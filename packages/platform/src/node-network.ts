@@ -18,7 +18,7 @@ import { explainDistrust, secureContext, toTlsError } from './node-tls.ts';
 import { SocketSlots } from './socket-slots.ts';
 
 const BACKLOG = 1024;
-/** Maximum time from accept to the end of the TLS handshake. */
+/** The time for a TLS handshake, on both sides. */
 const HANDSHAKE_MS = 5000;
 const SOCKET = { allowHalfOpen: true, noDelay: true } as const;
 
@@ -113,14 +113,18 @@ export class NodeNetwork implements Network {
       allowHalfOpen: true,
       ...(await resolveHost(this.#lookups, address, timeoutMs)),
     };
-    // The caller identifies the peer by the names in its certificate, not by its address.
-    const open = (): Socket =>
-      tls === undefined
-        ? connect(to)
-        : connectTls({ ...to, ...secureContext(this.#renewed ?? tls), checkServerIdentity: () => undefined });
-    return openConnection(address, tls !== undefined, () =>
-      whenConnected(open(), timeoutMs, (socket) => new NodeConnection(socket, this.#keepAlive)),
-    );
+    const wrap = (socket: Socket): Connection => new NodeConnection(socket, this.#keepAlive);
+    return openConnection(address, tls !== undefined, () => {
+      if (tls === undefined) return whenConnected(connect(to), timeoutMs, wrap);
+      // The caller identifies the peer by the names in its certificate, not by its address.
+      const socket = connectTls({
+        ...to,
+        ...secureContext(this.#renewed ?? tls),
+        checkServerIdentity: () => undefined,
+      });
+      limitTcpHandshake(socket, timeoutMs);
+      return whenConnected(socket, timeoutMs + HANDSHAKE_MS, wrap);
+    });
   }
 
   #secureServer(tls: ListenTls, onConnection: (connection: Connection) => void): Server {
@@ -129,6 +133,14 @@ export class NodeNetwork implements Network {
     server.once('close', () => this.#secureServers.delete(server));
     return server;
   }
+}
+
+/** A machine that is down is given up soon. One that answers may be busy or far away, and gets more time for TLS. */
+function limitTcpHandshake(socket: Socket, timeoutMs: number): void {
+  const timer = setTimeout(() => {
+    socket.destroy(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: 'ETIMEDOUT' }));
+  }, timeoutMs);
+  for (const event of ['connect', 'close']) socket.once(event, () => clearTimeout(timer));
 }
 
 function secureServer(tls: ListenTls, keepAlive: KeepAlive, onConnection: (connection: Connection) => void): TlsServer {

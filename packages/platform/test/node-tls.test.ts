@@ -1,4 +1,7 @@
-import { Socket } from 'node:net';
+import { once } from 'node:events';
+import { connect as connectTcp, createServer, Socket } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { mock } from 'node:test';
 import { connect, TLSSocket } from 'node:tls';
 
 import { NodeNetwork } from '../src/node-network.ts';
@@ -169,4 +172,24 @@ t.test('an outgoing TLS connection sends small writes at once', async (t) => {
   const own = calls().filter(({ receiver }) => (receiver as Socket).localPort === connection.local.port);
   connection.destroy();
   t.match(own, [{ args: [true] }]);
+});
+
+t.test('the TLS handshake has more time than the TCP connection', async (t) => {
+  const { address } = await listening(t, a);
+  const relay = createServer().listen(0, LOOPBACK.host);
+  await once(relay, 'listening');
+  t.teardown(() => relay.close());
+  mock.timers.enable({ apis: ['setTimeout'] });
+  t.teardown(() => mock.timers.reset());
+  const dialled = new NodeNetwork().connect({ ...LOOPBACK, port: (relay.address() as AddressInfo).port }, 1000, b);
+  const [socket] = (await once(relay, 'connection')) as [Socket];
+  await once(socket, 'readable');
+  mock.timers.tick(4000);
+  const onward = connectTcp(address);
+  for (const one of [socket, onward]) one.on('error', () => {});
+  socket.pipe(onward).pipe(socket);
+  const connection = await dialled.catch((error: NetworkError) => error);
+  t.match(connection, { certifiedNames: ['CN:a'] });
+  for (const one of [socket, onward]) one.destroy();
+  if ('start' in connection) connection.start({ data() {}, drain() {}, end: () => connection.destroy(), close() {} });
 });
