@@ -30,6 +30,9 @@ t.test('a message may come again only if its consumer has ended without a confir
   t.same(broken(...stored, ...processed('p-0'), ended('c'), again, ended('d')), ['repeated'], 'after a confirmed ACK');
   t.same(broken(...stored, delivered('p-0'), acknowledged('p-0'), ended('c'), again), []);
   t.same(broken(sent('p-0'), ...stored, ...processed('p-0'), delivered('p-0', 'd')), [], 'it was sent twice');
+  const oneOfTwo = [sent('p-0'), ...stored, ...processed('p-0'), delivered('p-0'), ended('c')];
+  t.same(broken(...oneOfTwo, again), [], 'the consumer has settled one of two copies');
+  t.ok(broken(...stored, ...processed('p-0'), delivered('p-0'), ended('c')).includes('repeated'), 'one copy, twice');
   const overtaking = [again, acknowledged('p-0', 'd'), settled('p-0', 'd')];
   t.same(broken(...stored, ...overtaking, delivered('p-0'), ended('c')), [], 'the first delivery is read late');
   t.end();

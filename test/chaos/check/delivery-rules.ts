@@ -89,9 +89,13 @@ export function findRepeated({ messages, events, stranded, ended }: Records): re
   for (const message of messages.values()) {
     if (message.deliveries.some(({ consumer }) => stranded.has(consumer))) continue;
     const holders: string[] = [];
+    // A consumer may get two copies of a message that was sent twice, and settle only one.
+    const settlers = [...message.settledBy];
     for (const { consumer, isMarked } of message.deliveries) {
-      const holds = !ended.has(consumer) || message.settledBy.includes(consumer);
-      if ((holds || isMarked) && holders.length >= copiesMax(message))
+      const at = settlers.indexOf(consumer);
+      if (at >= 0) settlers.splice(at, 1);
+      const holds = !ended.has(consumer) || at >= 0;
+      if ((holds || isMarked || holders.includes(consumer)) && holders.length >= copiesMax(message))
         found.push(`${message.id} at ${consumer}, after ${holders.join(', ')}`);
       if (holds) holders.push(consumer);
     }
