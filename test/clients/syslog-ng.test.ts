@@ -72,10 +72,11 @@ t.test('syslog-ng loses no message after SIGKILL of its node, and cannot send wi
   t.teardown(async () => rm(directory, { recursive: true, force: true }));
   const master = await cluster.settled();
   const [other] = cluster.nodes.filter((node) => node !== master);
-  const consumer = await RawClient.open(other!.stompPort);
+  const consumer = await RawClient.accepted(
+    other!.stompPort,
+    'CONNECT\naccept-version:1.2\nhost:h\nlogin:test\npasscode:test\n\n\0',
+  );
   t.teardown(() => consumer.drop());
-  consumer.say('CONNECT\naccept-version:1.2\nhost:h\nlogin:test\npasscode:test\n\n\0');
-  await consumer.frame('CONNECTED');
   consumer.say('SUBSCRIBE\nid:1\ndestination:/queue/log\n\n\0');
   const line = async (text: string): Promise<void> => appendFile(join(directory, 'in'), `${text}\n`);
   const message = async (body: string): Promise<Readonly<Record<string, string>>> =>

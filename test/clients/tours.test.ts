@@ -93,9 +93,7 @@ class Tour {
 
 /** Sends a message to the subscription of each library, which must exist again after the reconnect. */
 async function sendWakeMessages(port: number, tours: readonly Tour[]): Promise<void> {
-  const client = await RawClient.open(port);
-  client.say('CONNECT\naccept-version:1.2\nhost:h\nlogin:test\npasscode:test\n\n\0');
-  await client.frame('CONNECTED');
+  const client = await RawClient.accepted(port, 'CONNECT\naccept-version:1.2\nhost:h\nlogin:test\npasscode:test\n\n\0');
   for (const { id } of tours) {
     client.say(`SEND\ndestination:/queue/${id}-wake\nreceipt:${id}\n\nwake\0`);
     await client.receipt(id);

@@ -24,9 +24,10 @@ const [one, other] = cluster.nodes.filter((node) => node !== master) as [Process
 let receipts = 0;
 
 async function connect(node: ProcessNode, login = 'root'): Promise<RawClient> {
-  const client = await RawClient.open(node.stompPort);
-  client.say(`CONNECT\naccept-version:1.2\nlogin:${login}\npasscode:guest\n\n\0`);
-  await client.frame('CONNECTED');
+  const client = await RawClient.accepted(
+    node.stompPort,
+    `CONNECT\naccept-version:1.2\nlogin:${login}\npasscode:guest\n\n\0`,
+  );
   t.teardown(() => client.drop());
   return client;
 }

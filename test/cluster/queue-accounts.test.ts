@@ -26,9 +26,10 @@ const master = await cluster.settled();
 const slave = cluster.nodes.find((node) => node !== master)!;
 
 async function logIn(user: string): Promise<RawClient> {
-  const client = await RawClient.open(slave.stompPort);
-  client.say(`CONNECT\naccept-version:1.2\nhost:test\nlogin:${user}\npasscode:secret\n\n\0`);
-  await client.frame('CONNECTED');
+  const client = await RawClient.accepted(
+    slave.stompPort,
+    `CONNECT\naccept-version:1.2\nhost:test\nlogin:${user}\npasscode:secret\n\n\0`,
+  );
   return client;
 }
 

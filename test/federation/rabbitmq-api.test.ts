@@ -24,10 +24,11 @@ async function check(name: string): Promise<number> {
 }
 
 t.test('rabbitmqadmin shows the queues, counters and nodes of the whole broker', async (t) => {
-  const client = await RawClient.open(other!.stompPort);
+  const client = await RawClient.accepted(
+    other!.stompPort,
+    'CONNECT\naccept-version:1.2\nhost:/\nlogin:ann\npasscode:secret\n\n\0',
+  );
   t.teardown(() => client.drop());
-  client.say('CONNECT\naccept-version:1.2\nhost:/\nlogin:ann\npasscode:secret\n\n\0');
-  await client.frame('CONNECTED');
   client.say('SEND\ndestination:/queue/idle\n\n1\0SEND\ndestination:/queue/orders\n\n2\0');
   client.say('SUBSCRIBE\nid:1\ndestination:/queue/orders\nack:client\n\n\0');
   await client.frame('MESSAGE');

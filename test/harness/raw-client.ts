@@ -48,10 +48,22 @@ export class RawClient {
 
   /** Resolves when CONNECTED has arrived. */
   static async connected(port: number, version = '1.2'): Promise<RawClient> {
-    const client = await RawClient.open(port);
-    client.say(`CONNECT\naccept-version:${version}\nhost:h\n\n\0`);
-    await client.frame('CONNECTED');
-    return client;
+    return RawClient.accepted(port, `CONNECT\naccept-version:${version}\nhost:h\n\n\0`);
+  }
+
+  /**
+   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node that waits for a master closes the connection
+   * without a frame, which tells a client to connect again. Any other end is a failure.
+   */
+  static async accepted(port: number, connectFrame: string, ca?: string): Promise<RawClient> {
+    return until('a node to accept a client', async () => {
+      const client = await RawClient.open(port, ca);
+      client.say(connectFrame);
+      await until('an answer to CONNECT', () => client.frames.length > 0 || client.ended);
+      if (client.frames.length > 0) return client.frame('CONNECTED').then(() => client);
+      client.drop();
+      return null;
+    });
   }
 
   /** Sends the bytes; a text as UTF-8. */

@@ -54,9 +54,10 @@ t.test('a user enters only the hosts of its groups, over STOMP and HTTP', async 
 });
 
 t.test('a renewed token without the group of the host ends the connection', async (t) => {
-  const client = await RawClient.open(broker.node.stompPort);
-  client.say(`CONNECT\naccept-version:1.2\nhost:shop\npasscode:${token}\n\n\0`);
-  await client.frame('CONNECTED');
+  const client = await RawClient.accepted(
+    broker.node.stompPort,
+    `CONNECT\naccept-version:1.2\nhost:shop\npasscode:${token}\n\n\0`,
+  );
   client.say(`SEND\ndestination:/session/token\n\n${await issuer.token('shop', ['lab'])}\0`);
   t.match((await client.frame('ERROR')).headers['message'], 'No access to virtual host shop any more');
 });

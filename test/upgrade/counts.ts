@@ -12,9 +12,11 @@ const queue = '/queue/counted';
 
 /** Sends and acknowledges so many messages of a queue that no other client uses. */
 export async function useCountedQueue(cluster: ProcessCluster, sends: number, acks: number): Promise<void> {
-  const client = await RawClient.open(cluster.nodes[0]!.stompPort, cluster.ca);
-  client.say(`CONNECT\naccept-version:1.2\nhost:h\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`);
-  await client.frame('CONNECTED');
+  const client = await RawClient.accepted(
+    cluster.nodes[0]!.stompPort,
+    `CONNECT\naccept-version:1.2\nhost:h\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`,
+    cluster.ca,
+  );
   client.say(`SEND\ndestination:${queue}\n\ncounted\0`.repeat(sends));
   client.say(`SUBSCRIBE\nid:0\ndestination:${queue}\nack:client-individual\n\n\0`);
   await until(`${acks} messages`, () => client.count('MESSAGE') >= acks);

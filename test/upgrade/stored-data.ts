@@ -24,10 +24,11 @@ class Client {
   }
 
   static async of({ stompPort }: ProcessNode, clientId?: string): Promise<Client> {
-    const raw = await RawClient.open(stompPort);
     const id = clientId === undefined ? {} : { 'client-id': clientId };
-    raw.say(`CONNECT\n${lines({ 'accept-version': '1.2', host: 'h', ...id })}\n\0`);
-    await raw.frame('CONNECTED');
+    const raw = await RawClient.accepted(
+      stompPort,
+      `CONNECT\n${lines({ 'accept-version': '1.2', host: 'h', ...id })}\n\0`,
+    );
     return new Client(raw);
   }
 

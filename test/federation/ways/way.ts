@@ -34,14 +34,13 @@ export class WayClient {
 
   /** Connects, and subscribes to what it had before. */
   async open({ stompPort }: ProcessNode): Promise<void> {
-    const raw = (this.#raw = await RawClient.open(stompPort));
+    const connect = frameText('CONNECT', { 'accept-version': '1.2', host: 'h', ...this.#connect }, '');
+    const raw = (this.#raw = await RawClient.accepted(stompPort, connect));
     let read = 0;
     raw.socket.on('data', () => {
       this.messages.push(...raw.frames.slice(read).filter(({ command }) => command === 'MESSAGE'));
       read = raw.frames.length;
     });
-    raw.say(frameText('CONNECT', { 'accept-version': '1.2', host: 'h', ...this.#connect }, ''));
-    await raw.frame('CONNECTED');
     for (const headers of this.#subscriptions) await this.ask('SUBSCRIBE', headers);
   }
 
