@@ -4,8 +4,8 @@ require 'timeout'
 
 $stdout.sync = true
 HOSTS = [61613, 61623, 61633].map { |port| { host: '127.0.0.1', port: port, login: 'shop', passcode: 'secret' } }
-CLIENT = Stomp::Client.new(
-  hosts: HOSTS, reliable: true, max_reconnect_delay: 1.0,
+CONNECTION = Stomp::Connection.new(
+  hosts: HOSTS, reliable: true, closed_check: false, max_reconnect_delay: 1.0,
   connect_headers: { 'accept-version' => '1.2', 'host' => 'localhost', 'heart-beat' => '10000,10000' }
 )
 
@@ -13,14 +13,10 @@ CLIENT = Stomp::Client.new(
 def send_once(destination, body)
   id = SecureRandom.uuid
   begin
-    receipts = Queue.new
-    CLIENT.publish(destination, body, 'duplicate-id' => id) { |receipt| receipts << receipt }
-    Timeout.timeout(5) { receipts.pop }
+    CONNECTION.publish(destination, body, 'duplicate-id' => id, 'receipt' => id)
+    Timeout.timeout(5) { nil until CONNECTION.receive&.headers&.fetch('receipt-id', nil) == id }
   rescue Timeout::Error
     retry # the connection broke before the RECEIPT
-  rescue Stomp::Error::NoCurrentConnection
-    sleep 0.1 # the library is connecting to another node
-    retry
   end
 end
 
@@ -28,4 +24,4 @@ while (line = $stdin.gets)
   send_once('/queue/orders', line.chomp)
   puts "stored #{line}"
 end
-CLIENT.close
+CONNECTION.disconnect
