@@ -58,7 +58,6 @@ export class SessionHost implements BrokerPort {
   readonly sessions: ClientSessions;
   readonly traffic: Traffic;
   readonly masterService: MasterService;
-  isStarting = true;
   readonly #options: SessionHostOptions;
   readonly #broker: Broker;
   readonly #delivery: EffectDelivery;
