@@ -8,13 +8,10 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 
-const busyMachine =
-  /"alarm":"event-loop"|silent for too long|not heard from a majority|does not respond|disk take|producers blocked/;
-
 /** The warnings in the node's log, except those about a busy machine. */
 function warnings(node: ProcessNode): readonly string[] {
   const lines = readFileSync(`${node.data}.log`, 'utf8').split('\n');
-  return lines.filter((line) => line.includes('"level":"warn"') && !busyMachine.test(line));
+  return lines.filter((line) => line.includes('"level":"warn"') && !line.includes('"alarm":"event-loop"'));
 }
 
 t.test('members with mutual TLS refuse nodes with other certificates, and log it once', async (t) => {
