@@ -193,3 +193,20 @@ t.test('the TLS handshake has more time than the TCP connection', async (t) => {
   for (const one of [socket, onward]) one.destroy();
   if ('start' in connection) connection.start({ data() {}, drain() {}, end: () => connection.destroy(), close() {} });
 });
+
+t.test('a TLS connection to a machine that does not answer ends after the time for TCP', async (t) => {
+  mock.timers.enable({ apis: ['setTimeout'] });
+  t.teardown(() => mock.timers.reset());
+  const begun = new Promise<Socket>((resolve) => {
+    t.capture(Socket.prototype, 'connect', function (this: Socket) {
+      resolve(this);
+      return this;
+    });
+  });
+  const dialled = new NodeNetwork().connect({ ...LOOPBACK, port: 1 }, 1000, b);
+  const socket = await begun;
+  mock.timers.tick(1000);
+  t.ok(socket.destroyed);
+  mock.timers.runAll();
+  await t.rejects(dialled, { code: 'timeout' });
+});
