@@ -53,6 +53,12 @@ const idleShareMin = 0.15;
 /** Long enough for a file to begin its work, so that the next check counts it. */
 const idleCheckMs = 2000;
 
+/**
+ * Node.js 20 optimises functions so early that compiling takes up to a third of a test's CPU time. Later versions have no
+ * such flag.
+ */
+const lateOptimisation = process.version.startsWith('v20.') ? ['--interrupt-budget=1000000'] : [];
+
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Returns the first waiting group that may start beside the running ones. */
@@ -131,7 +137,7 @@ function runGroup({ suite, files }: Group, options: RunOptions, running: Set<Chi
     const started = performance.now();
     const seconds = suite.fileSecondsMax * files.length;
     const program = files.length === 1 ? files : [join(options.root, togetherProgram), ...files];
-    const child = spawn(process.execPath, ['--enable-source-maps', ...program], {
+    const child = spawn(process.execPath, ['--enable-source-maps', ...lateOptimisation, ...program], {
       cwd: options.root,
       env: { ...process.env, ...options.env, TAP_TIMEOUT: String(seconds), TAP_FAIL_SKIP: '1' },
       stdio: ['ignore', 'pipe', 'inherit'],

@@ -40,6 +40,8 @@ export function spawnProgram(
 ): ChildProcessByStdio<Writable | null, Readable, Readable> {
   const isNode = args[0] === 'start';
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
+  // A program trusts the certificates of its test alone. Reading those of the machine also takes a fifth of a start.
+  delete env['NODE_EXTRA_CA_CERTS'];
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (isNode) assignments.push(endsWithParent);
   if (isNode && clientThreads !== undefined) assignments.unshift(`LOCKSTEP_CLIENT_THREADS=${clientThreads}`);

@@ -20,8 +20,13 @@ export interface SeedJob {
 
 /** A seed that takes this long hangs. It needs less than a hundredth of it, but a busy machine may give it little CPU time. */
 const hungMs = 1_800_000;
-// Most objects live for a few events; with a large young generation hardly any is copied.
-const workerFlags = ['--max-semi-space-size=32', '--import', new URL('load-mutant.js', import.meta.url).href];
+const workerFlags = [
+  // Most objects live for a few events; with a large young generation hardly any is copied.
+  '--max-semi-space-size=32',
+  // The test runner sets it.
+  ...process.execArgv.filter((flag) => flag.startsWith('--interrupt-budget')),
+  `--import=${new URL('load-mutant.js', import.meta.url).href}`,
+];
 
 /** The invariant in a report if the worker itself has failed, and not the code under test. */
 export const workerFailed = 'the simulation itself';
@@ -69,7 +74,8 @@ export async function runSeeds(
       if (child === null || gone || job.mutant !== mutant) {
         if (child?.connected === true) child.disconnect();
         mutant = job.mutant;
-        child = fork(program, { env: { ...process.env, LOCKSTEP_MUTANT: mutant ?? '' }, execArgv: workerFlags });
+        const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, LOCKSTEP_MUTANT: mutant ?? '' };
+        child = fork(program, { env, execArgv: workerFlags });
       }
       done(job, await runOn(child, job), worker);
     }

@@ -1,8 +1,8 @@
 /** A process that runs seeds for `runSeeds` one after the other, and sends a report about each. */
 import { AssertionError } from '@lockstep/kernel';
 
+import { mutants } from '../mutants/index.ts';
 import type { SeedReport } from '../simulation/index.ts';
-import { mutants, runNetwork, runSeed, runStandbySeed, runSteadySeed } from '../simulation/index.ts';
 import { reportOf } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
 
@@ -23,6 +23,8 @@ async function work({ seed, mutant, nodes, steady, standby, federation }: SeedJo
     process.send?.(reportOf(seed, await trial.run(seed).catch(violationOfAssertion)));
     return;
   }
+  // Loading whole brokers takes longer than most trials.
+  const { runNetwork, runSeed, runStandbySeed, runSteadySeed } = await import('../simulation/index.ts');
   if (standby === true) {
     process.send?.(await runStandbySeed({ seed }));
     return;
