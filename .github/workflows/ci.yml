@@ -64,13 +64,17 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [versions, mutants, seeds, fuzz, conversion]
+        part: [full, versions, mutants, seeds, fuzz, conversion]
+    # The same as for the gate.
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
     steps:
       - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
         with:
-          node-version: 20
-      - if: matrix.part == 'conversion'
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - if: matrix.part == 'full' || matrix.part == 'conversion'
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

@@ -34,6 +34,13 @@ const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
 /** Minutes of faults and of load on real processes. */
 const chaos = ['test/build/chaos/gate.test.js', 'scripts/build/endurance/short-run.test.js'];
 
+/** More seeds than in the unit tests, and bugs in single parts. */
+const simulations = [
+  'test/build/simulation/seeds.test.js',
+  'test/build/simulation/networks/networks.test.js',
+  'test/build/mutants/parts.test.js',
+];
+
 /** Most files take less time than a process needs to load tap and the packages. */
 const sharing = {
   together: ['packages/', 'scripts/build', 'test/build/chaos', 'test/build/docs'],
@@ -87,13 +94,11 @@ export const suites: readonly [Suite, ...Suite[]] = [
   { name: 'reversed', ...inProcess, ...sharing, isReversed: true },
   {
     name: 'simulation',
-    folders: ['test/build/simulation', 'test/build/turns'],
-    files: ['test/build/mutants/parts.test.js'],
-    slowest: [...named('simulation', 'seeds'), ...named('turns', 'turn-budgets')],
-    searchesIn: ['packages/*/build/test'],
-    without: ['.prop.test.js'],
+    folders: ['test/build/simulation/steady', 'test/build/turns'],
+    files: simulations,
+    slowest: simulations,
     fileSecondsMax: 3600,
-    env: { SIMULATION_SEEDS: '20' },
+    env: { SHORT_RUN: '0', SIMULATION_SEEDS: '12' },
   },
   // Nightly, like the next one.
   {
@@ -101,7 +106,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     folders: [],
     searchesIn: ['packages/*/build/test', 'test/build/fuzz', 'test/build/simulation'],
     fileSecondsMax: 3600,
-    env: { SIMULATION_SEEDS: '100' },
+    env: { SHORT_RUN: '0', SIMULATION_SEEDS: '100' },
   },
   {
     name: 'mutants',

@@ -1,5 +1,5 @@
 /**
- * Whether tests with seeds or random search make only a few runs. The test suite `unit` sets it. A test file that is
- * started directly searches as far as in the suite `simulation`, which contains every file that uses this value.
+ * Whether tests make only a few runs: few seeds, random cases, rounds and sizes. The test suite `unit` sets it, and so does
+ * the gate for tests of processes. A test file that is started directly runs in full.
  */
 export const isShortRun: boolean = process.env['SHORT_RUN'] === '1';
