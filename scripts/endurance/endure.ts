@@ -21,7 +21,7 @@ export interface Round {
   readonly isDisturbed: boolean;
   /** The master at the end of the round. */
   readonly master: string;
-  /** The nodes by name. */
+  /** The nodes by name. Empty if the round was not measured. */
   readonly nodes: Readonly<Record<string, NodeSample>>;
   /** The rules that the broker violated. */
   readonly broken: readonly string[];
@@ -35,6 +35,8 @@ export interface EndurancePlan {
   readonly paceMs: number;
   /** Does mastership move in that round, and is the link interrupted? */
   readonly isDisturbed: (round: number) => boolean;
+  /** Are the nodes measured after that round? Counting their objects takes seconds. Default: after each. */
+  readonly isMeasured?: (round: number) => boolean;
   /** Asked after each round. */
   readonly isOver: (round: Round) => boolean;
 }
@@ -53,9 +55,10 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
     permanentClients.refill();
     await until('the permanent clients', () => permanentClients.isReady);
     const probes = brokers.nodes.map((node) => new NodeProbe(brokers, node));
-    await Promise.all(probes.map(async (probe) => probe.sample()));
+    const probesOf = (round: number): readonly NodeProbe[] => (plan.isMeasured?.(round) === false ? [] : probes);
+    await Promise.all(probesOf(0).map(async (probe) => probe.sample()));
     for (let round = 0, isOver = false; !isOver; round++) {
-      await Promise.all(probes.map(async (probe) => probe.begin()));
+      await Promise.all(probesOf(round).map(async (probe) => probe.begin()));
       const beganMs = monotonicMs();
       const isDisturbed = plan.isDisturbed(round);
       const { messages, verdict } = await playRound(brokers, plan, round, isDisturbed);
@@ -65,7 +68,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
       await brokers.left(permanentConnections);
       const master = await brokers.master();
       const nodes = Object.fromEntries(
-        await Promise.all(probes.map(async (probe) => [probe.name, await probe.sample()] as const)),
+        await Promise.all(probesOf(round).map(async (probe) => [probe.name, await probe.sample()] as const)),
       );
       const hours = (monotonicMs() - startedMs) / 3_600_000;
       isOver = plan.isOver({ round, hours, seconds, messages, isDisturbed, master, nodes, broken: textOf(verdict) });

@@ -28,6 +28,7 @@ t.test('rounds of mixed load leak no memory, file descriptors or disk space', as
     messagesPerRound,
     paceMs: 500,
     isDisturbed: (round) => round === warmUp - 1,
+    isMeasured: (round) => round === warmUp || round === warmUp + compared,
     isOver: (round) => {
       rounds.push(round);
       t.comment(JSON.stringify(round));
