@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -18,6 +19,8 @@ const today: Launch = {};
 /** The feature level of each released version. */
 const levels: Readonly<Record<ReleasedVersion, number>> = { '0.1.0': 2, '0.2.0': 2, '0.3.0': 4 };
 const settingsLevel = 4;
+/** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */
+const paceMs = 200;
 const logOf = (node: ProcessNode): string => readFileSync(`${node.data}.log`, 'utf8');
 /** The highest level that the node has taken into use as the master. */
 const levelOf = (node: ProcessNode): number =>
@@ -32,7 +35,7 @@ async function replace(t: Test, cluster: ProcessCluster, node: ProcessNode, laun
   await cluster.settled();
   node.launch = launch;
   const system = survivingSystem(cluster);
-  await testActs(t, system, [restartAct(system, node, { paceMs: 40 })]);
+  await testActs(t, system, [restartAct(system, node, { paceMs })]);
 }
 
 async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
@@ -44,15 +47,10 @@ async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
   t.comment(`logs in ${cluster.directory} if this fails`);
   const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
   await useCountedQueue(cluster, 7, 2);
-  for (const [node, launch] of [
-    [a, today],
-    [b, today],
-    [b, released],
-    [a, released],
-    [a, today],
-    [b, today],
-  ] as const)
-    await replace(t, cluster, node, launch);
+  for (const node of [a, b]) await replace(t, cluster, node, today);
+  const downgraded = isShortRun ? [b] : [b, a];
+  for (const node of downgraded) await replace(t, cluster, node, released);
+  for (const node of downgraded.toReversed()) await replace(t, cluster, node, today);
   for (const node of cluster.nodes) t.ok(levelOf(node) <= levels[version], `${node.id} uses no new feature yet`);
   await useCountedQueue(cluster, 3, 1);
   t.equal(await askAccount(cluster), null, 'queues count nothing yet');
