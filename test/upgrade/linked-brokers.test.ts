@@ -1,3 +1,4 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -6,12 +7,12 @@ import { startNetwork } from '../chaos/systems/network.ts';
 import type { NetworkSystem } from '../chaos/systems/network.ts';
 import { testScenario } from '../chaos/testing.ts';
 import type { Launch } from '../harness/program-runs.ts';
-import { buildReleased, newestRelease, releasedVersions } from '../harness/released-build.ts';
+import { buildReleased, newestRelease, oldestAndNewest, releasedVersions } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const today = {};
 /** The messages in each direction during each upgrade, and before and after it. */
-const count = 200;
+const count = isShortRun ? 80 : 200;
 
 function upgrades({ network, places }: NetworkSystem, order: readonly string[]): Act {
   return {
@@ -61,10 +62,10 @@ const orders = [
   ['rome', 'paris'],
 ];
 
-for (const [i, version] of releasedVersions.entries()) {
+for (const [i, version] of (isShortRun ? oldestAndNewest : releasedVersions).entries()) {
   const build = await buildReleased(version);
-  // The newest release runs in both orders, and the older ones take turns.
-  for (const order of version === newestRelease ? orders : [orders[i % orders.length]!])
+  // The releases take turns with the orders. In a full run, the newest has both.
+  for (const order of version === newestRelease && !isShortRun ? orders : [orders[i % orders.length]!])
     t.test(
       `linked brokers of ${version} deliver each message once while ${order.join(', then ')} are upgraded`,
       async (t) => upgradeInTurn(t, { build }, order),

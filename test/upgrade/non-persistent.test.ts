@@ -1,3 +1,4 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -7,7 +8,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
-import { buildReleased, oldestAndNewest } from '../harness/released-build.ts';
+import { buildReleased, newestRelease, oldestAndNewest } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const bodies = Array.from({ length: 50 }, (_, i) => `${i}`);
@@ -68,7 +69,7 @@ async function upgrade(cluster: ProcessCluster, node: ProcessNode): Promise<void
   await cluster.settled();
 }
 
-for (const version of oldestAndNewest) {
+for (const version of isShortRun ? [newestRelease] : oldestAndNewest) {
   const launch = { build: await buildReleased(version) };
 
   t.test(`non-persistent messages pass between nodes of ${version} and today’s, whichever is master`, async (t) => {
@@ -88,6 +89,10 @@ for (const version of oldestAndNewest) {
       await exchange(t, today.stompPort, old.stompPort, `to-old.${master.id}`);
     }
   });
+}
+
+for (const version of oldestAndNewest) {
+  const launch = { build: await buildReleased(version) };
 
   t.test(`non-persistent messages pass a link between a broker of ${version} and today’s`, async (t) => {
     const network = await Network.start([

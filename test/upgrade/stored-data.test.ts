@@ -1,13 +1,14 @@
 import { appendFileSync, cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { program } from '../harness/program-runs.ts';
-import { buildReleased, oldestAndNewest, releasedVersions } from '../harness/released-build.ts';
+import { buildReleased, newestRelease, oldestAndNewest, releasedVersions } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 import { check, churn, fill } from './stored-data.ts';
 
@@ -88,7 +89,8 @@ async function openRecords(t: Test, released: string, withDamage: boolean): Prom
   for (const [what, damage] of withDamage ? Object.entries(damages) : []) {
     await t.test(`the current version repairs ${what}`, async (t) => {
       t.teardown(async () => cluster.kill(node));
-      for (const build of [released, program]) {
+      // The released version only confirms that this damage is one that it repairs.
+      for (const build of isShortRun ? [program] : [released, program]) {
         rmSync(node.data, { recursive: true });
         cpSync(whole, node.data, { recursive: true });
         damage(node);
@@ -100,10 +102,12 @@ async function openRecords(t: Test, released: string, withDamage: boolean): Prom
   }
 }
 
+const damagedVersions = isShortRun ? [newestRelease] : oldestAndNewest;
+
 for (const version of releasedVersions) {
   const released = await buildReleased(version);
   t.test(`the current version opens the journal of a killed node of ${version}`, async (t) => openJournal(t, released));
   t.test(`the current version opens the snapshot and records of ${version}`, async (t) =>
-    openRecords(t, released, oldestAndNewest.includes(version)),
+    openRecords(t, released, damagedVersions.includes(version)),
   );
 }
