@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { nodeOptionsFor, ProcessCluster, SimRandom, until } from '../harness/index.ts';
@@ -27,7 +28,7 @@ t.test('a secured broker under faults breaks no rule', async (t) => {
   const kinds = ['kill', 'stop', 'restart', 'partition', 'slow', 'power', 'transfer', 'disk', 'full', 'lookups'];
   const scenario = randomFaults('gate', async () => startLockstep({ secured: true }), {
     seconds: null,
-    paceMs: 100,
+    paceMs: isShortRun ? 200 : 100,
     random: new SimRandom('gate'),
     nemeses: Object.fromEntries(kinds.map((kind) => [kind, nemeses[kind]!])),
   });

@@ -102,7 +102,8 @@ interface Lane {
   /** The messages that are sent after its first one has arrived, and reach its socket a few at a time. */
   readonly following: number;
   readonly bodyBytes: number;
-  readonly restMs: number;
+  /** The rest after a round, in multiples of the workload's pace. */
+  readonly restPaces: number;
 }
 
 function roundsOf(isWebSocket: boolean, stallingOnly: boolean): Lane['rounds'] {
@@ -113,8 +114,8 @@ function roundsOf(isWebSocket: boolean, stallingOnly: boolean): Lane['rounds'] {
 }
 
 const lanes: readonly Lane[] = [
-  { name: 'stream', rounds: roundsOf(false, false), backlog: 20, following: 0, bodyBytes: 100, restMs: 0 },
-  { name: 'web', rounds: roundsOf(true, false), backlog: 20, following: 0, bodyBytes: 100, restMs: 0 },
+  { name: 'stream', rounds: roundsOf(false, false), backlog: 20, following: 0, bodyBytes: 100, restPaces: 0 },
+  { name: 'web', rounds: roundsOf(true, false), backlog: 20, following: 0, bodyBytes: 100, restPaces: 0 },
   // Twice as much as a socket's buffers hold, so that the node itself keeps a part.
   {
     name: 'large',
@@ -122,13 +123,15 @@ const lanes: readonly Lane[] = [
     backlog: 24,
     following: 88,
     bodyBytes: 64 * 1024,
-    restMs: 3000,
+    restPaces: 60,
   },
 ];
 
 export interface AutoRoundsOptions {
   /** Makes the names of queues unique. */
   readonly run: string;
+  /** The time between two messages of the workload's producers. */
+  readonly paceMs: number;
   readonly random: SimRandom;
   /** Must consume what is left in this queue, with acknowledgements. */
   readonly collect: (source: Source) => void;
@@ -178,7 +181,7 @@ export class AutoRounds {
   async #runLane(lane: Lane, random: SimRandom): Promise<void> {
     for (let turn = random.below(lane.rounds.length); !this.#stopping.signal.aborted; turn++) {
       await this.#runRound(lane, turn, random);
-      await this.#wait(lane.restMs);
+      await this.#wait(lane.restPaces * this.#options.paceMs);
     }
   }
 

@@ -52,7 +52,7 @@ export async function addFeatureClients(clients: Clients, { paceMs, random, link
     else collector.add(source);
     clients.expect(source);
   };
-  if (has.has('auto')) clients.add(new AutoRounds(context, { run, random, collect }));
+  if (has.has('auto')) clients.add(new AutoRounds(context, { run, paceMs, random, collect }));
 }
 
 function addQueueClients(clients: Clients, queue: (channel: string) => Source, paceMs: number): void {
