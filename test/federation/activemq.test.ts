@@ -6,7 +6,7 @@ import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf, linkTo } from './bridged-broker.ts';
 import { LinkedLockstep, numbered, sendBodies } from './bridged-network.ts';
-import { client, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
+import { client, count, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
 import { Network } from './network.ts';
 import { testOperationsWith } from './operations-with.ts';
 
@@ -16,6 +16,22 @@ const own = await authority.certify(directory, 'local');
 const certificate = await authority.certify(directory, 'remote');
 const remote = await startActiveMq({ advisories: true, syncs: true, certificate });
 t.teardown(remote.stop);
+
+// This test comes first: after a SIGKILL, ActiveMQ may put duplicates into its dead letter queue.
+t.test('dead letters of ActiveMQ keep their original destination, and `retry` returns them', async (t) => {
+  const rejecting = await client(t, remote);
+  await sendBodies(rejecting, '/queue/poison', ['dead']);
+  rejecting.say('SUBSCRIBE\nid:1\ndestination:/queue/poison\nack:client-individual\n\n\0');
+  const { headers } = await rejecting.frame('MESSAGE');
+  rejecting.say(`NACK\nid:${headers['ack']}\n\n\0UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0`);
+  await rejecting.receipt('gone');
+  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'] });
+  await local.untilDepth('/queue/ActiveMQ.DLQ', 1);
+  await local.run('retry', '/queue/ActiveMQ.DLQ');
+  const here = await Collector.of(await local.client(), '/queue/poison');
+  await until('the message', () => here.messages.length > 0);
+  t.same(here.bodies, ['dead']);
+});
 
 testLinksWith(remote);
 testOperationsWith(remote, own);
@@ -36,8 +52,8 @@ t.test('messages go to ActiveMQ only while it has consumers for them', async (t)
   consumer.say('UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0');
   await consumer.receipt('gone');
   // Demand for this queue is announced after the end of the previous consumer.
-  const other = await Collector.of(await client(t, remote), '/queue/other');
-  sender.say('SEND\ndestination:/queue/other\n\nx\0');
+  const other = await Collector.of(await client(t, remote), '/queue/after-demand');
+  sender.say('SEND\ndestination:/queue/after-demand\n\nx\0');
   await until('the next consumer to be known', () => other.bodies.length === 1);
   await send('2');
   const here = await Collector.of(await localClient(local), '/queue/demand');
@@ -81,9 +97,9 @@ t.test(
     });
     await left();
     // Demand for this queue is announced after the end of the subscriber.
-    const other = await Collector.of(await client(t, remote), '/queue/other');
+    const other = await Collector.of(await client(t, remote), '/queue/after-durable');
     const sender = await localClient(local);
-    sender.say('SEND\ndestination:/queue/other\n\nx\0');
+    sender.say('SEND\ndestination:/queue/after-durable\n\nx\0');
     await until('the next consumer to be known', () => other.bodies.length === 1);
     await send('1');
 
@@ -116,29 +132,14 @@ t.test('queues that match a pattern are drained without local consumers, and no 
   const network = await Network.start([{ name: 'local', links: [link] }]);
   t.teardown(async () => network.stop(!t.passing()));
   await sendAll(await client(t, remote), '/queue/old.orders');
-  await until('all messages to be drained', async () => (await network.depth('local', '/queue/old.orders')) === 1000);
-  t.match(await linkOf(network.broker('local')), { drained: [{ queue: '/queue/old.>', messages: 1000 }] });
+  await until('all messages to be drained', async () => (await network.depth('local', '/queue/old.orders')) === count);
+  t.match(await linkOf(network.broker('local')), { drained: [{ queue: '/queue/old.>', messages: count }] });
   const there = await Collector.of(await client(t, remote), '/queue/old.orders');
-  const other = await Collector.of(await client(t, remote), '/queue/other');
+  const other = await Collector.of(await client(t, remote), '/queue/after-drain');
   const sender = await RawClient.connected(network.port('local'));
-  sender.say('SEND\ndestination:/queue/other\n\nx\0');
+  sender.say('SEND\ndestination:/queue/after-drain\n\nx\0');
   await until('consumers there to be known', () => other.bodies.length === 1);
-  t.same([await network.depth('local', '/queue/old.orders'), there.bodies], [1000, []]);
-});
-
-t.test('dead letters of ActiveMQ keep their original destination, and `retry` returns them', async (t) => {
-  const rejecting = await client(t, remote);
-  await sendBodies(rejecting, '/queue/poison', ['dead']);
-  rejecting.say('SUBSCRIBE\nid:1\ndestination:/queue/poison\nack:client-individual\n\n\0');
-  const { headers } = await rejecting.frame('MESSAGE');
-  rejecting.say(`NACK\nid:${headers['ack']}\n\n\0UNSUBSCRIBE\nid:1\nreceipt:gone\n\n\0`);
-  await rejecting.receipt('gone');
-  const local = await LinkedLockstep.start(t, remote, { drain: ['/queue/ActiveMQ.DLQ'] });
-  await local.untilDepth('/queue/ActiveMQ.DLQ', 1);
-  await local.run('retry', '/queue/ActiveMQ.DLQ');
-  const here = await Collector.of(await local.client(), '/queue/poison');
-  await until('the message', () => here.messages.length > 0);
-  t.same(here.bodies, ['dead']);
+  t.same([await network.depth('local', '/queue/old.orders'), there.bodies], [count, []]);
 });
 
 t.test('a full queue and a message that is too large do not hold up the other queues of a pattern', async (t) => {

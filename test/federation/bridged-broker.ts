@@ -1,6 +1,7 @@
 import type { LinkView } from '@lockstep/node';
 
 import type { Server } from '../compatibility/index.ts';
+import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import type { RawFrame } from '../harness/raw-client.ts';
@@ -24,7 +25,7 @@ export function linkTo({ name, port, login, passcode }: Server, names: readonly 
 /** Starts a Lockstep broker with such a link, and resolves when the link is up. */
 export async function bridgedTo(remote: Server, names: readonly string[], nodes: number = 1): Promise<ProcessCluster> {
   const { to: name, ...link } = linkTo(remote, names);
-  const config = JSON.stringify({ links: [{ name, ...link }] });
+  const config = JSON.stringify({ ...patientSettings, links: [{ name, ...link }] });
   const cluster = await ProcessCluster.start({ nodes, config, flags: ['--broker', 'local'] });
   await until('the link to be up', async () => (await linkOf(cluster))?.state === 'open');
   return cluster;

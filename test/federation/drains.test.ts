@@ -9,7 +9,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { Collector, linkOf } from './bridged-broker.ts';
-import { client, findMissing, localClient, sendAll } from './links-with.ts';
+import { client, count, findMissing, localClient, sendAll } from './links-with.ts';
 
 const queues = ['/queue/plain', '/queue/brief', '/queue/killed', '/queue/transferred', '/queue/restarted'];
 const remote = await startRabbitMq(null, { version: 4 });
@@ -45,7 +45,7 @@ async function testMove(t: Test, local: ProcessCluster, queue: string, disrupt: 
   await sendAll(sender, queue);
   await until('further messages', async () => (await countDrained(local, queue)) > 1);
   const drained = await countDrained(local, queue);
-  t.ok(drained <= 1 + prefetch, `the disruption comes after ${drained} of 1001 messages`);
+  t.ok(drained <= 1 + prefetch, `the disruption comes after ${drained} of ${1 + count} messages`);
   await disrupt();
   line.heal();
   await local.settled();
@@ -71,15 +71,15 @@ t.test(
   async (t) => {
     const local = await startLocal(t, 1);
     await sendAll(await client(t, remote), '/queue/plain');
-    await until('all messages to be drained', async () => (await countDrained(local, '/queue/plain')) === 1000);
+    await until('all messages to be drained', async () => (await countDrained(local, '/queue/plain')) === count);
     const { stdout } = await lockstep('links', '--admin', `127.0.0.1:${local.nodes[0]!.adminPort}`);
-    t.match(stdout, /link rabbit drains \/queue\/plain: 1000 messages so far, the last one .* ago/);
+    t.match(stdout, new RegExp(`link rabbit drains /queue/plain: ${count} messages so far, the last one .* ago`));
     t.match(stdout, 'link rabbit drains /queue/killed: 0 messages so far');
     const here = await Collector.of(await localClient(local), '/queue/plain');
-    await until('all messages', () => here.messages.length >= 1000);
+    await until('all messages', () => here.messages.length >= count);
     t.same(
       here.bodies,
-      Array.from({ length: 1000 }, (_, i) => String(i)),
+      Array.from({ length: count }, (_, i) => String(i)),
     );
   },
 );

@@ -1,3 +1,4 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -7,13 +8,14 @@ import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, remoteClient, linkOf } from './bridged-broker.ts';
 
-const count = 1000;
+/** The number of messages that `sendAll` sends. */
+export const count: number = isShortRun ? 400 : 1000;
 /** The bodies of the sent messages. */
 const numbers = Array.from({ length: count }, (_, i) => String(i));
 /** Headers that a bridge must forward. */
 const told = ['correlation-id:c 1', 'colour:r\\cd', 'type:order', 'content-type:text/plain', 'priority:7'];
 
-/** Sends a thousand numbered messages. Resolves when all are confirmed. */
+/** Sends `count` numbered messages. Resolves when all are confirmed. */
 export async function sendAll(client: RawClient, destination: string): Promise<void> {
   for (const body of numbers) {
     client.say(`SEND\ndestination:${destination}\npersistent:true\n${told.join('\n')}\nreceipt:${body}\n\n${body}\0`);

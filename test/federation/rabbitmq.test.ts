@@ -4,7 +4,7 @@ import { startRabbitMq } from '../compatibility/index.ts';
 import { Authority } from '../harness/certificates.ts';
 import { until } from '../harness/until.ts';
 import { bridgedTo, Collector, linkOf } from './bridged-broker.ts';
-import { client, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
+import { client, count, findMissing, localClient, sendAll, testLinksWith } from './links-with.ts';
 import { testOperationsWith } from './operations-with.ts';
 
 const [authority, directory] = [await Authority.create('ours'), t.testdir()];
@@ -50,6 +50,6 @@ t.test('when consumers leave, unconsumed messages return to RabbitMQ without a r
   await first.receipt('bye');
   const there = await Collector.of(await client(t, remote), '/queue/many');
   await until('all messages', () => findMissing([there]).length === 0);
-  t.equal(there.messages.length, 1000, 'no message arrives twice');
+  t.equal(there.messages.length, count, 'no message arrives twice');
   t.match(await linkOf(local), { state: 'open', lastError: null });
 });
