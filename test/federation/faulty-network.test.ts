@@ -1,3 +1,4 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { linkLockstep, tallyOf, trials } from '../chaos/scenarios/comparison.ts';
@@ -13,8 +14,9 @@ t.test(
   },
 );
 
-// The test above has a moving consumer.
-for (const [name, sent] of Object.entries({ 'topic in a ring': 1500, 'SIGKILL of the middle broker': 2000 })) {
+// The test above has a moving consumer. In a short run, its kills and topics.test.ts stand for the other two trials.
+const sentByTrial = isShortRun ? {} : { 'topic in a ring': 1500, 'SIGKILL of the middle broker': 2000 };
+for (const [name, sent] of Object.entries(sentByTrial)) {
   t.test(`linked brokers deliver each message once, and leave none behind: ${name}`, async (t) => {
     const { shape, act } = trials.find((trial) => trial.name === name)!;
     const system = await linkLockstep(shape);

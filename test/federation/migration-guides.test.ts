@@ -2,6 +2,8 @@
 import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+// oxlint-disable-next-line import/no-nodejs-modules -- paces the load
+import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
 import type { LinkView } from '@lockstep/node';
@@ -105,7 +107,12 @@ function clientOf(server: RestartableServer, login: string): Promise<RawClient> 
 }
 
 /** Sends numbered messages to the queue and the topic until it is stopped, and then resolves with their bodies. */
-async function produce(client: RawClient, prefix: string, isStopped: (count: number) => boolean): Promise<string[]> {
+async function produce(
+  client: RawClient,
+  prefix: string,
+  isStopped: (count: number) => boolean,
+  paceMs = 0,
+): Promise<string[]> {
   const bodies: string[] = [];
   while (!isStopped(bodies.length)) {
     const body = `${prefix} ${bodies.length}`;
@@ -115,6 +122,7 @@ async function produce(client: RawClient, prefix: string, isStopped: (count: num
     });
     await Promise.all(receipts);
     bodies.push(body);
+    if (paceMs > 0) await pause(paceMs);
   }
   client.drop();
   return bodies;
@@ -147,7 +155,7 @@ async function testGuide(
   const accessThere = await tryAccess(old);
   const early = await produce(await clientOf(old, 'web'), 'backlog', (count) => count === 30);
   let hasMoved = false;
-  const staying = produce(await clientOf(old, 'web'), 'there', (count) => hasMoved && count > 0);
+  const staying = produce(await clientOf(old, 'web'), 'there', (count) => hasMoved && count > 0, 200);
 
   const runner = new GuideRunner(t.testdir({}), old, await freePorts(2));
   await runner.run(conversion.next('lockstep convert'));

@@ -1,6 +1,7 @@
-/** Moves 10,000 messages between Lockstep and another product, with full queues and a SIGKILL on both sides. */
+/** Moves thousands of messages between Lockstep and another product, with full queues and a SIGKILL on both sides. */
 import { connect } from '@lockstep/client';
 import type { StompClient } from '@lockstep/client';
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -11,20 +12,28 @@ import { LinkedLockstep } from './bridged-network.ts';
 
 const prefetch = 100;
 /** Sizes by the number of the message. Those above 16 MiB are too large for Lockstep, which has its default limits. */
-const largeSizes = new Map([
-  [10, 1e6],
-  [500, 20e6],
-  [900, 5e6],
-  [2000, 15e6],
-  [3000, 17e6],
-]);
+const largeSizes = new Map(
+  isShortRun
+    ? [
+        [500, 17e6],
+        [1200, 15e6],
+      ]
+    : [
+        [10, 1e6],
+        [500, 20e6],
+        [900, 5e6],
+        [2000, 15e6],
+        [3000, 17e6],
+      ],
+);
+const tooLarge = isShortRun ? [500] : [500, 3000];
+const freeCount = isShortRun ? 2000 : 4000;
 const plan = [
-  { queue: '/queue/in.free', count: 4000 },
-  { queue: '/queue/in.full', count: 1000 },
-  { queue: '/queue/out.free', count: 4700 },
+  { queue: '/queue/in.free', count: freeCount },
+  { queue: '/queue/in.full', count: isShortRun ? 500 : 1000 },
+  { queue: '/queue/out.free', count: isShortRun ? 1500 : 4700 },
   { queue: '/queue/out.full', count: 300 },
 ];
-const tooLarge = [500, 3000];
 
 function bodyOf(queue: string, number: number): Buffer {
   const size = (queue.endsWith('.free') ? largeSizes.get(number) : undefined) ?? 1000;
@@ -78,11 +87,11 @@ async function testMove(t: Test, remote: RestartableServer, prefix: string): Pro
   await until('the first messages', async () => (await drained()) > 300);
   await remote.restart();
   const before = await drained();
-  await until('further messages', async () => (await drained()) >= Math.min(before + 300, 3998));
+  await until('further messages', async () => (await drained()) >= Math.min(before + 300, freeCount - tooLarge.length));
   const cluster = network.broker('local');
   await cluster.kill(cluster.nodes[0]!);
   cluster.revive(cluster.nodes[0]!);
-  await local.alarm('/queue/in.free', /2 messages are too large/);
+  await local.alarm('/queue/in.free', isShortRun ? /too large/ : /2 messages are too large/);
   await local.alarm('/queue/in.full', /maxMessages/);
   await local.alarm('/queue/out.full', /refuses|does not confirm/);
 

@@ -1,4 +1,5 @@
 /** Tests links to RabbitMQ 3.10 and 4.2 where one of the two brokers can't take a message. */
+import { isShortRun } from '@lockstep/testkit';
 import { connect } from 'amqplib';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -197,7 +198,7 @@ async function testExchanges(t: Test, remote: RabbitMq, amqpPort: number): Promi
   t.same(outside.bodies, [], 'no key leads out of its exchange');
 }
 
-for (const version of [3, 4] as const) {
+for (const version of isShortRun ? ([4] as const) : ([3, 4] as const)) {
   t.test(`RabbitMQ ${version}`, async (t) => {
     // RabbitMQ 4 ends the connection without an ERROR at a frame of 4 MiB.
     const settings = version === 3 ? 'max_message_size = 4194304' : 'stomp.hide_server_info = true';

@@ -1,6 +1,7 @@
 /** Compares generated configurations of RabbitMQ with their conversions: see docs/internals/reliability-tests.md. */
 import { join } from 'node:path';
 
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { startRabbitMq } from '../../compatibility/index.ts';
@@ -15,7 +16,8 @@ const own = {
   permissions: [{ user: user.login, vhost: '/', configure: '', write: '', read: '' }],
 };
 
-for (const seeds of seedBatches(12)) {
+// Four seeds have each kind of scenario once.
+for (const seeds of seedBatches(isShortRun ? 4 : 12)) {
   await t.test(`RabbitMQ ${version}, from seed ${seeds[0]}`, async (t) => {
     const scenarios = seeds.map((seed) => generateRabbitMq(seed, `${version}.0.0`));
     const merged = mergeDefinitions([own, ...scenarios.map(({ definitions }) => definitions)]);
