@@ -8,10 +8,10 @@ import t from 'tap';
 
 import type { SeenAlarm } from '../harness/alarm-watch.ts';
 import { Authority } from '../harness/certificates.ts';
+import { lockstep } from '../harness/commands.ts';
 import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
-import { lockstep } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 
@@ -35,7 +35,7 @@ const cluster = await ProcessCluster.start({
   },
 });
 t.teardown(() => cluster.stop(!t.passing()));
-await cluster.settled();
+await cluster.connected();
 const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
 
 function run(...args: string[]): Promise<Ended> {
@@ -51,7 +51,7 @@ async function save(document: object | null): Promise<string> {
 const apply = async (document: object | null, ...flags: string[]): Promise<Ended> =>
   run('settings', 'apply', await save(document), '--yes', ...flags);
 
-/** Resolves with the body of the answer. The admin API is faster than the program. */
+/** Resolves with the body of the answer. */
 async function post(path: string, body: object): Promise<string> {
   return (await cluster.ask(b, `/api/v1/${path}`, { method: 'POST', body })).text();
 }
