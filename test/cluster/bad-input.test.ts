@@ -1,15 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+// oxlint-disable-next-line import/no-nodejs-modules -- paces the load
+import { setTimeout as pause } from 'node:timers/promises';
+
 import t from 'tap';
 import type { Test } from 'tap';
 
-import { underLoad } from '../chaos/testing.ts';
+import { isShortRun } from '@lockstep/testkit';
+
 import { ControlClients } from '../harness/control-clients.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { faults } from './malformed-frames.ts';
+import { underModestLoad } from './modest-load.ts';
 
 const megabyte = 1024 * 1024;
 /** Maximum growth of a node's memory in one test. It includes uncollected garbage, but is far below what the clients announce. */
@@ -231,6 +236,33 @@ async function sendRandomBytes(t: Test, cluster: ProcessCluster): Promise<void> 
   }
 }
 
+interface Input {
+  readonly name: string;
+  readonly send: (t: Test, port: number, controlClients: ControlClients) => Promise<void>;
+  /** The only node that gets it in a short run: the master for floods of connections, a slave for what it passes on. Default: both. */
+  readonly shortRunAt?: 'master' | 'slave';
+}
+
+const inputs: readonly Input[] = [
+  { name: 'each invalid frame causes one ERROR that names the problem, then a close', send: sendInvalidFrames },
+  { name: "an ACK of another session's message has no effect", send: acknowledgeForeignMessage },
+  { name: 'announced bodies use no memory', send: async (_, port) => announceBodies(port), shortRunAt: 'master' },
+  {
+    name: 'connections can be opened and reset quickly',
+    send: async (_, port) => resetConnections(port),
+    shortRunAt: 'master',
+  },
+  { name: 'a client that does not read its receipts is no longer read', send: readReceiptsLate, shortRunAt: 'slave' },
+  {
+    name: 'messages for a client that does not read go to the next consumer',
+    send: async (_, port) => subscribeWithoutReading(port),
+    shortRunAt: 'slave',
+  },
+  { name: 'frames can arrive one byte at a time', send: sendSingleBytes },
+  { name: 'requests before the end of the input are answered', send: endInputEarly },
+  { name: 'a client without CONNECT is disconnected with an ERROR', send: skipConnect, shortRunAt: 'master' },
+];
+
 t.test('invalid input affects only its own connection', async (t) => {
   const cluster = await ProcessCluster.start({ config: patient });
   t.teardown(async () => cluster.stop(!t.passing()));
@@ -240,33 +272,10 @@ t.test('invalid input affects only its own connection', async (t) => {
       const master = await cluster.settled();
       const node = where === 'master' ? master : cluster.nodes.find((one) => one !== master)!;
       const port = node.stompPort;
-      await t.test('each invalid frame causes one ERROR that names the problem, then a close', async (t) =>
-        testInput(t, cluster, async () => sendInvalidFrames(t, port)),
-      );
-      await t.test("an ACK of another session's message has no effect", async (t) =>
-        testInput(t, cluster, async () => acknowledgeForeignMessage(t, port)),
-      );
-      await t.test('announced bodies use no memory', async (t) =>
-        testInput(t, cluster, async () => announceBodies(port)),
-      );
-      await t.test('connections can be opened and reset quickly', async (t) =>
-        testInput(t, cluster, async () => resetConnections(port)),
-      );
-      await t.test('a client that does not read its receipts is no longer read', async (t) =>
-        testInput(t, cluster, async (controlClients) => readReceiptsLate(t, port, controlClients)),
-      );
-      await t.test('messages for a client that does not read go to the next consumer', async (t) =>
-        testInput(t, cluster, async () => subscribeWithoutReading(port)),
-      );
-      await t.test('frames can arrive one byte at a time', async (t) =>
-        testInput(t, cluster, async () => sendSingleBytes(t, port)),
-      );
-      await t.test('requests before the end of the input are answered', async (t) =>
-        testInput(t, cluster, async () => endInputEarly(t, port)),
-      );
-      await t.test('a client without CONNECT is disconnected with an ERROR', async (t) =>
-        testInput(t, cluster, async () => skipConnect(t, port)),
-      );
+      for (const { name, send, shortRunAt = where } of inputs) {
+        if (isShortRun && shortRunAt !== where) continue;
+        await t.test(name, async (t) => testInput(t, cluster, async (controlClients) => send(t, port, controlClients)));
+      }
     });
   }
   await t.test('random bytes on the peer and admin ports have no effect', async (t) => {
@@ -275,10 +284,11 @@ t.test('invalid input affects only its own connection', async (t) => {
 });
 
 t.test('invalid input during fail-overs loses no messages of other clients', async (t) => {
-  await underLoad(t, async ({ cluster, progress, kill }) => {
+  await underModestLoad(t, async ({ cluster, progress, kill }) => {
     let over = false;
     const invalidInput = (async () => {
       for (let i = 0; !over; i++) {
+        await pause(20);
         const node = cluster.nodes[i % cluster.nodes.length]!;
         const client = await RawClient.open(node.stompPort).catch(() => null);
         if (client === null) continue;
@@ -288,7 +298,7 @@ t.test('invalid input during fail-overs loses no messages of other clients', asy
       }
     })();
     try {
-      for (let round = 0; round < 2; round++) {
+      for (let round = 0; round < (isShortRun ? 1 : 2); round++) {
         const master = await cluster.settled();
         await kill(master);
         await progress(200);

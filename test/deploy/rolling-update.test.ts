@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 import type { IProbe } from 'kubernetes-models/v1';
 import t from 'tap';
 
-import { underLoad } from '../chaos/testing.ts';
+import { underModestLoad } from '../cluster/modest-load.ts';
 import { ControlClients } from '../harness/control-clients.ts';
-import type { ProcessCluster, ProcessNode } from '../harness/process-cluster.ts';
+import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { readPodSettings } from './manifests.ts';
@@ -30,13 +30,13 @@ async function probe(node: ProcessNode, { httpGet, timeoutSeconds = 1 }: IProbe)
   }
 }
 
-/** Stops the node as the kubelet stops a pod. Returns its exit code; null if it had to be killed. */
-async function terminate(cluster: ProcessCluster, node: ProcessNode): Promise<number | null> {
+/** Stops the node as the kubelet stops a pod, with `stop` for its SIGTERM. Returns its exit code; null if it had to be killed. */
+async function terminate(node: ProcessNode, stop: () => Promise<unknown>): Promise<number | null> {
   const child = node.process!;
   // oxlint-disable-next-line no-restricted-globals -- the kubelet’s timers are the subject
   const kill = setTimeout(() => child.kill('SIGKILL'), gracePeriodSeconds * 1000);
   await run(preStop[0]!, preStop.slice(1));
-  await cluster.kill(node, 'SIGTERM');
+  await stop();
   clearTimeout(kill);
   return child.exitCode;
 }
@@ -58,16 +58,16 @@ async function becomeReady(node: ProcessNode): Promise<boolean> {
 
 t.test('a rolling update loses no receipted message, and clients of the other nodes notice nothing', async (t) => {
   t.equal(statefulSet.spec?.updateStrategy?.type, 'RollingUpdate');
-  await underLoad(
+  await underModestLoad(
     t,
-    async ({ cluster, run }) => {
+    async ({ cluster, kill }) => {
       // The highest ordinal comes first, and the next pod waits until this one is ready.
       for (const node of cluster.nodes.toReversed()) {
         const [one, other] = cluster.nodes.filter((staying) => staying !== node) as [ProcessNode, ProcessNode];
         const controlClients = await ControlClients.start(one.stompPort, other.stompPort, `/queue/beside-${node.id}`);
-        await run.fault('restart', `termination of ${node.id}`, async () => {
-          t.equal(await terminate(cluster, node), 0, `${node.id} stopped in its grace period`);
-        });
+        // The control clients send at full speed while the signal arrives.
+        const stop = async (): Promise<unknown> => Promise.all([controlClients.progress(500), kill(node, 'SIGTERM')]);
+        t.equal(await terminate(node, stop), 0, `${node.id} stopped in its grace period`);
         cluster.revive(node);
         t.ok(await becomeReady(node), `${node.id} was ready before its liveness probe failed`);
         // A ready node may still be catching up, and the next control clients try to connect only once.

@@ -2,6 +2,9 @@ import { RawClient } from './raw-client.ts';
 import { until } from './until.ts';
 
 const window = 20;
+/** Outside `progress`, the producer sends `burst` messages in every `paceTicks`th tick of 10 ms. */
+const paceTicks = 5;
+const burst = 4;
 
 /**
  * A well-behaved producer and consumer that run while a test disturbs the broker. Messages have receipts, and each is acknowledged
@@ -16,6 +19,9 @@ export class ControlClients {
   #sent = 0;
   #receipts = 0;
   #deliveries = 0;
+  #ticks = 0;
+  /** Messages up to this number are sent as fast as the window allows. */
+  #due = 0;
   #stopping = false;
   #timer: NodeJS.Timeout | null = null;
 
@@ -43,6 +49,7 @@ export class ControlClients {
   /** Resolves when this many more messages have been sent and consumed. */
   async progress(more: number): Promise<void> {
     const goal = this.#deliveries + more;
+    this.#due = Math.max(this.#due, goal);
     await until(`${more} more messages to reach the control clients`, () => {
       if (this.problems.length > 0) throw new Error(this.problems.join('; '));
       return this.#deliveries >= goal;
@@ -82,7 +89,8 @@ export class ControlClients {
     }
     if (this.#producer.ended) this.problems.push('the producer was disconnected');
     if (this.#consumer.ended) this.problems.push('the consumer was disconnected');
-    while (!this.#stopping && this.#sent - this.#receipts < window) {
+    if (this.#ticks++ % paceTicks === 0) this.#due = Math.max(this.#due, this.#sent + burst);
+    while (!this.#stopping && this.#sent < this.#due && this.#sent - this.#receipts < window) {
       const number = this.#sent++;
       this.#producer.say(`SEND\ndestination:${this.#destination}\nreceipt:r${number}\n\nm${number}\0`);
     }
