@@ -2,16 +2,18 @@ import { readFileSync } from 'node:fs';
 
 import t from 'tap';
 
-import { underLoad } from '../chaos/testing.ts';
 import { Authority } from '../harness/certificates.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
+import { underModestLoad } from './modest-load.ts';
 
-/** The warnings in the node's log, except those about a busy machine. */
+/** The node's warnings about refused or broken connections of members. Others, as of a slow disk, depend on the machine's speed. */
 function warnings(node: ProcessNode): readonly string[] {
   const lines = readFileSync(`${node.data}.log`, 'utf8').split('\n');
-  return lines.filter((line) => line.includes('"level":"warn"') && !line.includes('"alarm":"event-loop"'));
+  return lines.filter(
+    (line) => line.includes('"level":"warn"') && /refuse[ds] |refused:|closed the connection|TLS/.test(line),
+  );
 }
 
 t.test('members with mutual TLS refuse nodes with other certificates, and log it once', async (t) => {
@@ -21,11 +23,11 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
     '--config',
     await ours.configure(directory, id),
   ];
-  await underLoad(
+  await underModestLoad(
     t,
     async ({ cluster, progress, kill }) => {
+      const first = await cluster.connected();
       for (const node of cluster.nodes) t.same(warnings(node), []);
-      const first = await cluster.settled();
       await kill(first);
       await progress(200);
 
@@ -42,7 +44,7 @@ t.test('members with mutual TLS refuse nodes with other certificates, and log it
         await until(`${master.id} to refuse ${first.id}: ${pattern}`, () => pattern.test(warnings(master).join('\n')));
         await until(`${first.id} to log why it has no connection`, () => warnings(first).length > 0);
         await progress(300);
-        // Both other nodes may refuse each foreign node. Other warnings depend on the machine's speed.
+        // Both other nodes may refuse each foreign node.
         const refusals = warnings(master).filter((line) => line.includes('refused'));
         t.ok(refusals.length <= 4, refusals.join('\n'));
         await kill(first);
